@@ -1,0 +1,35 @@
+#pragma once
+// Defaults and ranges of the WAL's options.
+
+#include <raftkit/storage/wal/options.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+// Not an initializer list of durations: g++ 12 warns of it where it is inlined.
+RAFTKIT_INLINE std::vector<duration> default_prepare_delays() {
+    std::vector<duration> delays;
+    for (const i64 ms : {100, 1'000, 3'000, 5'000, 10'000, 20'000})
+        delays.push_back(milliseconds(ms));
+    return delays;
+}
+
+RAFTKIT_INLINE result<void> wal_options::validate() const noexcept {
+    const auto invalid = [](const char* row) { return error{errc::invalid_option, 0, row}; };
+    if (directory.empty()) return invalid("directory: where the log is kept");
+    if (segment_bytes < 16u << 10 || segment_bytes > u64{1} << 40) {
+        return invalid("segment_bytes: 16 KiB to 1 TiB");
+    }
+    if (segment_bytes % 4096 != 0) return invalid("segment_bytes: a multiple of 4 KiB");
+    if (spare_segments < 1 || spare_segments > 8) return invalid("spare_segments: 1 to 8");
+    if (sync_inline_max.ns < 0) return invalid("sync_inline_max: not negative");
+    if (prepare_delays.empty()) return invalid("prepare_delays: at least one");
+    for (const duration each : prepare_delays) {
+        if (each < milliseconds(1)) return invalid("prepare_delays: at least 1 ms each");
+    }
+    if ((file_mode & ~u32{0777}) != 0 || (file_mode & 0600) != 0600 || (file_mode & 0002) != 0) {
+        return invalid("file_mode: readable and writable by the owner, not world-writable");
+    }
+    return {};
+}
+
+RAFTKIT_NAMESPACE_END
