@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include <support/ended_process.hpp>
+
 using namespace raftkit;
 
 TEST_CASE("a result holds its value and says ok") {
@@ -113,4 +115,46 @@ TEST_CASE("an error stays when the value that should replace it throws") {
     counted::throws = false;
     CHECK(target.why().code == errc::io);
     CHECK(std::string(target.why().where) == "files.open");
+}
+
+TEST_CASE("a result has the members of std::expected") {
+    const error lost{errc::io, 5, "files.open", 42};
+    const result<int> two(2), none(lost);
+    CHECK((two.has_value() && !none.has_value()));
+    CHECK(two.value() == 2);
+    CHECK(none.error().detail == 42);
+    CHECK(two.value_or(7) == 2);
+    CHECK(none.value_or(7) == 7);
+    const auto half = [](int n) { return n % 2 == 0 ? result<int>(n / 2) : error{errc::busy}; };
+    CHECK(two.and_then(half).value() == 1);
+    CHECK(two.and_then(half).and_then(half).error().code == errc::busy);
+    CHECK(none.and_then(half).error().code == errc::io);
+    CHECK(two.transform([](int n) { return std::to_string(n); }).value() == "2");
+    int calls = 0;
+    CHECK(two.transform([&](int) { ++calls; }).has_value());
+    CHECK(none.transform([&](int) { ++calls; }).error().os == 5);
+    CHECK(calls == 1);
+
+    CHECK(result<void>().transform([] { return 3; }).value() == 3);
+    CHECK(result<void>(lost).transform([] { return 3; }).error().code == errc::io);
+    CHECK(result<void>().and_then([&] { return half(1); }).error().code == errc::busy);
+    CHECK(result<void>(lost).and_then([&] { return half(2); }).error().code == errc::io);
+}
+
+TEST_CASE("a value that can only be moved passes through a chain") {
+    using pointer = std::unique_ptr<int>;
+    const pointer last = result<pointer>(std::make_unique<int>(4))
+                             .and_then([](pointer p) { return result<pointer>(std::move(p)); })
+                             .transform([](pointer p) { return p; })
+                             .value_or(nullptr);
+    REQUIRE(last != nullptr);
+    CHECK(*last == 4);
+}
+
+TEST_CASE("value() of an error ends the process, and names the error") {
+    const auto end = ended_process::in_a_process([] {
+        (void)result<int>(error{errc::busy, 0, "here"}).value();
+    });
+    CHECK(end.aborted);
+    CHECK(end.said.find("holds the error busy (here)") != std::string::npos);
 }

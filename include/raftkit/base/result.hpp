@@ -2,17 +2,45 @@
 // A value or an error; the kit's only error channel. It is [[nodiscard]], never throws and never
 // allocates, and works with -fno-exceptions. A program has dozens of these types, and a union with
 // a flag costs the compiler a fraction of what a std::variant does.
+//
+// It has the members of std::expected, too. One differs: value() of an error ends the process.
 
 #include <new>
 #include <type_traits>
 #include <utility>
+#if __cplusplus > 202002L && __has_include(<expected>)
+#include <expected>
+#endif
 
 #include <raftkit/base/assert.hpp>
 #include <raftkit/base/error.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
+template <class T>
+class result;
+
 namespace detail {
+
+[[noreturn, gnu::cold]] inline void no_value(error why) noexcept {
+    std::fprintf(stderr,
+                 "raftkit: value() of a result that holds the error %s (%s). Check has_value() "
+                 "first; to_string(result.error()) explains the error\n",
+                 name_of(why.code), why.where);
+    std::abort();
+}
+
+// What `f` returns, as a result.
+template <class F, class... Value>
+auto result_of_call(F&& f, Value&&... value) {
+    using made = std::remove_cvref_t<std::invoke_result_t<F, Value...>>;
+    if constexpr (std::is_void_v<made>) {
+        std::forward<F>(f)(std::forward<Value>(value)...);
+        return result<made>();
+    } else {
+        return result<made>(std::forward<F>(f)(std::forward<Value>(value)...));
+    }
+}
 
 // An error that makes room for a value; it is back if making the value throws.
 class replaced_error {
@@ -43,9 +71,10 @@ class [[nodiscard]] result {
 
 public:
     using value_type = T;
+    using error_type = raftkit::error;
 
     result(T value) : value_(std::move(value)), held_(true) {}
-    result(error why) noexcept : why_(why), held_(false) { RAFTKIT_ASSERT(bool(why)); }
+    result(error_type why) noexcept : why_(why), held_(false) { RAFTKIT_ASSERT(bool(why)); }
 
     // clang-format off
     result(const result&) requires plain = default;
@@ -61,7 +90,7 @@ public:
         if (held_) {
             new (&value_) T(other.value_);
         } else {
-            new (&why_) error(other.why_);
+            new (&why_) error_type(other.why_);
         }
     }
     result(result&& other) noexcept(moves_surely)
@@ -70,7 +99,7 @@ public:
         if (held_) {
             new (&value_) T(std::move(other.value_));
         } else {
-            new (&why_) error(other.why_);
+            new (&why_) error_type(other.why_);
         }
     }
     result& operator=(const result& other)
@@ -86,7 +115,7 @@ public:
         } else if (held_) {
             value_.~T();
             held_ = false;
-            new (&why_) error(other.why_);
+            new (&why_) error_type(other.why_);
         } else if (other.held_) {
             take(std::move(other.value_));
         } else {
@@ -116,7 +145,67 @@ public:
     }
     T* operator->() noexcept { return &**this; }
     const T* operator->() const noexcept { return &**this; }
-    error why() const noexcept { return held_ ? error{} : why_; }
+    error_type why() const noexcept { return held_ ? error_type{} : why_; }
+
+    bool has_value() const noexcept { return held_; }
+    error_type error() const noexcept { return why(); }
+    T& value() & noexcept {
+        if (!held_) detail::no_value(why_);
+        return value_;
+    }
+    const T& value() const& noexcept {
+        if (!held_) detail::no_value(why_);
+        return value_;
+    }
+    T&& value() && noexcept { return std::move(value()); }
+    template <class Other = T>
+    T value_or(Other&& other) const& {
+        return held_ ? value_ : static_cast<T>(std::forward<Other>(other));
+    }
+    template <class Other = T>
+    T value_or(Other&& other) && {
+        return held_ ? std::move(value_) : static_cast<T>(std::forward<Other>(other));
+    }
+    // `f` takes the value and returns a result. An error is passed on without a call.
+    template <class F>
+    auto and_then(F&& f) & {
+        return held_ ? std::forward<F>(f)(value_) : why_;
+    }
+    template <class F>
+    auto and_then(F&& f) const& {
+        return held_ ? std::forward<F>(f)(value_) : why_;
+    }
+    template <class F>
+    auto and_then(F&& f) && {
+        return held_ ? std::forward<F>(f)(std::move(value_)) : why_;
+    }
+    // The same for an `f` that returns a plain value, or nothing.
+    template <class F>
+    auto transform(F&& f) & {
+        return held_ ? detail::result_of_call(std::forward<F>(f), value_) : why_;
+    }
+    template <class F>
+    auto transform(F&& f) const& {
+        return held_ ? detail::result_of_call(std::forward<F>(f), value_) : why_;
+    }
+    template <class F>
+    auto transform(F&& f) && {
+        return held_ ? detail::result_of_call(std::forward<F>(f), std::move(value_)) : why_;
+    }
+#if defined(__cpp_lib_expected)
+    // Convert a result<bool> with `=` or `return`: in parentheses std::expected<bool, error> prefers
+    // its own constructor, which takes operator bool for the value.
+    operator std::expected<T, error_type>() const&
+        requires std::is_copy_constructible_v<T>
+    {
+        if (held_) return value_;
+        return std::unexpected(why_);
+    }
+    operator std::expected<T, error_type>() && {
+        if (held_) return std::move(value_);
+        return std::unexpected(why_);
+    }
+#endif
 
 private:
     // Requires: holds an error.
@@ -133,7 +222,7 @@ private:
 
     union {
         T value_;
-        error why_;
+        error_type why_;
     };
     bool held_;
 };
@@ -142,13 +231,34 @@ template <>
 class [[nodiscard]] result<void> {
 public:
     using value_type = void;
+    using error_type = raftkit::error;
 
-    result(error why = {}) noexcept : why_(why) {}
+    result(error_type why = {}) noexcept : why_(why) {}
     explicit operator bool() const noexcept { return !why_; }
-    error why() const noexcept { return why_; }
+    error_type why() const noexcept { return why_; }
+
+    bool has_value() const noexcept { return !why_; }
+    error_type error() const noexcept { return why_; }
+    void value() const noexcept {
+        if (why_) detail::no_value(why_);
+    }
+    template <class F>
+    auto and_then(F&& f) const {
+        return why_ ? why_ : std::forward<F>(f)();
+    }
+    template <class F>
+    auto transform(F&& f) const {
+        return why_ ? why_ : detail::result_of_call(std::forward<F>(f));
+    }
+#if defined(__cpp_lib_expected)
+    operator std::expected<void, error_type>() const noexcept {
+        if (why_) return std::unexpected(why_);
+        return {};
+    }
+#endif
 
 private:
-    error why_;
+    error_type why_;
 };
 
 RAFTKIT_NAMESPACE_END

@@ -63,6 +63,7 @@ public:
     }
     // A clock that went back says 0.
     void add(duration took) noexcept { add(took.ns < 0 ? 0 : static_cast<u64>(took.ns)); }
+    void add(detail::chrono_duration auto took) noexcept { add(duration::from(took)); }
 
     const bucket_bounds& bounds() const noexcept { return *bounds_; }
     u64 count(std::size_t bucket) const noexcept { return counts_[bucket].value(); }
