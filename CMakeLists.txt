@@ -62,6 +62,8 @@ if(PROJECT_IS_TOP_LEVEL)
     set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
     set(CMAKE_CXX_EXTENSIONS OFF)
     add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow)
+    # g++ collects its garbage from 128 MiB on, which a unit with a whole node does again and again.
+    add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1000000>)
     if(RAFTKIT_WARNINGS_AS_ERRORS)
         add_compile_options(-Werror)
     endif()

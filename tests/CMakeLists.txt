@@ -6,6 +6,9 @@ set(layers base core io port concepts policy storage snapshot transport session 
 # Where threads are: the target raftkit_threaded_tests and the label `threads`, for ThreadSanitizer.
 set(threaded_layers base io port policy transport node)
 add_custom_target(raftkit_threaded_tests)
+# Most tests take far longer to compile than to run. Those with simulations and searches don't.
+set(long_running core testing models)
+set(RAFTKIT_SHORT_TESTS_OPTIONS "" CACHE STRING "Compiler options of the tests that run briefly")
 
 # ctest on zero tests says success: whatever is missing below, there must be something that fails.
 function(raftkit_missing_tests reason)
@@ -26,6 +29,8 @@ else()
     add_library(raftkit_tests_main OBJECT main.cpp)
     target_compile_features(raftkit_tests_main PRIVATE cxx_std_20)
     target_link_libraries(raftkit_tests_main PUBLIC doctest::doctest)
+    # No try block around each check: an exception still fails its test case.
+    target_compile_definitions(raftkit_tests_main PUBLIC DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
 
     # Seconds of one file; sanitizers make minutes of what else takes seconds.
     set(patience 300)
@@ -43,6 +48,9 @@ else()
             RAFTKIT_SOURCE_DIRECTORY="${PROJECT_SOURCE_DIR}"
             RAFTKIT_BINARY_DIRECTORY="${PROJECT_BINARY_DIR}"
             RAFTKIT_CMAKE_VERSION="${PROJECT_VERSION}")
+        if(NOT name IN_LIST long_running)
+            target_compile_options(${program} PRIVATE ${RAFTKIT_SHORT_TESTS_OPTIONS})
+        endif()
         foreach(file IN LISTS ARGN)
             file(RELATIVE_PATH path "${CMAKE_CURRENT_SOURCE_DIR}" "${file}")
             string(REGEX REPLACE "_test\\.cpp$" "" test "${path}")
@@ -79,6 +87,10 @@ else()
     add_test(NAME compiled/open COMMAND raftkit_compiled_tests "--source-file=*/node/open_test.cpp")
     set_tests_properties(compiled/open PROPERTIES LABELS "compiled;threads" TIMEOUT ${patience}
         FAIL_REGULAR_EXPRESSION "test cases: +0 \\|")
+
+    raftkit_test_program(cxx23 cxx23 "${CMAKE_CURRENT_SOURCE_DIR}/cxx23/expected_test.cpp")
+    target_compile_features(raftkit_cxx23_tests PRIVATE cxx_std_23)
+    set_tests_properties(cxx23/expected PROPERTIES SKIP_REGULAR_EXPRESSION "raftkit: not run: ")
 
     # An adapter is tested where the library is that it adapts, against what speaks with it.
     function(raftkit_adapter_test test library package)

@@ -38,7 +38,7 @@ minutes() { awk -v s="$1" 'BEGIN { printf "%.1f", s / 60 }'; }
 packages=(g++ cmake ninja-build ccache doctest-dev libbenchmark-dev
           clang-16 libclang-rt-16-dev clang-format-16 clang-tidy-16
           redis-tools redis-server libraft-dev pkgconf python3 prometheus libcurl4-openssl-dev
-          libsqlite3-dev libhttp-parser-dev nlohmann-json3-dev libzstd-dev libsodium-dev)
+          libsqlite3-dev libhttp-parser-dev nlohmann-json3-dev libzstd-dev libsodium-dev libasio-dev)
 
 missing_packages() {
     local package
@@ -117,6 +117,8 @@ in_time() {
 declare -A built_in
 build() {
     local step=$1 log=$logs/$1.build.log from=$SECONDS status=0
+    # Huge pages spare the compilers page faults. Not for tests, which measure memory.
+    local -x GLIBC_TUNABLES=glibc.malloc.hugetlb=1
     shift
     in_time "$@" >>"$log" 2>&1 || status=$?
     built_in[$step]=$((${built_in[$step]:-0} + SECONDS - from))
@@ -173,6 +175,18 @@ run_ctest() { # step, directory, ctest arguments...
     return "$status"
 }
 
+# Runs a program whose last line is `N passed, N failed`, and adds that to the totals.
+run_counted() { # step, command...
+    local log=$logs/$1.log status=0 ran failures
+    shift
+    in_time "$@" >"$log" 2>&1 || status=$?
+    tail -n 200 "$log"
+    [[ $late ]] && return 0
+    read -r ran failures <<<"$(sed -n 's/^\([0-9]*\) passed, \([0-9]*\) failed$/\1 \2/p' "$log" | tail -n 1)"
+    ((passed += ${ran:-0}, failed += ${failures:-1}))
+    return "$status"
+}
+
 step_release() {
     configure_and_build release tests -- || { not_built; return; }
     run_ctest release build/tests -LE '^(compat|browser)$'
@@ -188,19 +202,14 @@ step_compat() {
 
 # Layout, and what clang-tidy finds; the long run looks at tests, too.
 step_lint() {
-    local log=$logs/lint.log status=0 ran failures quick=(--quick) tool
+    local quick=(--quick) tool
     [[ $long ]] && quick=()
     for tool in clang-format-16 clang-tidy-16; do
         command -v $tool >/dev/null && continue
         not_run+=("lint: $tool was not found (apt install $tool)")
         return 0
     done
-    in_time tests/lint/run.py "${quick[@]}" >"$log" 2>&1 || status=$?
-    tail -n 200 "$log"
-    [[ $late ]] && return 0
-    read -r ran failures <<<"$(sed -n 's/^\([0-9]*\) passed, \([0-9]*\) failed$/\1 \2/p' "$log" | tail -n 1)"
-    ((passed += ${ran:-0}, failed += ${failures:-1}))
-    return "$status"
+    run_counted lint tests/lint/run.py "${quick[@]}"
 }
 
 # Whether the defects of tests/mutants/list.txt still have their places. One that has not is a warning.
@@ -253,16 +262,13 @@ step_headers() {
         not_run+=("headers: clang++-16 was not found (apt install clang-16)")
         return 0
     fi
-    configure_and_build headers clang-tidy -B build/headers -D CMAKE_CXX_CLANG_TIDY= \
-        "${clang[@]}" -D RAFTKIT_BUILD_TESTS=OFF -- \
-        --target all_verify_interface_header_sets || { not_built; return; }
-    say "headers: $(grep -c 'verify_interface_header_sets.*\.o' "$logs/headers.build.log") compile alone"
-    ((passed += 1))
+    run_counted headers tests/headers/run.py
 }
 
 # What has threads, by ThreadSanitizer.
 step_tsan() {
-    configure_and_build tsan tsan -- --target raftkit_threaded_tests || { not_built; return; }
+    find_clang
+    configure_and_build tsan tsan "${clang[@]}" -- --target raftkit_threaded_tests || { not_built; return; }
     run_ctest tsan build/tsan -L '^threads$'
 }
 
@@ -272,13 +278,9 @@ step_fuzz() {
         not_run+=("fuzz: clang++-16 was not found (apt install clang-16)")
         return 0
     fi
-    local log=$logs/fuzz.log status=0 ran failures
-    in_time tests/fuzz/run.sh 5 >"$log" 2>&1 || status=$?
-    cat "$log"
-    built_in[fuzz]=$(sed -n 's/^built .* in \([0-9]*\) s.*/\1/p' "$log")
-    [[ $late ]] && return 0
-    read -r ran failures <<<"$(sed -n 's/^\([0-9]*\) passed, \([0-9]*\) failed$/\1 \2/p' "$log" | tail -n 1)"
-    ((passed += ${ran:-0}, failed += ${failures:-1}))
+    local status=0
+    run_counted fuzz tests/fuzz/run.sh 5 || status=$?
+    built_in[fuzz]=$(sed -n 's/^built .* in \([0-9]*\) s.*/\1/p' "$logs/fuzz.log")
     return "$status"
 }
 

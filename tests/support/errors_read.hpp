@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <regex>
 #include <string>
+#include <string_view>
 
 namespace testing_support {
 
@@ -42,10 +42,19 @@ private:
 // Without their times, which are checked.
 inline std::string said(const errors_read& by) {
     const std::string text = by.text();
-    static const std::regex time("(^|\n)\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d\\.\\d{3}Z ");
-    std::string rest = std::regex_replace(text, time, "$1");
-    CHECK(text.size() - rest.size() ==
-          25 * static_cast<std::size_t>(std::count(text.begin(), text.end(), '\n')));
+    constexpr std::string_view time = "0000-00-00T00:00:00.000Z ";
+    std::string rest;
+    for (std::size_t at = 0; at < text.size();) {
+        std::string shape = text.substr(at, time.size());
+        std::replace_if(
+            shape.begin(), shape.end(), [](char c) { return c >= '0' && c <= '9'; }, '0');
+        REQUIRE_MESSAGE((shape == time), text);
+        at += time.size();
+        const std::size_t end = text.find('\n', at);
+        REQUIRE(end != std::string::npos);
+        rest += text.substr(at, end + 1 - at);
+        at = end + 1;
+    }
     return rest;
 }
 
