@@ -50,7 +50,8 @@ public:
             std::printf("%-24s %8.1f / %8.1f / %8.1f  (%zu of %zu)", name.c_str(), *low,
                         median(rounds), *high, rounds.size(), all.size());
             const auto control = rounds_.find("floor" + name.substr(name.find('/')));
-            if (control != rounds_.end() && control->first != name)
+            if (control != rounds_.end() && control->first != name &&
+                counted(control->second).size() >= rounds_min)
                 std::printf("   x %.2f", median(rounds) / median(counted(control->second)));
             std::printf("\n");
         }

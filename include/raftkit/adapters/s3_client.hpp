@@ -3,7 +3,7 @@
 // later: link `CURL::libcurl`, or -lcurl.
 //
 //   s3_client client({.endpoint = "https://s3.eu-central-1.amazonaws.com", .bucket = "backups",
-//                     .access_key = ..., .secret_key = ..., .region = "eu-central-1"});
+//                     .access_key = key, .secret_key = secret, .region = "eu-central-1"});
 //   object_snapshots store(client, {.prefix = "orders"});
 //
 // Credentials of a role end after some hours. For those set `credentials`, a function that gives

@@ -2,7 +2,7 @@
 // A codec that compresses, over libzstd 1.4 or later: link `-lzstd`.
 //
 //   coded<file_snapshots, codec::zstd> store(file_snapshots("data/snap"));
-//   codec::chain<codec::zstd, codec::sealed<my_cipher>>    compresses, then encrypts
+//   using both = codec::chain<codec::zstd, codec::sealed<my_cipher>>;  // compresses, then encrypts
 //
 // Each chunk by itself: a state in chunks of 256 KiB becomes a little larger than in one piece, and
 // any part of it is read without the rest.

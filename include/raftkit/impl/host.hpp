@@ -99,8 +99,7 @@ struct host {
           here(std::move(from.node), wal(log_options_of(from)),
                tcp_transport(wire_options_of(from)), inner(std::move(machine)),
                store(file_snapshots(from.directory + "/snap")), std::move(rules)) {
-        if constexpr (std::is_same_v<Policies, logged_policies>)
-            first_start.to = &here.policies().observer;
+        first_start.to = added_log(here.policies());
     }
 
     result<bool> begin_with(const std::string& directory) {
@@ -119,6 +118,7 @@ struct host {
             case operation::kind::snapshot:
                 here.snapshot_now(static_cast<snapshot_ticket&>(asked));
                 break;
+            case operation::kind::serving: here.when_serving(asked); break;
             default: here.run(asked); break;
         }
     }

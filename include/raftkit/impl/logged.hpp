@@ -1,28 +1,13 @@
 #pragma once
-// The log of a node that open() made for a program without policies of its own.
+// Logs the first start of a node that open() made.
 
-#include <utility>
+#include <string>
 
 #include <raftkit/node/first_start.hpp>
-#include <raftkit/policy/defaults.hpp>
-#include <raftkit/policy/observe/log_lines.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
-
-struct logged_policies : default_policies {
-    presets::log_lines observer{};
-};
-
-inline logged_policies add_log(node_id self, bool log, default_policies& rules) {
-    using level = presets::log_lines::level;
-    logged_policies made{std::move(rules)};
-    made.observer.id = self;
-    made.observer.shows = log ? level::problems : level::nothing;
-    made.observer.turned_off = "open_options::log = false turns these lines off";
-    return made;
-}
 
 // Before the loop starts.
 template <class Host>

@@ -11,10 +11,6 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-namespace presets {
-class log_lines;
-}
-
 namespace detail {
 
 // Its host owns it from now on.
@@ -30,8 +26,7 @@ struct lent_machine : lent_part {
 result<opened_host> open_lent(open_options& options, const lent_machine& machine,
                               default_policies& policies);
 result<opened_host> open_lent(open_options& options, const lent_machine& machine,
-                              lent_part policies, const policy_calls& how,
-                              presets::log_lines* log = nullptr);
+                              lent_part policies, const policy_calls& how, presets::log_lines* log);
 
 #if !RAFTKIT_BODIES
 template <class Machine>
@@ -53,9 +48,9 @@ result<opened_host> open_host(open_options& options, Machine& machine, Policies&
         static_assert(diagnose_open<Policies>::said);
         static_assert(diagnose_policies<Policies>::said && diagnose_loop<Policies>::said);
         static_assert(diagnose_together<inner, open_store<inner>, Policies>::said);
-        return open_lent(options, lend_machine(machine),
-                         {new Policies(std::move(policies)), &destroy<Policies>},
-                         policy_calls_of<Policies>);
+        auto* const kept = new Policies(std::move(policies));
+        return open_lent(options, lend_machine(machine), {kept, &destroy<Policies>},
+                         policy_calls_of<Policies>, added_log(*kept));
     }
 }
 #endif

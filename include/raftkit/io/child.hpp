@@ -3,7 +3,7 @@
 // shared until somebody writes to them, so that what the child sees stands still.
 //
 //   result<child_output> from = run_in_child([&](child_input& to) { return to.write(bytes); });
-//   from->read(room) ... 0: it has said all
+//   auto got = from->read(room);  // 0: it has said all
 //
 // The child has one thread and this function alone. It may allocate and read memory, but must not
 // wait for anything that another thread was to do: locks that were held when it was made stay held.

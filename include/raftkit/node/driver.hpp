@@ -155,6 +155,8 @@ private:
 
     // requests
     bool take_submissions() noexcept;
+    bool knows_leader() const noexcept;
+    bool holds(const operation& asked) const noexcept;
     void take_nudge() noexcept;
     error refuses(const operation& asked, u64 bytes) const noexcept;
     void refuse(operation& asked, error why, u64 bytes) noexcept;

@@ -1,6 +1,6 @@
 #pragma once
 // One translation unit instantiates a node, the others only name it. In a header:
-//     using kv_node = raftkit::node<...>;
+//     using kv_node = node<wal, tcp_transport, kv_machine, file_snapshots>;
 //     RAFTKIT_EXTERN_NODE(kv_node);
 // and in one .cpp: RAFTKIT_INSTANTIATE_NODE(kv_node); It works because node and driver define their
 // members outside the class: g++ -O2 ignores `extern template` for members that are defined inside.

@@ -1,6 +1,6 @@
 #pragma once
 // Requests that wait for something else than their own entry: reads for a confirmed round, waits
-// for an index, for serving, for the end of a change or a transfer. Lists are intrusive or keep
+// for a leader, an index, serving, the end of a change or a transfer. Lists are intrusive or keep
 // their capacity. Raft context only.
 //
 //   reads of one poll -> one round of the core -> read_ready -> the machine queue
@@ -36,6 +36,12 @@ public:
         while (!asked_.empty() && asked_.front() == nullptr) asked_.pop_front();
         return chain;
     }
+
+    // ---- requests that begin when a leader is known ----
+    void hold(operation& asked) { wait(held_, asked); }
+    bool holds_any() const noexcept { return !held_.empty(); }
+    // Oldest first.
+    detail::lean_vector<operation*> take_held() noexcept { return std::exchange(held_, {}); }
 
     // ---- waits ----
     void wait_applied(applied_wait& asked) { wait(applied_waits_, asked); }
@@ -116,7 +122,7 @@ private:
 
     operation* collected_ = nullptr;
     ring<operation*> asked_{1};  // chains by round; null: answered, or all gone
-    detail::lean_vector<operation*> applied_waits_, serving_waits_;
+    detail::lean_vector<operation*> held_, applied_waits_, serving_waits_;
     detail::lean_vector<leaving_change> leaving_;
     operation* transfer_ = nullptr;
     instant deadline_ = never;
@@ -147,6 +153,13 @@ void requests::sweep(Which&& which, End&& end) {
             }
         }
     };
+    held_.erase_if([&](operation* who) {
+        const errc why = which(*who);
+        if (why == errc::ok || why == errc::stopped) return ends(*who, false);
+        // It may be a proposal, which `timed_out` and `cancelled` never end.
+        end(*who, error{errc::not_leader, 0, "request"});
+        return true;
+    });
     prune(collected_);
     for (u64 round = asked_.first(); round != asked_.end(); ++round) prune(asked_[round]);
     applied_waits_.erase_if([&](operation* who) { return ends(*who, false); });

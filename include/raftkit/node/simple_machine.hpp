@@ -13,6 +13,11 @@
 //       static result<Copy> read(byte_source&);
 //   };
 //
+// With `apply(std::string_view text, const command& entry)` a machine also gets the command's place
+// in the log, `entry.at.index`, and the leader's wall time when it was proposed, `entry.unix_ns`.
+// Both are the same on every member. The time may go back when another member leads, and is 0 in
+// entries from before the machine asked for it.
+//
 // `digest`, `schema` and `reads` of concepts/state_machine.hpp may be there, too. simple_adapter
 // makes a state_machine of it. Copy, its bytes and the restored Copy live side by
 // side for a while: a machine of many gigabytes should be written against
@@ -67,10 +72,33 @@ concept plain_reply = std::is_trivially_copyable_v<Reply> && !std::is_pointer_v<
 template <class Reply>
 concept simple_reply = std::is_void_v<Reply> || text_reply<Reply> || plain_reply<Reply>;
 
+namespace detail {
+
+template <class Machine>
+concept applies_text = requires(Machine& machine, std::string_view text) { machine.apply(text); };
+template <class Machine>
+concept applies_entry = requires(Machine& machine, std::string_view text, const command& entry) {
+    machine.apply(text, entry);
+};
+// A machine that has both forms is given the text alone.
+template <applies_text Machine>
+auto apply_simple(Machine& machine, const command& entry)
+    -> decltype(machine.apply(std::string_view{})) {
+    return machine.apply(as_text(entry.body));
+}
+template <class Machine>
+    requires(!applies_text<Machine> && applies_entry<Machine>)
+auto apply_simple(Machine& machine, const command& entry)
+    -> decltype(machine.apply(std::string_view{}, entry)) {
+    return machine.apply(as_text(entry.body), entry);
+}
+
+}  // namespace detail
+
 template <class Machine>
 concept simple_machine =
-    requires(Machine& machine, std::string_view text) {
-        { machine.apply(text) } -> simple_reply;
+    requires(Machine& machine, const command& entry) {
+        { detail::apply_simple(machine, entry) } -> simple_reply;
         machine.restore(machine.snapshot());
     } && (std::same_as<simple_copy_of<Machine>, std::string> ||
           requires(const simple_copy_of<Machine>& copy, byte_sink& sink, byte_source& source) {
@@ -170,9 +198,9 @@ concept result_like = std::same_as<T, result<std::remove_cvref_t<Value>>>;
     static_assert(fact, "raftkit: " sentence "; see node/simple_machine.hpp")
 template <class M>
 struct diagnose_simple_machine {
-    static constexpr bool applies = requires(M& m, std::string_view text) { m.apply(text); };
-    static constexpr bool replies = requires(M& m, std::string_view text) {
-        { m.apply(text) } -> simple_reply;
+    static constexpr bool applies = applies_text<M> || applies_entry<M>;
+    static constexpr bool replies = requires(M& m, const command& entry) {
+        { detail::apply_simple(m, entry) } -> simple_reply;
     };
     static constexpr bool copies = requires(const M& m) { need_value(m.snapshot()); };
     static constexpr bool restores = requires(M& m) { m.restore(m.snapshot()); };
@@ -227,19 +255,20 @@ public:
     using copy = simple_copy_of<Machine>;
     using image = detail::simple_image;
     using restore_writer = detail::simple_restore_writer;
+    static constexpr bool needs_time = !detail::applies_text<Machine>;
 
     simple_adapter() = default;
     explicit simple_adapter(Machine machine) : machine_(std::move(machine)) {}
 
     void apply(const command& asked, reply_sink& replies) {
-        using reply = decltype(machine_.apply(std::string_view{}));
+        using reply = decltype(detail::apply_simple(machine_, asked));
         if constexpr (std::is_void_v<reply>) {
-            machine_.apply(as_text(asked.body));
+            detail::apply_simple(machine_, asked);
         } else if constexpr (text_reply<reply>) {
-            const reply made = machine_.apply(as_text(asked.body));
+            const reply made = detail::apply_simple(machine_, asked);
             replies.reply(asked.at.index, as_bytes(std::string_view(made)));
         } else {
-            const reply made = machine_.apply(as_text(asked.body));
+            const reply made = detail::apply_simple(machine_, asked);
             replies.reply(asked.at.index, std::as_bytes(std::span(&made, 1)));
         }
     }

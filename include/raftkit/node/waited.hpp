@@ -5,7 +5,7 @@
 //   waited<snapshot_ticket> asked;
 //   asked.deadline = monotonic_now() + seconds(5);
 //   node.snapshot_now(asked);
-//   if (error why = asked.wait()) ...
+//   const error why = asked.wait();
 
 #include <atomic>
 

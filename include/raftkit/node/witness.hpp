@@ -2,8 +2,8 @@
 // A witness: a voter that stores the log and its vote, and no state. Two members with the state and
 // a witness survive the loss of any one of the three, like three members, at the disk of two.
 //
-//   raftkit::open<witness_machine>(options)
-//   node<wal, tcp_transport, witness_machine, metadata_snapshots<file_snapshots>, my_policies>
+//   auto third = raftkit::open<witness_machine>(options);
+//   using of_parts = node<wal, tcp_transport, witness_machine, metadata_snapshots<file_snapshots>>;
 //
 // To the others it is a voter like them; nothing is set there. It serves no read, takes no proposal
 // (`not_leader`, with the leader if that is another one) and sends no snapshot. Its log is cut like

@@ -3,7 +3,9 @@
 // wants to compare. And the default, tuned two ways. A preset takes the place of
 // `default_policies`; what belongs to it among the node's own numbers is written by `set`:
 //
-//   struct rules : presets::braft { ... };      node_options options;  rules::set(options);
+//   struct rules : presets::braft {};
+//   node_options options;
+//   rules::set(options);
 //
 // Only what those systems document or do is set, everything else is as always.
 

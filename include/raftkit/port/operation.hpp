@@ -31,6 +31,9 @@ struct operation {
     operation* next = nullptr;  // owned by whoever queues it
     kind what = kind::job;      // set by the node
     std::atomic<bool> cancel_asked{false};
+    // While no leader is known the node holds it, until `deadline`, instead of refusing it. Not for
+    // propose(span, operation), which can't keep its command.
+    bool waits_for_leader = false;
 
     operation() noexcept = default;
     explicit operation(finish_fn done) noexcept : finish(done) {}

@@ -1,6 +1,7 @@
 #pragma once
 // What is amiss with policies and observers, sentence by sentence: see concepts/diagnose.hpp.
 
+#include <raftkit/concepts/diagnose/misspelt_policy.hpp>
 #include <raftkit/concepts/diagnose/say.hpp>
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/concepts/policies.hpp>
@@ -152,6 +153,11 @@ struct diagnose_policies {
     RAFTKIT_SAY_MEMBER(apply_on, diagnose_executor);
     RAFTKIT_SAY_MEMBER(work_on, diagnose_executor);
     RAFTKIT_SAY_MEMBER(observer, diagnose_observer);
+    RAFTKIT_SAY(!has_misspelt_policy<P>(),
+                "Policies has a policy under a name that no node reads: call it `trigger`, "
+                "`compaction`, `retention`, `throttle`, `conflict`, `corruption`, `observer`, "
+                "`quota` or `archive`",
+                "policies");
     static_assert([] {
         if constexpr (requires(P& p) { p.quota; })
             return diagnose_quota<bare<decltype((std::declval<P&>().quota))>>::said;

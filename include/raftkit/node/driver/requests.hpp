@@ -12,8 +12,15 @@ RAFTKIT_NAMESPACE_BEGIN
 // submission.
 template <class Parts>
 bool driver<Parts>::take_submissions() noexcept {
+    const bool released = requests_.holds_any() && knows_leader();
+    if (released) {
+        for (operation* each : requests_.take_held()) {
+            --parts_.operations;
+            begin(*each);
+        }
+    }
     operation* newest_first = parts_.inbox.take_submitted();
-    if (newest_first == nullptr) return false;
+    if (newest_first == nullptr) return released;
     operation* oldest_first = nullptr;
     while (newest_first != nullptr) {
         operation* older = newest_first->next;
@@ -26,6 +33,19 @@ bool driver<Parts>::take_submissions() noexcept {
         begin(next);
     }
     return true;
+}
+
+// A witness that leads takes no requests, and is about to hand over.
+template <class Parts>
+bool driver<Parts>::knows_leader() const noexcept {
+    return parts_.core && parts_.core->leads() ? !is_witness() : bool(leader());
+}
+
+template <class Parts>
+bool driver<Parts>::holds(const operation& asked) const noexcept {
+    return asked.waits_for_leader && !knows_leader() && !parts_.closing && !fatal_ &&
+           parts_.operations <= parts_.options.operations_max && asked.deadline > parts_.now &&
+           !asked.cancel_asked.load(std::memory_order_relaxed);
 }
 
 // Why a request is not begun, or ok. Every code here says that nothing was or will be executed.
@@ -70,6 +90,7 @@ template <class Parts>
 void driver<Parts>::begin(operation& asked) noexcept {
     if (asked.what == operation::kind::job) return asked.finish(asked, {}, {});
     ++parts_.operations;
+    if (holds(asked)) return requests_.hold(asked);
     u64 bytes = 0;
     if (asked.what == operation::kind::propose) {
         const proposal& wish = static_cast<const proposal&>(asked);

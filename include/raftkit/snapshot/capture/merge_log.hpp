@@ -4,9 +4,9 @@
 // directory and no node. It costs the memory of a second state, and the work of applying twice.
 //
 //   merge_log<my_machine> next;
-//   next.restore(*store.open(n));                  snapshot N
-//   next.apply(entries);  ...                      what is committed behind it, in order
-//   save_job(store, *next.capture(), next.manifest(nonce), ...)         snapshot N+1
+//   result<void> done = next.restore(*store.open(id));  // snapshot N
+//   if (done) done = next.apply(entries);               // what is committed after it, in order
+//   auto image = next.capture();                        // snapshot N+1, with next.manifest(nonce)
 //
 // Blocks; any thread, one at a time.
 

@@ -2,7 +2,8 @@
 // A store whose snapshots go through a codec: smaller, or encrypted (policy/codec).
 //
 //   using snapshots = coded<file_snapshots, codec::zero_runs>;
-//   coded<file_snapshots, codec::zstd, codec::zero_runs>      writes by the first, reads both
+//   // Writes by the first, reads both.
+//   using changing = coded<file_snapshots, codec::zstd, codec::zero_runs>;
 //
 //   plain chunk ──codec.encode──▶ store inside ──codec.decode──▶ plain chunk
 //

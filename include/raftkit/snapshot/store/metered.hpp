@@ -4,7 +4,7 @@
 //
 //   metered store(file_snapshots("data/snap"));
 //   const auto meter = store.meter();               // the node gets the store, you keep the meter
-//   meter->of(store_call::publish).slowest
+//   const duration slowest = meter->of(store_call::publish).slowest;
 //
 // Deprecated: the node's policy `observer` hears of every save, transfer and restore, with its
 // bytes and its time; `raftkit::counters` counts them.

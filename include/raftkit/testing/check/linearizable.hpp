@@ -9,7 +9,7 @@
 //   static state initial();
 //   static bool step(const state&, const input&, const output*, state& into);
 //       // may this happen now, with this answer (null: any)? If so, `into` is what it leads to
-//   static u64 hash(const state&) noexcept;       and operator== of state.
+//   static u64 hash(const state&) noexcept;  // and operator== of state.
 //
 // An operation whose outcome is unknown may take effect at any time after it began, or never.
 

@@ -2,7 +2,7 @@
 // What every ObjectClient must do, checkable for any client and any test framework:
 //
 //   conform::check_object_client(client, "a-prefix-of-its-own/",
-//                                [](const char* name, bool ok, const char* why) { ... });
+//                                [](const char* name, bool ok, const char* why) {});
 //
 // It leaves nothing in the bucket. One check, one sentence, one reason to fail.
 

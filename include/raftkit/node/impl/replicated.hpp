@@ -1,14 +1,31 @@
 #pragma once
 // What a handle of open() does for every machine.
 
-#include <algorithm>
-
 #include <raftkit/node/first_start.hpp>
-#include <raftkit/open.hpp>
+#include <raftkit/node/replicated.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
+
+RAFTKIT_INLINE async_command::async_command(finish_fn end, void* host, const host_calls& calls,
+                                            std::string_view text)
+    : proposal(end), host_(host), calls_(&calls), text_(text) {}
+RAFTKIT_INLINE async_command::async_command(async_command&& other) noexcept
+    : proposal(other.finish),
+      host_(other.host_),
+      calls_(other.calls_),
+      text_(std::move(other.text_)) {}
+
+RAFTKIT_INLINE void async_command::submit(duration patience) noexcept {
+    command = as_bytes(text_);
+    deadline = monotonic_now() + patience;
+    calls_->submit(host_, *this, kind::propose);
+}
+
+RAFTKIT_INLINE error async_command::explained(error why) const noexcept {
+    return why.code == errc::not_leader ? explain_first_start(why, calls_->status(host_)) : why;
+}
 
 template <class Request>
 error node_handle::wait_for(waited<Request>& asked, operation::kind what) noexcept {
@@ -18,7 +35,8 @@ error node_handle::wait_for(waited<Request>& asked, operation::kind what) noexce
     return asked.wait();
 }
 
-// Again and again, as long as nobody leads to whom it could have been said.
+// The node holds requests while no leader is known. What it refuses as too early all the same, such
+// as a read whose leader stepped down meanwhile, is submitted again.
 template <class Once>
 error node_handle::try_until(instant deadline, Once once) {
     for (error before;;) {
@@ -39,6 +57,7 @@ RAFTKIT_INLINE result<std::string> node_handle::call(std::string_view command, d
         waited<proposal> asked;
         asked.command = as_bytes(command);
         asked.deadline = deadline;
+        asked.waits_for_leader = true;
         asked.with = &reply;
         asked.at_end = [](waited<proposal>& self, byte_span bytes) noexcept {
             *static_cast<std::string*>(self.with) = as_text(bytes);
@@ -49,15 +68,53 @@ RAFTKIT_INLINE result<std::string> node_handle::call(std::string_view command, d
     return reply;
 }
 
+RAFTKIT_INLINE error node_handle::wait_until_serving(instant deadline, node_id& leader) noexcept {
+    struct question {
+        const node_handle* node;
+        node_id* leader;
+    } with{this, &leader};
+    waited<operation> asked;
+    asked.deadline = deadline;
+    asked.waits_for_leader = true;
+    asked.with = &with;
+    asked.at_end = [](waited<operation>& self, byte_span) noexcept {
+        const question& mine = *static_cast<question*>(self.with);
+        *mine.leader = mine.node->leader();
+        if (!self.how && !*mine.leader) self.how = {errc::not_leader, 0, "request"};
+    };
+    return wait_for(asked, operation::kind::serving);
+}
+
+RAFTKIT_INLINE result<node_id> node_handle::wait_for_leader(any_duration patience) {
+    const instant deadline = monotonic_now() + patience;
+    node_id found;
+    error why = try_until(deadline, [&] { return wait_until_serving(deadline, found); });
+    if (!why) return found;
+    const node_status now = status();
+    // With little patience the node refuses the wait as late, whatever it knows.
+    if (why.code == errc::timed_out) {
+        if (now.leader && now.phase == node_phase::serving) return now.leader;
+        why = {now.leader ? errc::not_started : errc::not_leader, 0, "request"};
+    }
+    return explain_first_start(why, now);
+}
+
 RAFTKIT_INLINE error node_handle::wait_for_read(
     duration patience, void (*at_end)(waited<operation>&, byte_span) noexcept, void* with) {
     const instant deadline = monotonic_now() + patience;
-    const error why = try_until(deadline, [&] {
+    const auto read = [&] {
         waited<operation> asked;
         asked.deadline = deadline;
+        asked.waits_for_leader = true;
         asked.with = with;
         asked.at_end = at_end;
         return wait_for(asked, operation::kind::read);
+    };
+    const error why = try_until(deadline, [&] {
+        const error first = read();
+        node_id unused;
+        return first.code != errc::not_started || wait_until_serving(deadline, unused) ? first
+                                                                                       : read();
     });
     return why ? explain_first_start(why, status()) : why;
 }
@@ -106,17 +163,6 @@ RAFTKIT_INLINE result<snapshot_id> node_handle::snapshot(duration patience) {
     asked.deadline = monotonic_now() + patience;
     if (const error why = wait_for(asked, operation::kind::snapshot)) return why;
     return asked.id;
-}
-
-RAFTKIT_INLINE void list_members(open_options& options) {
-    if (options.node.bootstrap || options.node.who.cluster != 0 || options.addresses.empty())
-        return;
-    configuration all;
-    for (const auto& [id, address] : options.addresses)
-        all.members.push_back({id, member_role::voter, member_role::none, 0, address});
-    std::sort(all.members.begin(), all.members.end(),
-              [](const member& a, const member& b) { return a.id < b.id; });
-    options.node.bootstrap = std::move(all);
 }
 
 }  // namespace detail

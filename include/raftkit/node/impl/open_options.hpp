@@ -1,0 +1,47 @@
+#pragma once
+// How the options of open() are filled in.
+
+#include <algorithm>
+
+#include <raftkit/node/open_options.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+RAFTKIT_INLINE open_options& open_options::self(u64 id) noexcept {
+    node.who.self = {id};
+    return *this;
+}
+RAFTKIT_INLINE open_options& open_options::member(u64 id, std::string_view address) {
+    addresses.emplace_back(node_id{id}, address);
+    return *this;
+}
+RAFTKIT_INLINE open_options& open_options::data_in(std::string_view path) {
+    directory = path;
+    return *this;
+}
+
+namespace detail {
+
+RAFTKIT_INLINE void list_members(open_options& options) {
+    if (options.node.bootstrap || options.node.who.cluster != 0 || options.addresses.empty())
+        return;
+    configuration all;
+    for (const auto& [id, address] : options.addresses)
+        all.members.push_back({id, member_role::voter, member_role::none, 0, address});
+    std::sort(all.members.begin(), all.members.end(),
+              [](const member& a, const member& b) { return a.id < b.id; });
+    options.node.bootstrap = std::move(all);
+}
+
+RAFTKIT_INLINE logged_policies add_log(node_id self, bool log, default_policies& rules) {
+    using level = presets::log_lines::level;
+    logged_policies made{std::move(rules)};
+    made.observer.id = self;
+    made.observer.shows = log ? level::problems : level::nothing;
+    made.observer.turned_off = "open_options::log = false turns these lines off";
+    return made;
+}
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,49 @@
+#pragma once
+// A reply's bytes as the type that the machine's `apply` returned: simple_adapter in reverse.
+
+#include <cstring>
+#include <string>
+
+#include <raftkit/node/simple_machine.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+// Text is returned as a std::string, because a view would point into the machine. So are the bytes
+// that a state_machine gives its reply_sink.
+template <class Machine>
+struct reply_type {
+    using type = std::string;
+};
+template <simple_machine Machine>
+    requires(!state_machine<Machine>)
+struct reply_type<Machine> {
+    using returned =
+        decltype(detail::apply_simple(std::declval<Machine&>(), std::declval<command>()));
+    using type = std::conditional_t<text_reply<returned>, std::string, std::remove_cv_t<returned>>;
+};
+template <class Machine>
+using reply_of = typename reply_type<Machine>::type;
+
+template <class Reply>
+result<Reply> decode_reply(error how, byte_span bytes) {
+    if constexpr (std::is_void_v<Reply>) {
+        // The command was executed, and there was no reply to lose.
+        return how.code == errc::reply_lost ? error{} : how;
+    } else if constexpr (std::is_same_v<Reply, std::string>) {
+        if (how) return how;
+        return std::string(as_text(bytes));
+    } else {
+        if (how) return how;
+        // Replies never cross the wire: this process's own machine wrote these bytes.
+        RAFTKIT_ASSERT(bytes.size() == sizeof(Reply));
+        unsigned char copy[sizeof(Reply)];
+        std::memcpy(copy, bytes.data(), sizeof(Reply));
+        return __builtin_bit_cast(Reply, copy);
+    }
+}
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

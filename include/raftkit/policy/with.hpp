@@ -1,0 +1,74 @@
+#pragma once
+// Policies without a struct of one's own. Each argument replaces the default of its kind, in any
+// order; there is no member name to misspell:
+//
+//   auto mine = presets::with(trigger::entries{10'000}, retention::newest{3});
+//
+// An executor becomes `work_on`. For open() the same is open_options::with().
+
+#include <utility>
+
+#include <raftkit/concepts/policy_kind.hpp>
+#include <raftkit/policy/defaults.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+// `Base`, with one member declared again.
+template <unsigned Kind, class Base, class Policy>
+struct overriding;
+#define RAFTKIT_OVERRIDING(name)                                \
+    template <class Base, class Policy>                         \
+    struct overriding<policy_kind::name, Base, Policy> : Base { \
+        Policy name;                                            \
+    }
+RAFTKIT_OVERRIDING(trigger);
+RAFTKIT_OVERRIDING(compaction);
+RAFTKIT_OVERRIDING(retention);
+RAFTKIT_OVERRIDING(throttle);
+RAFTKIT_OVERRIDING(conflict);
+RAFTKIT_OVERRIDING(corruption);
+RAFTKIT_OVERRIDING(work_on);
+RAFTKIT_OVERRIDING(observer);
+RAFTKIT_OVERRIDING(quota);
+RAFTKIT_OVERRIDING(archive);
+#undef RAFTKIT_OVERRIDING
+
+template <unsigned Given = 0, class Base>
+Base override_policies(Base base) {
+    return base;
+}
+template <unsigned Given = 0, class Base, class Policy, class... More>
+auto override_policies(Base base, Policy policy, More... more) {
+    constexpr unsigned kind = policy_kinds<Policy>();
+    constexpr bool ambiguous = (kind & (kind - 1)) != 0;
+    static_assert(kind != 0,
+                  "raftkit: an argument of with() is no policy: compare its member's name, "
+                  "signature and noexcept with concepts/policies.hpp");
+    static_assert(!ambiguous,
+                  "raftkit: an argument of with() is a policy of two kinds: name it as a member of "
+                  "a struct that derives from default_policies");
+    static_assert((kind & Given) == 0,
+                  "raftkit: with() has two policies of one kind: combine them, as by "
+                  "trigger::any_of or tee");
+    if constexpr (kind == 0 || ambiguous) {
+        return base;  // no second error after the sentence
+    } else {
+        return detail::override_policies<Given | kind>(
+            overriding<kind, Base, Policy>{std::move(base), std::move(policy)}, std::move(more)...);
+    }
+}
+
+}  // namespace detail
+
+namespace presets {
+
+template <class Base = default_policies, class... Policy>
+auto with(Policy... each) {
+    return raftkit::detail::override_policies(Base{}, std::move(each)...);
+}
+
+}  // namespace presets
+
+RAFTKIT_NAMESPACE_END

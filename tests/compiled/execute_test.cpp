@@ -1,0 +1,231 @@
+// The handle of open(): typed replies, waiting for a leader, callbacks and coroutines. On the compiled
+// part, where a machine more is not a whole node more to compile.
+
+#include <doctest/doctest.h>
+
+#include <future>
+
+#include <raftkit/coroutine.hpp>
+
+#include <node/support/loop_cluster.hpp>
+#include <support/errors_read.hpp>
+
+using namespace node_tests;
+using namespace std::chrono_literals;
+
+namespace {
+
+struct text_state {
+    std::string all;
+    std::string snapshot() const { return all; }
+    void restore(std::string&& copy) { all = std::move(copy); }
+};
+struct gives_view : text_state {
+    std::string_view apply(std::string_view word) { return all += word; }
+};
+struct gives_size : text_state {
+    std::size_t apply(std::string_view word) { return (all += word).size(); }
+};
+struct gives_nothing : text_state {
+    void apply(std::string_view word) { all += word; }
+};
+struct receipt {
+    explicit receipt(const command& entry) : index(entry.at.index.value), time(entry.unix_ns) {}
+    u64 index;
+    i64 time;
+};
+struct gives_receipt : text_state {
+    receipt apply(std::string_view, const command& entry) {
+        all += std::to_string(entry.unix_ns);
+        return receipt(entry);
+    }
+};
+
+class group {
+public:
+    explicit group(u64 count) {
+        small_.segment_bytes = 1u << 20;
+        shared_.storage = &small_;
+        shared_.log = false;
+        shared_.node.heartbeat_interval = 50ms;
+        shared_.node.election_timeout_min = 500ms;
+        shared_.node.election_timeout_max = 1s;
+        shared_.node.check_quorum = false;
+        for (u64 id = 1; id <= count; ++id) shared_.member(id, free_address());
+    }
+    open_options options(u64 id) const {
+        open_options made = shared_;
+        if (id != 1) {  // node 1 wins
+            made.node.election_timeout_min = 10s;
+            made.node.election_timeout_max = 15s;
+        }
+        return made.self(id).data_in(files_.path + "/" + std::to_string(id));
+    }
+
+private:
+    directory files_;
+    wal_options small_;
+    open_options shared_;
+};
+
+struct detached {
+    struct promise_type {
+        detached get_return_object() { return {}; }
+        std::suspend_never initial_suspend() { return {}; }
+        std::suspend_never final_suspend() noexcept { return {}; }
+        void return_void() {}
+        void unhandled_exception() { std::abort(); }
+    };
+};
+
+using sized = result<std::size_t>;
+
+detached repeat(replicated<gives_size>& node, int times, std::promise<sized> last) {
+    sized reply = std::size_t{0};
+    for (int i = 0; i < times; ++i) reply = co_await node.async_execute(std::string(40, 'x'), 20s);
+    last.set_value(reply);
+}
+sized repeated(replicated<gives_size>& node, int times) {
+    std::promise<sized> last;
+    std::future<sized> end = last.get_future();
+    repeat(node, times, std::move(last));
+    return end.get();
+}
+
+struct hand_back {
+    std::promise<std::coroutine_handle<>> waiter;
+    void operator()(std::coroutine_handle<> next) { waiter.set_value(next); }
+};
+detached resume_by(replicated<gives_size>& node, hand_back& scheduler, std::size_t& reply) {
+    auto made = node.async_execute(std::string(40, 'x'), 20s, &scheduler);
+    auto moved = std::move(made);
+    reply = (co_await moved).value_or(1u);
+}
+
+}  // namespace
+
+TEST_CASE("execute() gives what apply returns") {
+    const group a(1), b(1), c(1);
+    const result<std::string> text = open<gives_view>(a.options(1))->execute("word", 20s);
+    CHECK(text.value() == "word");
+    const sized number = open<gives_size>(b.options(1))->execute("word", seconds(20));
+    CHECK(number.value() == 4);
+    auto node = open<gives_nothing>(c.options(1)).value();
+    const result<void> nothing = node.execute("word", std::chrono::hours::max());
+    CHECK(nothing.has_value());
+    CHECK(node.read([](const text_state& now) { return now.all; }, 20s).value() == "word");
+    node.stop();
+    CHECK(node.execute("more", 20s).error().code == errc::stopped);
+}
+
+TEST_CASE("a lost reply is an error only where there was one") {
+    CHECK(raftkit::detail::decode_reply<void>({errc::reply_lost}, {}).has_value());
+    CHECK(raftkit::detail::decode_reply<int>({errc::reply_lost}, {}).why().code ==
+          errc::reply_lost);
+}
+
+TEST_CASE("a machine that asks gets index and time of a command, and the same in a replay") {
+    const group one(1);
+    open_options options = one.options(1);
+    options.node.close_timeout = 0s;  // no snapshot: the next start replays
+    const i64 before = unix_ns();
+    std::string times;
+    {
+        auto node = open<gives_receipt>(options).value();
+        const receipt first = node.execute("", 20s).value();
+        REQUIRE(node.reconfigure(options.node));
+        const receipt second = node.execute("", 20s).value();
+        CHECK(second.index == first.index + 1);
+        CHECK((before <= first.time && first.time <= second.time && second.time <= unix_ns()));
+        times = std::to_string(first.time) + std::to_string(second.time);
+    }
+    auto node = open<gives_receipt>(options).value();
+    CHECK(node.read([](const text_state& now) { return now.all; }, 20s).value() == times);
+}
+
+TEST_CASE("commands wait for the election, and keep their order") {
+    const group two(2);
+    std::vector<std::size_t> replies;
+    auto first = open<gives_size>(two.options(1)).value();
+    CHECK(!first.leader());
+    for (const char* word : {"a", "bb", "cccc"})
+        first.execute(word, 20s, [&](sized reply) { replies.push_back(reply.value_or(0u)); });
+    REQUIRE(first.members(20s));  // the loop has taken the three
+    auto second = open<gives_size>(two.options(2)).value();
+    CHECK(second.wait_for_leader(20s).value() == node_id{1});
+    CHECK(second.leader() == node_id{1});
+    CHECK(first.execute("", 20s).value() == 7);
+    CHECK(replies == std::vector<std::size_t>{1, 3, 7});
+    const error refused = second.execute("d", 20s).error();
+    CHECK((refused.code == errc::not_leader && refused.detail == 1));
+}
+
+TEST_CASE("without a leader a wait ends at its deadline, at the node's limit or at its stop") {
+    const group two(2);
+    open_options options = two.options(1);
+    options.node.operations_max = 1;
+    std::promise<error> late, stopped, surplus;
+    auto node = open<gives_size>(options).value();
+    REQUIRE(node.members(20s));
+    const error nobody = node.wait_for_leader(300ms).error();
+    CHECK(nobody.code == errc::not_leader);
+    CHECK(to_string(nobody).find("waits for node 2") != std::string::npos);
+    CHECK(node.wait_for_leader(0s).error().code == errc::not_leader);
+    node.execute("a", 300ms, [&](sized reply) { late.set_value(reply.error()); });
+    CHECK(to_string(late.get_future().get()) == to_string(nobody));
+    node.execute("b", 1h, [&](sized reply) { stopped.set_value(reply.error()); });
+    node.execute("c", 1h, [&](sized reply) { surplus.set_value(reply.error()); });
+    CHECK(surplus.get_future().get().code == errc::busy);
+    node.stop();
+    CHECK(stopped.get_future().get().code == errc::stopped);
+}
+
+TEST_CASE("every call of the handle takes a std::chrono duration") {
+    const group two(2);
+    std::promise<std::string> told;
+    auto node = open<gives_view>(two.options(1)).value();
+    auto other = open<gives_view>(two.options(2)).value();
+    CHECK(node.call("a", 20s).value() == "a");
+    node.call("b", 20s, [&](error, std::string_view reply) { told.set_value(std::string(reply)); });
+    CHECK(told.get_future().get() == "ab");
+    CHECK(node.wait_for_leader(0s).value() == node_id{1});
+    CHECK(node.snapshot(20s).has_value());
+    configuration outdated = node.members(20.5s).value();
+    outdated.index = {99};
+    CHECK(node.change_members(outdated, 1min).error().code == errc::invalid_change);
+    CHECK(other.transfer({1}, 20s).error().code == errc::not_leader);
+}
+
+TEST_CASE("policies of with() are in force, and the log stays") {
+    const group one(1);
+    open_options options = one.options(1);
+    options.log = true;
+    const testing_support::errors_read said;
+    auto node = open<gives_size>(options.with(trigger::entries{1})).value();
+    for (int i = 0; i < 5'000 && node.status().snapshots_saved == 0; ++i)
+        REQUIRE(node.execute("a", 20s));
+    CHECK(node.status().snapshots_saved > 0);
+    CHECK(said.text().find("first start") != std::string::npos);
+}
+
+TEST_CASE("co_await gives the reply, and a stopped node's refusals don't deepen the stack") {
+    const group one(1);
+    auto node = open<gives_size>(one.options(1)).value();
+    CHECK(repeated(node, 50).value() == 2'000);
+    node.stop();
+    CHECK(repeated(node, 100'000).error().code == errc::stopped);
+}
+
+TEST_CASE("a coroutine waits for the election, and goes on where its scheduler says") {
+    const group two(2);
+    hand_back scheduler;
+    auto handed = scheduler.waiter.get_future();
+    std::size_t reply = 0;
+    auto first = open<gives_size>(two.options(1)).value();
+    resume_by(first, scheduler, reply);
+    auto second = open<gives_size>(two.options(2)).value();
+    REQUIRE((handed.wait_for(30s) == std::future_status::ready));
+    CHECK(reply == 0);
+    handed.get().resume();
+    CHECK(reply == 40);
+}

@@ -1,0 +1,90 @@
+#include <raftkit/policy/with.hpp>
+
+#include <doctest/doctest.h>
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include <raftkit/concepts/diagnose/misspelt_policy.hpp>
+#include <raftkit/policy/snapshot_quota.hpp>
+
+using namespace raftkit;
+
+namespace {
+
+struct counts_commits {
+    int seen = 0;
+    void on(const committed&) noexcept { ++seen; }
+};
+struct some_archive {
+    int store = 0;
+    duration every{};
+    u64 piece_bytes = 0;
+};
+
+template <class T, class Base = default_policies>
+struct extra : Base {
+    int before = 0;
+    T other{};
+    std::string after{};
+};
+struct overrides : default_policies {
+    trigger::entries spare{}, trigger{};
+};
+struct refers : default_policies {
+    counts_commits kept{};
+    counts_commits& observer = kept;
+};
+struct inherits_typo : extra<retention::newest> {};
+
+template <class Policies>
+constexpr bool misspelt = raftkit::detail::has_misspelt_policy<Policies>();
+
+}  // namespace
+
+TEST_CASE("with() puts each policy in the place of its kind, and keeps the other defaults") {
+    const auto mine = presets::with(retention::newest{7}, counts_commits{3}, trigger::entries{11},
+                                    throttle::none{}, compaction::to_snapshot{}, inline_executor{},
+                                    corruption::repair{}, some_archive{5}, snapshot_quota{});
+    CHECK(policies<std::remove_const_t<decltype(mine)>>);
+    CHECK(mine.retention.count == 7);
+    CHECK(mine.trigger.count == 11);
+    CHECK(mine.observer.seen == 3);
+    CHECK(mine.archive.store == 5);
+    CHECK(std::is_same_v<decltype(mine.quota), snapshot_quota>);
+    CHECK(std::is_same_v<decltype(mine.throttle), throttle::none>);
+    CHECK(std::is_same_v<decltype(mine.compaction), compaction::to_snapshot>);
+    CHECK(std::is_same_v<decltype(mine.corruption), corruption::repair>);
+    CHECK(std::is_same_v<decltype(mine.work_on), inline_executor>);
+    CHECK(std::is_same_v<decltype(mine.apply_on), on_loop>);
+    CHECK(std::is_same_v<decltype(presets::with<manual_policies>().apply_on), inline_executor>);
+    CHECK_FALSE(misspelt<std::remove_const_t<decltype(mine)>>);
+}
+
+TEST_CASE("a policy under another name is noticed, of every kind and in every base") {
+    CHECK(misspelt<extra<trigger::standard>>);
+    CHECK(misspelt<extra<compaction::trailing, manual_policies>>);
+    CHECK(misspelt<extra<throttle::none>>);
+    CHECK(misspelt<extra<conflict::install_cancels_save>>);
+    CHECK(misspelt<extra<corruption::repair>>);
+    CHECK(misspelt<extra<counts_commits>>);
+    CHECK(misspelt<extra<snapshot_quota>>);
+    CHECK(misspelt<extra<some_archive>>);
+    CHECK(misspelt<extra<trigger::entries, overrides>>);
+    CHECK(misspelt<inherits_typo>);
+}
+
+TEST_CASE("policies may have other members") {
+    CHECK_FALSE(misspelt<manual_policies>);
+    CHECK_FALSE(misspelt<overrides>);
+    CHECK_FALSE(misspelt<refers>);
+    CHECK_FALSE(misspelt<extra<thread_executor>>);
+    CHECK_FALSE(misspelt<extra<counts_commits*>>);
+    CHECK_FALSE(misspelt<extra<std::shared_ptr<counts_commits>>>);
+    CHECK_FALSE(misspelt<extra<std::optional<int>>>);
+    CHECK_FALSE(misspelt<extra<std::function<void()>>>);
+    CHECK_FALSE(misspelt<extra<std::atomic<int>>>);
+    CHECK_FALSE(misspelt<extra<char[100]>>);
+}
