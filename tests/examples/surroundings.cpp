@@ -64,6 +64,14 @@ void lends(const open_options& options, std::string text) {
 #include <example/include/raftkit/policy/observe/lent.hpp>
 }
 
+void opens() {
+#include <example/include/raftkit/node/open_options.hpp>
+}
+
+void overrides() {
+#include <example/include/raftkit/policy/with.hpp>
+}
+
 void writes_lines() {
 #include <example/include/raftkit/policy/observe/log_lines.hpp>
 }

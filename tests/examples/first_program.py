@@ -1,0 +1,82 @@
+"""Follows examples/first_program.md in an empty directory: its program, its commands, and the ways to break it.
+Only the ports are others.
+
+first_program.py PROJECT_DIRECTORY
+"""
+
+import contextlib
+import os
+import pathlib
+import random
+import re
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+
+
+def with_free_ports(program):
+    """Below the ports that the system hands out: it could give those away while the program compiles."""
+    ports = iter(random.sample(range(7100, 9000), 100))
+
+    def free_port(_):
+        for port in ports:
+            with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+                return str(port)
+        sys.exit("no free port on 127.0.0.1 between 7100 and 9000")
+
+    return re.sub(r"(?<=127\.0\.0\.1:)\d+", free_port, program)
+
+
+def follow(work, start, shell):
+    def type_in(line):
+        print(line, file=shell.stdin, flush=True)
+
+    def taken():
+        return re.findall(r"^node (\d) took ticket (\d+)\n", (work / "said").read_text(), re.M)
+
+    def wait_for(what, holds):
+        deadline = time.monotonic() + 60
+        while not holds():
+            if time.monotonic() > deadline:
+                sys.exit(f"no {what} within a minute; the nodes took {taken()}")
+            time.sleep(0.05)
+
+    type_in(start)
+    wait_for("ticket", taken)
+    leader = taken()[-1][0]
+    type_in(f"kill -9 %{leader}")
+    wait_for("ticket of another node", lambda: taken()[-1][0] != leader)
+    type_in("kill $(jobs -p); wait; touch stopped")
+    wait_for("end of the nodes", (work / "stopped").exists)
+    before = len(taken())
+    type_in(start)
+    wait_for("ticket after the restart", lambda: len(taken()) > before)
+    numbers = [int(number) for _, number in taken()]
+    if numbers != sorted(set(numbers)):
+        sys.exit(f"the tickets don't rise: {taken()}")
+
+
+def main(project):
+    page = pathlib.Path(project, "examples/first_program.md").read_text(encoding="utf-8")
+    program, commands = (re.search(rf"^```{kind}\n(.*?)^```$", page, re.M | re.S).group(1) for kind in ("cpp", "sh"))
+    build, start = commands.splitlines()
+    with tempfile.TemporaryDirectory() as name, open(f"{name}/said", "a") as said:
+        work = pathlib.Path(name)
+        (work / "raftkit").symlink_to(os.path.abspath(project))
+        (work / "tickets.cpp").write_text(with_free_ports(program))
+        subprocess.run(build, shell=True, cwd=work, check=True)
+        with subprocess.Popen("bash", cwd=work, stdin=subprocess.PIPE, stdout=said, text=True,
+                              start_new_session=True) as shell:
+            try:
+                follow(work, start, shell)
+                shell.communicate("kill $(jobs -p); wait\n", timeout=60)
+            finally:
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(shell.pid, signal.SIGKILL)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
