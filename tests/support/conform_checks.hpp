@@ -10,6 +10,8 @@
 #include <span>
 #include <string>
 
+#include <raftkit/testing/conform/report.hpp>
+
 namespace conform_support {
 
 // conform::check_x(places, each_check);
@@ -27,9 +29,9 @@ inline std::string listed(const names& all) {
 
 // What a suite asked, and what a part did wrong.
 struct findings {
-    names asked, broken;
+    names asked, broken, skipped;
     void operator()(const char* name, bool ok, const char*) {
-        asked.insert(name);
+        (raftkit::conform::is_not_checked(name) ? skipped : asked).insert(name);
         if (!ok) broken.insert(name);
     }
 };
