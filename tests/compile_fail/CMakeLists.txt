@@ -1,7 +1,8 @@
 # Code that must not compile, and the sentence that must say why. Every *.cpp here begins with
 #   // expect: the sentence, or a part of it
 # (several such lines: all are wanted) and has a cure under #ifdef FIXED, which must compile. So a
-# case can neither pass on a typo nor outlive the rule that it shows.
+# case can neither pass on a typo nor outlive the rule that it shows. A case that begins with
+# "// warning: " instead must compile even under -Werror, and print the sentence until it is cured.
 
 find_program(RAFTKIT_GCC NAMES g++-12 g++)
 find_program(RAFTKIT_CLANG NAMES clang++-16 clang++)
@@ -53,3 +54,8 @@ if(RAFTKIT_GCC)
             PASS_REGULAR_EXPRESSION "${complaint}")
     endforeach()
 endif()
+
+# The sentences point to concepts/replacing.md, whose signatures must be those of the concepts.
+add_test(NAME concepts/replacing COMMAND python3 "${PROJECT_SOURCE_DIR}/tests/concepts/replacing.py"
+    "${CMAKE_CXX_COMPILER}" "${PROJECT_SOURCE_DIR}/include")
+set_tests_properties(concepts/replacing PROPERTIES LABELS concepts TIMEOUT 120)

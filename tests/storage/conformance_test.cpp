@@ -12,7 +12,9 @@
 #include <raftkit/testing/sim/disk.hpp>
 
 #include <support/conform_checks.hpp>
+#include <support/counted_places.hpp>
 #include <support/crooked_storage.hpp>
+#include <support/example_defects.hpp>
 #include <support/sanitizer.hpp>
 
 using namespace raftkit;
@@ -180,7 +182,7 @@ TEST_CASE("memory storage does what a storage must do") {
 
 TEST_CASE("the WAL does what a storage must do, all in one thread") {
     // known bug 70
-    mortal_places places;
+    conform_support::counted_places<mortal_places> places;
     conform::check_storage(places, each_check);
 }
 
@@ -198,10 +200,12 @@ TEST_CASE("the WAL does what a storage must do, on the files of the operating sy
 TEST_CASE("what is wrong about a storage is caught by name" *
           doctest::skip(RAFTKIT_TEST_SANITIZED)) {
     conform_support::check_each_is_caught(
-        crooked_cases, [](conform_support::storage_defect how, auto& report) {
+        crooked_cases,
+        [](conform_support::storage_defect how, auto& report) {
             crooked_places places{how, {}};
             conform::check_storage(places, [&report](const char* name, bool ok, const char* why) {
                 report(name, ok, why);
             });
-        });
+        },
+        conform_support::catchers_of(conform_support::ledger_cases));
 }

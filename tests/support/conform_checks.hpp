@@ -43,10 +43,18 @@ struct defect_case {
     const char* caught_by;  // the check that is there for it
 };
 
+template <class Defect, std::size_t Count>
+names catchers_of(const defect_case<Defect> (&cases)[Count]) {
+    names all;
+    for (const defect_case<Defect>& each : cases) all.insert(each.caught_by);
+    return all;
+}
+
 // `run(defect, findings&)` takes a part with that defect through the suite. `Defect{}` is the part
-// without any, which must conform: otherwise a defect may be caught for another reason.
+// without any, which must conform: otherwise a defect may be caught for another reason. Returns
+// the checks that no defect failed.
 template <class Defect, std::size_t Count, class Run>
-void check_each_is_caught(const defect_case<Defect> (&cases)[Count], Run run) {
+names check_defects(const defect_case<Defect> (&cases)[Count], Run run) {
     findings sound;
     run(Defect{}, sound);
     CHECK_MESSAGE(sound.broken.empty(), "the sound part breaks:", listed(sound.broken));
@@ -62,6 +70,14 @@ void check_each_is_caught(const defect_case<Defect> (&cases)[Count], Run run) {
     }
     names idle;
     std::ranges::set_difference(sound.asked, caught, std::inserter(idle, idle.end()));
+    return idle;
+}
+// The same, and every check must fail for some defect, unless another test makes it fail.
+template <class Defect, std::size_t Count, class Run>
+void check_each_is_caught(const defect_case<Defect> (&cases)[Count], Run run,
+                          const names& elsewhere = {}) {
+    names idle = check_defects(cases, run);
+    for (const std::string& each : elsewhere) idle.erase(each);
     CHECK_MESSAGE(idle.empty(), "no broken part fails:", listed(idle));
 }
 

@@ -11,6 +11,9 @@
 // - The first failure is the last word: nothing behind it is acknowledged.
 // - A load is answered once: `compacted` at or below the base, `not_found` above the end, else at
 //   least one entry, whatever its bound. After close() nothing is posted.
+// - What becomes durable after persist() or flush() has returned is posted: nobody asks again.
+//
+// replacing.md describes every member, the optional ones too.
 
 #include <concepts>
 
@@ -41,6 +44,53 @@ concept storage_compact = requires(S& s, const log_base& upto) {
 template <class S>
 concept storage_close = requires(S& s) {  // no post after it returns
     { s.close() } noexcept -> gives_nothing;
+};
+
+// Optional members. Each concept accepts whatever a node can call and use. Assert those that you
+// mean to have, and no misspelling goes unnoticed.
+template <class T>
+concept gives_truth = std::constructible_from<bool, T>;
+template <class R>
+concept scrub_reader = requires(std::remove_cvref_t<R>& r) {
+    { r.step() } -> std::convertible_to<result<log_scrubbed>>;
+};
+template <class S>
+concept storage_flush = requires(S& s) {
+    { s.flush() } -> std::convertible_to<persisted>;
+};
+template <class S>
+concept storage_flush_waits = requires(S& s) {
+    { s.flush_waits() } -> std::convertible_to<bool>;
+};
+template <class S>
+concept storage_tick = requires(S& s, instant now) {
+    { s.tick(now) } -> std::convertible_to<instant>;
+};
+template <class S>
+concept storage_ready_for = requires(S& s, u64 bytes) {
+    { s.ready_for(bytes) } -> gives_truth;
+};
+template <class S>
+concept storage_batches_max = requires(S& s) { s.batches_max(u32{}); };
+template <class S>
+concept storage_prepare_failures = requires(S& s) {
+    { s.prepare_failures() } -> std::convertible_to<u64>;
+};
+template <class S>
+concept storage_stored_identity = requires(S& s) {
+    { s.stored_identity() } -> std::convertible_to<result<identity>>;
+};
+template <class S>
+concept storage_locate = requires(S& s, damage& found) { s.locate(found); };
+template <class S>
+concept storage_repair = requires(S& s, const identity& who) {
+    {
+        s.repair(who, completion_port{}, nullptr, index_t{})
+    } -> std::convertible_to<result<recovered_log>>;
+};
+template <class S>
+concept storage_scrub = requires(S& s) {
+    { s.scrub() } -> scrub_reader;
 };
 
 }  // namespace need

@@ -10,6 +10,11 @@
 //   loses; a full one stops neither the other nor other peers.
 // - After close() nothing is posted or drained, also not what had arrived. A peer that comes back
 //   is reached again.
+// - What arrives is posted to the port, or queued for drain(). A node sleeps between its turns, so
+//   a transport that queues must wake it: by completion_port::wake(), or by a descriptor that
+//   attach() has added to the poller.
+//
+// replacing.md describes every member, the optional ones too.
 
 #include <raftkit/concepts/storage.hpp>
 
@@ -39,6 +44,8 @@ template <class T>
 concept transport_close = requires(T& t) {
     { t.close() } noexcept -> gives_nothing;
 };
+
+// Optional members. Assert those that you mean to have, and no misspelling goes unnoticed.
 template <class T>
 concept transport_attach = requires(T& t, poller& loop) {  // before open
     { t.attach(loop) } -> gives<void>;
@@ -57,12 +64,33 @@ concept transport_drain = requires(T& t, mail_sink<0>& one, mail_sink<1>& other)
     { t.drain(other) } noexcept -> gives_nothing;
 };
 
+// How large a message can be in the format of transport/wire.hpp, headers included.
+struct frame_sizes {
+    u32 usual_bytes_max = 0;  // of entries and chunks under this node's options: size buffers by it
+    // Refuse only beyond this. An entry that was accepted under other options must still arrive.
+    u32 bytes_max = 0;
+
+    static constexpr frame_sizes for_payload(u32 bytes) noexcept {
+        constexpr u32 headers = 128u << 10;
+        return {bytes + headers, record_payload_max + headers};
+    }
+};
+template <class T>
+concept transport_flush = requires(T& t) { t.flush(); };
+template <class T>
+concept transport_expect_frames = requires(T& t) { t.expect_frames(frame_sizes{}); };
+template <class T>
+concept transport_know = requires(T& t, node_id peer) { t.know(peer, u64{}); };
+template <class T>
+concept transport_distrust = requires(T& t, const node_id peer) { t.distrust(peer); };
+
 }  // namespace need
 
 template <class T>
 concept transport = need::transport_open<T> && need::transport_send<T> && need::transport_bulk<T> &&
                     need::transport_members<T> && need::transport_close<T>;
-// No thread, no mailbox, no lock: the drive's poller calls it.
+// No thread, no mailbox, no lock: the drive's poller calls it. drain() is called without attach(),
+// too.
 template <class T>
 concept pollable_transport = transport<T> && need::transport_attach<T> && need::transport_drain<T>;
 

@@ -66,6 +66,12 @@ struct node_parts {
         if constexpr (requires { storage.batches_max(u32{}); })
             storage.batches_max(options.persist_batches_max);
     }
+    void announce_frames() noexcept {
+        if constexpr (need::transport_expect_frames<Transport>) {
+            transport.expect_frames(need::frame_sizes::for_payload(
+                std::max(options.message_bytes_max, options.command_bytes_max)));
+        }
+    }
 
     node_options options;
     node_clocks clocks;

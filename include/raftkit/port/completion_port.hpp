@@ -12,6 +12,8 @@ struct completion_port {
     mailbox* box = nullptr;
     template <class E>
     void post(E&& what) const noexcept;
+    // Has the node polled soon. A transport calls it after it has queued something for drain().
+    inline void wake() const noexcept;
 };
 
 RAFTKIT_NAMESPACE_END

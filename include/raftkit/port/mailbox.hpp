@@ -49,6 +49,12 @@ public:
         nudged_.store(true, std::memory_order_seq_cst);
         wake_sleeper();
     }
+    // Any thread: a part has work for poll(). Unlike a nudge, it causes no search through the
+    // waiting operations, so it is cheap enough for every message.
+    void wake() noexcept {
+        woken_.store(true, std::memory_order_seq_cst);
+        wake_sleeper();
+    }
 
     // Raft context. Swaps what arrived into the empty `into`; false if nothing did.
     bool drain(detail::lean_vector<event>& into) noexcept {
@@ -73,12 +79,17 @@ public:
     bool take_nudge() noexcept {
         return nudged_.load(std::memory_order_relaxed) && nudged_.exchange(false);
     }
+    // Before the parts are asked, so that a later wake() causes another turn.
+    bool take_wake() noexcept {
+        return woken_.load(std::memory_order_relaxed) && woken_.exchange(false);
+    }
 
     // The drive, before it waits: true if there is nothing to do, and from then on producers wake
     // it.
     bool may_sleep() noexcept {
         sleeping_.store(true, std::memory_order_seq_cst);
         if (any_.load(std::memory_order_seq_cst) || nudged_.load(std::memory_order_seq_cst) ||
+            woken_.load(std::memory_order_seq_cst) ||
             submitted_.load(std::memory_order_seq_cst) != nullptr) {
             sleeping_.store(false, std::memory_order_relaxed);
             return false;
@@ -101,7 +112,7 @@ private:
 
     std::mutex guard_;
     detail::lean_vector<event> inbound_;
-    std::atomic<bool> any_{false}, sleeping_{false}, nudged_{false};
+    std::atomic<bool> any_{false}, sleeping_{false}, nudged_{false}, woken_{false};
     std::atomic<operation*> submitted_{nullptr};
     waker waker_;
 };
@@ -110,5 +121,6 @@ template <class E>
 void completion_port::post(E&& what) const noexcept {
     box->post(std::forward<E>(what));
 }
+inline void completion_port::wake() const noexcept { box->wake(); }
 
 RAFTKIT_NAMESPACE_END

@@ -20,7 +20,9 @@
 
 #include <snapshot/store_support.hpp>
 #include <support/conform_checks.hpp>
+#include <support/counted_places.hpp>
 #include <support/crooked_store.hpp>
+#include <support/example_defects.hpp>
 #include <support/quick_clock.hpp>
 
 // Three of these stores are deprecated, and work as ever.
@@ -187,7 +189,7 @@ TEST_CASE("file_snapshots conforms on a real file system") {
     conform::check_snapshot_store(posix_places(), each_check);
 }
 TEST_CASE("file_snapshots conforms on the simulated disk") {
-    conform::check_snapshot_store(sim_places(), each_check);
+    conform::check_snapshot_store(conform_support::counted_places<sim_places>(), each_check);
 }
 
 TEST_CASE("object_snapshots conforms in a bucket, also in one that is late to list") {
@@ -215,9 +217,11 @@ TEST_CASE("retrying, metered, throttled and verifying conform, each around the n
 
 TEST_CASE("what is wrong about a snapshot store is caught by name") {
     conform_support::check_each_is_caught(
-        crooked_cases, [](conform_support::store_defect how, auto& report) {
+        crooked_cases,
+        [](conform_support::store_defect how, auto& report) {
             conform::check_snapshot_store(conform_support::crooked_store_places{how, {}}, report);
-        });
+        },
+        conform_support::catchers_of(conform_support::cabinet_cases));
 }
 
 TEST_CASE("no_snapshots keeps nothing and says why") {

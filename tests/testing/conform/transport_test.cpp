@@ -12,6 +12,7 @@
 #include <raftkit/transport/tcp_transport.hpp>
 
 #include <support/conform_checks.hpp>
+#include <support/example_defects.hpp>
 
 using namespace raftkit;
 using conform_support::each_check;
@@ -37,6 +38,7 @@ struct wire_places {
 struct drained_places : wire_places<inproc_transport> {
     inproc_hub hub{1u << 20};
     poller loop;
+    u64 woken = 0;
     drained_places() { REQUIRE(loop.open()); }
     ~drained_places() { clear(); }
     inproc_transport& make(node_id self) {
@@ -44,6 +46,8 @@ struct drained_places : wire_places<inproc_transport> {
         REQUIRE(made.attach(loop));
         return made;
     }
+    void wait() { woken += *loop.wait({}, {}); }
+    u64 wakes(node_id) const { return woken; }
     u64 lane_bytes_max() { return 1u << 20; }
 };
 
@@ -55,6 +59,7 @@ struct posting_places : wire_places<inproc_posting_transport> {
 
 struct tcp_places : wire_places<tcp_transport> {
     poller loop;
+    u64 woken = 0;
     tcp_places() { REQUIRE(loop.open()); }
     ~tcp_places() { clear(); }
     tcp_transport& make(node_id self) {
@@ -71,8 +76,12 @@ struct tcp_places : wire_places<tcp_transport> {
     std::string address(node_id of) { return wires.at(of.value)->listening_at(); }
     void wait() {
         const instant now = monotonic_now();
-        REQUIRE(loop.wait(now, now + milliseconds(1)));
+        const result<u32> ready = loop.wait(now, now + milliseconds(1));
+        REQUIRE(ready);
+        woken += *ready;
     }
+    u64 wakes(node_id) const { return woken; }
+    u32 command_bytes_max() const { return 4u << 20; }         // more than its options say
     u64 lane_bytes_max() { return (2u << 20) + (38u << 20); }  // the rest: two sockets' buffers
 };
 
@@ -80,6 +89,7 @@ enum class defect {
     none,
     refuses_to_open,
     loses_everything,
+    sends_one_way,
     tells_everyone,
     forges_the_sender,
     forges_the_directory,
@@ -173,6 +183,7 @@ private:
         const defect how = hub_->how;
         if ((!open_ && how != defect::speaks_after_close) || hub_->broken) return;
         if (how == defect::loses_everything) return;
+        if (how == defect::sends_one_way && mail.peer < who_.self) return;
         for (const auto& [id, seat] : hub_->seats) {
             if (node_id{id} != mail.peer && how != defect::tells_everyone) continue;
             if (seat->who_.cluster != who_.cluster && how != defect::mixes_clusters) continue;
@@ -281,7 +292,8 @@ struct crooked_places : wire_places<crooked_wire> {
 
 constexpr conform_support::defect_case<defect> crooked_cases[] = {
     {defect::refuses_to_open, "does not open", "open() succeeds"},
-    {defect::loses_everything, "loses everything",
+    {defect::loses_everything, "loses everything", "a first message arrives"},
+    {defect::sends_one_way, "sends to higher ids alone",
      "a message that is repeated arrives, from everyone to everyone"},
     {defect::tells_everyone, "delivers to the wrong peer",
      "a message arrives at the peer that it names alone"},
@@ -324,7 +336,8 @@ TEST_CASE("the in-process hub conforms, posting to a mailbox") {
 TEST_CASE("the TCP transport conforms") { conform::check_transport(tcp_places{}, each_check); }
 
 TEST_CASE("what is wrong about a transport is caught by name") {
-    conform_support::check_each_is_caught(crooked_cases, [](defect how, auto& report) {
-        conform::check_transport(crooked_places{how}, report);
-    });
+    conform_support::check_each_is_caught(
+        crooked_cases,
+        [](defect how, auto& report) { conform::check_transport(crooked_places{how}, report); },
+        conform_support::catchers_of(conform_support::post_cases));
 }

@@ -2,6 +2,7 @@
 // What is amiss with SnapshotStore, its writers and its readers, sentence by sentence: see
 // concepts/diagnose.hpp.
 
+#include <raftkit/concepts/diagnose/optional.hpp>
 #include <raftkit/concepts/diagnose/say.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 
@@ -22,6 +23,46 @@ concept is_timed = requires(W& w, duration time) { w.took(time); };
 
 }  // namespace lax
 
+namespace optional_in_store {
+RAFTKIT_OPTIONAL("SnapshotStore", quarantine, quarantining_store,
+                 "result<void> quarantine(snapshot_id)", Quarantine, quarantaine, quarentine);
+RAFTKIT_OPTIONAL("SnapshotStore", free_bytes, measured_store, "result<u64> free_bytes()", freeBytes,
+                 bytes_free, free_space);
+RAFTKIT_OPTIONAL("SnapshotStore", stored_bytes, sized_store,
+                 "u64 stored_bytes(const snapshot_manifest&) const noexcept", storedBytes,
+                 bytes_stored, stored_size);
+RAFTKIT_OPTIONAL("SnapshotStore", file_of, locating_store,
+                 "std::string file_of(snapshot_id, u32 section)", fileOf, fileof, file_for);
+RAFTKIT_OPTIONAL("SnapshotStore", forget_staged, forgetting_store, "result<void> forget_staged()",
+                 forgetStaged, forget_stage, forget_staging);
+using all = optional_members<quarantine, free_bytes, stored_bytes, file_of, forget_staged>;
+}  // namespace optional_in_store
+
+namespace optional_in_writer {
+RAFTKIT_OPTIONAL("SnapshotStore::writer", holds, knowing_writer,
+                 "bool holds(u32 section, u64 offset, u64 bytes) const noexcept", Holds, hold,
+                 holds_range);
+RAFTKIT_OPTIONAL("SnapshotStore::writer", recheck, rechecking_writer, "result<u64> recheck()",
+                 Recheck, reCheck, re_check);
+RAFTKIT_OPTIONAL("SnapshotStore::writer", suspend, resumable_writer, "result<void> suspend()",
+                 Suspend, suspends, supend);
+RAFTKIT_OPTIONAL("SnapshotStore::writer", read_back, rereading_writer,
+                 "result<void> read_back(u32 section, u64 offset, mutable_byte_span into)",
+                 ReadBack, readBack, readback);
+RAFTKIT_OPTIONAL("SnapshotStore::writer", took, timed_writer, "void took(duration) noexcept", Took,
+                 tok, set_took);
+using all = optional_members<holds, recheck, suspend, read_back, took>;
+}  // namespace optional_in_writer
+
+namespace optional_in_reader {
+RAFTKIT_OPTIONAL("SnapshotStore::reader", digests, digesting_reader,
+                 "result<void> digests(u32 section, u64 first, std::span<digest128> into)", Digests,
+                 digest, chunk_digests);
+RAFTKIT_OPTIONAL("SnapshotStore::reader", read_from_disk, doubting_reader,
+                 "result<void> read_from_disk() noexcept", readFromDisk, read_from_disc, read_disk);
+using all = optional_members<digests, read_from_disk>;
+}  // namespace optional_in_reader
+
 template <class W>
 struct diagnose_snapshot_writer {
     RAFTKIT_SAY(std::movable<W>, "SnapshotStore::writer is not movable", "snapshot_store");
@@ -40,6 +81,7 @@ struct diagnose_snapshot_writer {
     RAFTKIT_SAY(!lax::is_timed<W> || !snapshot_writer<W> || timed_writer<W>,
                 "SnapshotStore::writer's optional `took` is not `void took(duration) noexcept`",
                 "snapshot_store");
+    static_assert(said_of_near_misses<W>(optional_in_writer::all{}));
     static constexpr bool said = true;
 };
 template <class R>
@@ -51,6 +93,7 @@ struct diagnose_snapshot_reader {
                 "SnapshotStore::reader lacks "
                 "`result<chunk> read(u32 section, u64 offset, u32 bytes_max)`",
                 "snapshot_store");
+    static_assert(said_of_near_misses<R>(optional_in_reader::all{}));
     static constexpr bool said = true;
 };
 template <class S>
@@ -87,6 +130,16 @@ struct diagnose_snapshot_store {
     RAFTKIT_SAY(need::store_settles<S>, "SnapshotStore lacks `result<void> settle(snapshot_id)`",
                 "snapshot_store");
     static_assert(said_of_writer<S>() && said_of_reader<S>());
+    static_assert(said_of_near_misses<S>(optional_in_store::all{}));
+    static constexpr bool said = true;
+};
+// Apart from the rest, because a store that is only lent need not move.
+template <class S>
+struct diagnose_owned_store {
+    RAFTKIT_SAY(std::is_move_constructible_v<S>,
+                "SnapshotStore is not movable, but a node takes it by value: keep what cannot move "
+                "behind a std::unique_ptr",
+                "snapshot_store");
     static constexpr bool said = true;
 };
 

@@ -1,6 +1,7 @@
 #pragma once
 // What is amiss with Transport, sentence by sentence: see concepts/diagnose.hpp.
 
+#include <raftkit/concepts/diagnose/optional.hpp>
 #include <raftkit/concepts/diagnose/say.hpp>
 #include <raftkit/concepts/transport.hpp>
 
@@ -27,19 +28,40 @@ concept drain = requires(T& t, need::mail_sink<0>& one, need::mail_sink<1>& two)
     t.drain(one);
     t.drain(two);
 };
+template <class T>
+concept attach = requires(T& t, poller& loop) { t.attach(loop); };
 
 }  // namespace lax
+
+namespace optional_in_transport {
+RAFTKIT_OPTIONAL("Transport", attach, need::transport_attach, "result<void> attach(poller&)",
+                 Attach, atach, attach_to);
+RAFTKIT_OPTIONAL("Transport", drain, need::transport_drain,
+                 "template <class Sink> void drain(Sink&) noexcept", Drain, drian, drain_into);
+RAFTKIT_OPTIONAL("Transport", flush, need::transport_flush, "void flush() noexcept", Flush, flsuh,
+                 flush_all);
+RAFTKIT_OPTIONAL("Transport", expect_frames, need::transport_expect_frames,
+                 "void expect_frames(need::frame_sizes) noexcept", expectFrames, expect_frame,
+                 expected_frames);
+RAFTKIT_OPTIONAL("Transport", know, need::transport_know,
+                 "void know(node_id peer, u64 incarnation) noexcept", Know, knows, know_peer);
+RAFTKIT_OPTIONAL("Transport", distrust, need::transport_distrust,
+                 "void distrust(node_id peer) noexcept", Distrust, mistrust, distrust_peer);
+using all = optional_members<attach, drain, flush, expect_frames, know, distrust>;
+}  // namespace optional_in_transport
 
 template <class T>
 struct diagnose_drain {
     RAFTKIT_SAY_BOTH(lax::drain<T>, need::transport_drain<T>, "a pollable Transport",
                      "template <class Sink> void drain(Sink&)", "noexcept", "transport");
+    RAFTKIT_SAY_OPTIONAL(!lax::attach<T> || need::transport_attach<T>, "Transport", "attach",
+                         "result<void> attach(poller&)");
     static constexpr bool said = true;
 };
-// Half of a pollable transport would be driven as if it had a thread of its own: by nobody.
+// A node that can't call drain() would wait for posts, and never hear anything.
 template <class T>
 constexpr bool said_of_drain() noexcept {
-    if constexpr (need::transport_attach<T>) return diagnose_drain<T>::said;
+    if constexpr (need::transport_attach<T> || lax::drain<T>) return diagnose_drain<T>::said;
     return true;
 }
 template <class T>
@@ -55,7 +77,12 @@ struct diagnose_transport {
                      "void members(const configuration&)", "noexcept", "transport");
     RAFTKIT_SAY_BOTH(lax::close<T>, need::transport_close<T>, "Transport", "void close()",
                      "noexcept", "transport");
+    RAFTKIT_SAY(std::is_move_constructible_v<T>,
+                "Transport is not movable, but a node takes it by value: keep what cannot move "
+                "behind a std::unique_ptr",
+                "transport");
     static_assert(said_of_drain<T>());
+    static_assert(said_of_near_misses<T>(optional_in_transport::all{}));
     static constexpr bool said = true;
 };
 template <class T>

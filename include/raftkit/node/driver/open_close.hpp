@@ -30,6 +30,7 @@ result<void> driver<Parts>::open() {
     snapshots_ = std::make_unique<snapshots_type>(parts_);
     background_.archive.open();
     listing_ = std::move(found.listing);  // handed on at the first poll, which says what time it is
+    parts_.announce_frames();
     if (result<void> opened = parts_.transport.open(parts_.self, parts_.port()); !opened)
         return opened.why();
     transport_open_ = true;

@@ -7,6 +7,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 template <class Parts>
 instant driver<Parts>::poll(instant now) noexcept {
+    (void)parts_.inbox.take_wake();
     polls_on_.store(detail::this_thread(), std::memory_order_relaxed);
     parts_.now = std::max(parts_.now, now);
     if (stopped()) {
@@ -25,7 +26,7 @@ instant driver<Parts>::poll(instant now) noexcept {
     // counts on, begin when it is heard. Timers judge afterwards.
     if (parts_.core) parts_.core->date(parts_.now);
     u32 budget = parts_.options.events_per_poll;
-    if constexpr (pollable_transport<typename Parts::transport_type>) {
+    if constexpr (need::transport_drain<typename Parts::transport_type>) {
         mail_sink sink{this};
         if (transport_open_) parts_.transport.drain(sink);
     }

@@ -217,6 +217,7 @@ void driver<Parts>::take_nudge() noexcept {
     if (snapshots_) snapshots_->reconfigure();
     if (!parts_.closing) background_.log_scrub.every(parts_.options.snapshot_scrub_interval);
     parts_.limit_batches();
+    if (transport_open_) parts_.announce_frames();
 }
 
 // Any thread.

@@ -98,6 +98,7 @@ struct diagnose_typed_parts {
     static_assert(diagnose_storage<Storage>::said);
     static_assert(diagnose_transport<Transport>::said);
     static_assert(diagnose_snapshot_store<SnapshotStore>::said);
+    static_assert(diagnose_owned_store<SnapshotStore>::said);
     static constexpr bool said = true;
 };
 

@@ -11,6 +11,7 @@
 
 #include <raftkit/base/prng.hpp>
 #include <raftkit/concepts/codec.hpp>
+#include <raftkit/testing/conform/report.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -170,13 +171,19 @@ void codec(Report&& report, const Codec& given, codec_promise promise = codec_pr
     };
     detail::codec_checks<Codec> checks(given);
     say("a chunk is encoded within room()", checks.encodes, "an error, or more bytes than room()");
-    if (!checks.encodes) return;
+    if (!checks.encodes) {
+        RAFTKIT_NOT_CHECKED(report, "decoding", "encode() failed");
+        return;
+    }
     say("any chunk decodes without the others", checks.decodes_alone(), "an error, or other bytes");
     say("what does not fit is an error", checks.respects_room(), "it is not, or it overflows");
     bool unharmed = true;
     const bool refuses = checks.survives_damage(unharmed);
     say("damage does no harm", unharmed, "decode() leaves its room, or says so");
-    if (promise != codec_promise::authentic) return;
+    if (promise != codec_promise::authentic) {
+        RAFTKIT_NOT_CHECKED(report, "forged and misplaced chunks", "no codec_promise::authentic");
+        return;
+    }
     say("a forged chunk does not open", refuses, "one did");
     say("a chunk opens at its place alone", checks.binds_places(), "it opens elsewhere");
 }

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include <raftkit/concepts/policies.hpp>
+#include <raftkit/testing/conform/report.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -80,7 +81,12 @@ public:
         one_job_runs_at_a_time();
         a_job_runs_where_it_should();
         a_job_may_be_run_again_from_its_end();
-        if (kind_ == executor_kind::thread) nothing_runs_after_the_end();
+        if (kind_ == executor_kind::thread) {
+            nothing_runs_after_the_end();
+        } else {
+            RAFTKIT_NOT_CHECKED(report_, "jobs that outlive the executor",
+                                "no executor_kind::thread");
+        }
     }
 
 private:

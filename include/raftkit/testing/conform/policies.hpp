@@ -12,6 +12,7 @@
 
 #include <raftkit/base/prng.hpp>
 #include <raftkit/concepts/policies.hpp>
+#include <raftkit/testing/conform/report.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -126,6 +127,8 @@ void trigger(Report&& report, Make&& make, trigger_promise promise = trigger_pro
     report("a verdict names a cause", seen.means_it, "due() gave an empty cause");
     report("nobody is woken for the past", seen.wakes_ahead,
            "wake_at() after due() is not later: the node would spin");
+    if constexpr (!timed_trigger<decltype(make())>)
+        RAFTKIT_NOT_CHECKED(report, "timed snapshots", "no wake_at()");
     switch (promise) {
         case trigger_promise::grows_due:
             return report("a log that grows for a year is saved", seen.due_growing != 0,
@@ -185,6 +188,8 @@ void compaction(Report&& report, const Policy& given) {
     if constexpr (timed_compaction<Policy>) {
         report("nobody is woken for the past", ahead,
                "wake_at() is not later: the node would spin");
+    } else {
+        RAFTKIT_NOT_CHECKED(report, "timed compaction", "no wake_at()");
     }
 }
 
@@ -279,6 +284,8 @@ void throttle(Report&& report, Make&& make) {
     report("what is admitted never goes back", rises, "admit() fell");
     report("nothing is admitted in the past", not_before_now, "admit() is before now");
     report("a mebibyte goes within the hour", comes, "admit() is an hour away or never");
+    if constexpr (!log_watching_throttle<decltype(make())>)
+        RAFTKIT_NOT_CHECKED(report, "yielding to the log", "no log_synced()");
 }
 
 // A clock (node_clocks, a log runner's) never goes back, and time passes. `wait` lets some of it.

@@ -8,11 +8,14 @@
 //                        // must still be there
 //       void crash(u32); // optional: the power fails at the nth call to the place from now on,
 //                        // 0 and 1 at the next; again() then brings what survived
+//       u64 syncs();        // optional: how often the place has waited for its disk
+//       u64 bytes_moved();  // optional: what has been read from it and written to it
 //   };
 //   places mine;
 //   conform::check_snapshot_store(mine, [](const char* name, bool ok, const char* why) { ... });
 //
-// One check, one sentence, one reason to fail; `why` says what was seen.
+// One check, one sentence, one reason to fail; `why` says what was seen. What an absent optional
+// member leaves unchecked is reported too: report.hpp.
 
 #include <algorithm>
 #include <array>
@@ -154,4 +157,4 @@ result<contents> read_snapshot(Store& from, snapshot_id id, u32 bytes_max) {
 
 RAFTKIT_NAMESPACE_END
 
-#include <raftkit/testing/conform/snapshot_store/checks.hpp>
+#include <raftkit/testing/conform/snapshot_store/all.hpp>

@@ -10,13 +10,21 @@
 //                           // 0 and 1 at the next; again() then brings what survived
 //       void fail();        // optional: from now on the place refuses every write, until mend()
 //       void mend();
+//       u64 syncs();        // optional: how often the place has waited for its disk
+//       u64 bytes_moved();  // optional: what has been read from it and written to it
 //   };
 //   places mine;
 //   conform::check_storage(mine, [](const char* name, bool ok, const char* why) { ... });
 //
-// One check, one sentence, one reason to fail; `why` says what was seen.
+// One check, one sentence, one reason to fail; `why` says what was seen. What an absent optional
+// member leaves unchecked is reported too: report.hpp.
 
+#include <raftkit/concepts/diagnose/storage.hpp>
+#include <raftkit/testing/conform/report.hpp>
+#include <raftkit/testing/conform/storage/costs.hpp>
+#include <raftkit/testing/conform/storage/optional.hpp>
 #include <raftkit/testing/conform/storage/power_cuts.hpp>
+#include <raftkit/testing/conform/storage/rare_batches.hpp>
 #include <raftkit/testing/conform/storage/user.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -42,14 +50,25 @@ public:
         an_owner_is_remembered();
         answers_come_once_and_in_order();
         what_is_lent_is_left_alone();
-        if constexpr (requires { places_->crash(1); })
+        detail::storage_rare_batches<Places, Report>(*places_, *report_).run();
+        detail::storage_costs<Places, Report>(*places_, *report_).run();
+        detail::storage_optional<Places, Report>(*places_, *report_).run();
+        if constexpr (requires { places_->crash(1); }) {
             storage_power_cuts<Places, Report>(*places_, *report_).run();
-        if constexpr (requires { places_->fail(); }) a_failure_is_for_good();
+        } else {
+            RAFTKIT_NOT_CHECKED(*report_, "power cuts", "no crash()");
+        }
+        if constexpr (requires { places_->fail(); }) {
+            a_failure_is_for_good();
+        } else {
+            RAFTKIT_NOT_CHECKED(*report_, "failed writes", "no fail()");
+        }
         close_is_the_end();
     }
 
 private:
     using store = std::remove_reference_t<decltype(std::declval<Places&>().fresh())>;
+    static_assert(raftkit::detail::diagnose_optional_in_storage<store>::said);
     using user = storage_user<store, Places>;
 
     void say(const char* name, bool ok, const char* why) { (*report_)(name, ok, ok ? "" : why); }
@@ -281,6 +300,12 @@ private:
             say("another node is refused", !found && found.why().code == errc::foreign,
                 "it is let in");
         }
+        {
+            user other(places_->again(), *places_);
+            identity wrong = storage_owner;
+            ++wrong.cluster;
+            say("another cluster is refused", !other.open(wrong), "it is let in");
+        }
         after_restart("the owner is let in, with its incarnation", "refused, or another one",
                       [&](const recovered_log& found, user&) {
                           return found.self.incarnation == incarnation;
@@ -298,6 +323,9 @@ private:
         say("nothing is durable that was not asked for", ok && first.only_asked,
             "it is said to be");
         say("a load is answered once", first.answers_to_a_load(1, 5) == 1, "twice, or more often");
+        const ticket last = first.try_append(storage_run(22, 1, 1, 75), {{1}, {}, {}});
+        say("what becomes durable later is posted", ok && first.told_unasked(last),
+            "no persisted{} came through the port, and a node does not call flush() again");
     }
 
     void what_is_lent_is_left_alone() {

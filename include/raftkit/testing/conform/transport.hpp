@@ -10,17 +10,25 @@
 //       void clear();                   // all transports end
 //       u64 lane_bytes_max();           // optional: the most that a lane holds for a peer that
 //                                       // does not listen, with what the system holds
+//       u64 wakes(node_id);             // optional: how often this node's loop was woken by other
+//                                       // means than its port: the sum of poller::wait()'s results
+//       u32 command_bytes_max();        // optional: as in the options of your nodes
 //   };
 //   places mine;
 //   conform::check_transport(mine, [](const char* name, bool ok, const char* why) { ... });
 //
 // One check, one sentence, one reason to fail; `why` says what was seen. A transport may lose,
 // repeat and reorder, so what must arrive is sent again until it does, and given up after 2,000
-// turns.
+// turns. What an absent optional member leaves unchecked is reported too: report.hpp.
 
 #include <memory>
 
+#include <raftkit/concepts/diagnose/transport.hpp>
 #include <raftkit/io/clock.hpp>
+#include <raftkit/testing/conform/optional.hpp>
+#include <raftkit/testing/conform/report.hpp>
+#include <raftkit/testing/conform/transport/cluster.hpp>
+#include <raftkit/testing/conform/transport/pace.hpp>
 #include <raftkit/testing/conform/transport/user.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -28,99 +36,72 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace conform {
 
 template <class Places, class Report>
-class transport_checks {
+class transport_checks : detail::mail_cluster<Places> {
 public:
-    transport_checks(Places& places, Report& report) : places_(places), report_(report) {}
+    transport_checks(Places& places, Report& report) : base(places), report_(report) {}
 
     void run_all() {
+        detail::report_absent<transport>(report_, raftkit::detail::optional_in_transport::all{});
         const bool open = gather();
         say("open() succeeds", open, "it failed, and nothing else was tried");
-        if (!open) return clear();
+        if (!open || !a_first_message_arrives()) {
+            RAFTKIT_NOT_CHECKED(report_, "everything else", "no message arrives");
+            return clear();
+        }
         messages_find_their_peer();
         every_kind_arrives();
         large_messages_arrive();
+        if constexpr (need::transport_expect_frames<transport> ||
+                      requires { places_.command_bytes_max(); }) {
+            the_largest_entry_arrives();
+        } else {
+            RAFTKIT_NOT_CHECKED(report_, "frames above 1 MB",
+                                "no expect_frames(), no command_bytes_max()");
+        }
         nothing_lent_is_read_later();
         what_came_may_be_kept();
         if constexpr (requires { places_.lane_bytes_max(); }) {
             a_deaf_peer_costs_little();
             lanes_are_two();
+        } else {
+            RAFTKIT_NOT_CHECKED(report_, "full lanes and peers that do not listen",
+                                "no lane_bytes_max()");
         }
         close_is_the_end();
         a_peer_comes_back();
         strangers_are_not_heard();
+        a_newcomer_answers();
+        if constexpr (need::transport_know<transport>) a_known_peer_is_heard();
+        if constexpr (need::transport_distrust<transport>)
+            RAFTKIT_NOT_CHECKED(report_, "distrust()", "the suite can't see connections");
         clear();
+        detail::transport_pace<Places, Report>(places_, report_).run();
     }
 
 private:
-    using transport = std::remove_reference_t<decltype(std::declval<Places&>().make(node_id{}))>;
-    using seat = mail_seat<transport>;
-    static constexpr node_id a{1}, b{2}, c{3};
-    static constexpr int turns_max = 2000;
+    using base = detail::mail_cluster<Places>;
+    using base::a, base::b, base::c, base::turns_max, base::places_, base::seats_;
+    using base::arrives, base::at, base::lend, base::turn;
+    using base::clear, base::gather, base::introduce_all, base::sit_down;
+    using typename base::transport;
+    static_assert(raftkit::detail::said_of_near_misses<transport>(
+        raftkit::detail::optional_in_transport::all{}));
     static constexpr u32 flood_bytes = 60'000;
 
     void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
 
-    // ---- a small cluster ------------------------------------------------------------------------
-    void clear() {
-        seats_.clear();
-        places_.clear();
-        lent_.clear();
-    }
-    // A transport that borrows too long must be seen to, not crash the suite: what was sent lives
-    // as long as who may have it.
-    own_message& lend(own_message&& what) { return lent_.emplace_back(std::move(what)); }
-    seat& at(node_id id) { return *seats_[static_cast<std::size_t>(id.value - 1)]; }
-    bool sit_down(node_id id, u64 cluster = 1, u64 group = 1) {
-        const auto place = static_cast<std::size_t>(id.value - 1);
-        if (seats_.size() <= place) seats_.resize(place + 1);
-        seats_[place] = nullptr;
-        const identity who{cluster, group, id, (100 + id.value) << 16};
-        seats_[place] = std::make_unique<seat>(places_.make(id), who);
-        return bool(seats_[place]->open());
-    }
-    // Tells everyone where the others are, as a configuration does.
-    void introduce_all() {
-        configuration all;
-        all.index = {1};
-        for (const auto& each : seats_) {
-            const node_id id = each->who().self;
-            all.members.push_back(
-                {id, member_role::voter, member_role::none, 0, places_.address(id)});
-        }
-        for (const auto& each : seats_) each->members(all);
-    }
-    bool gather(u64 stranger_cluster = 1, u64 stranger_group = 1) {
-        clear();
-        const bool open =
-            sit_down(a) && sit_down(b) && sit_down(c, stranger_cluster, stranger_group);
-        if (open) introduce_all();
-        return open;
-    }
-    void turn(int count = 1) {
-        for (int i = 0; i < count; ++i) {
-            places_.wait();
-            for (const auto& each : seats_) {
-                if (!each->deaf) each->listen();
-            }
-        }
-    }
-    // Sends it again and again until it came once more.
-    bool arrives(const own_message& what, node_id from, node_id to) {
-        const std::string words = what.words();
-        const std::size_t before = at(to).heard(words);
-        for (int i = 0; i < turns_max; ++i) {
-            if (i % 10 == 0) at(from).send(what, to);
-            turn();
-            if (at(to).heard(words) > before) return true;
-        }
-        return false;
-    }
-
-    bool arrives(own_message&& what, node_id from, node_id to) {
-        return arrives(lend(std::move(what)), from, to);
-    }
-
     // ---- who hears what -------------------------------------------------------------------------
+    // Without it every other check would fail, and give a reason that is not the cause.
+    bool a_first_message_arrives() {
+        const bool came = arrives(mail_of(timeout_now{{99}}), a, b);
+        say("a first message arrives", came,
+            need::transport_drain<transport>
+                ? "drain() never gave it to its sink: look at send(), flush() and the places' "
+                  "wait()"
+                : "it was never posted to the port, and there is no public `template <class Sink> "
+                  "void drain(Sink&) noexcept`");
+        return came;
+    }
     void messages_find_their_peer() {
         bool arrived = gather(), alone = true, named = true, directory = true, sane = true;
         at(a).send(mail_of(timeout_now{{999}}), {77});  // nobody
@@ -190,6 +171,18 @@ private:
             known += at(b).heard(mail_with_entries(number, 500, 16).words());
         }
         return known == at(b).mail.size();
+    }
+
+    // A leader sends it again for ever, and commits nothing behind it.
+    void the_largest_entry_arrives() {
+        u32 bytes = this->command_bytes_max();
+        // With its headers this is more than usual, as an entry from a time of other options is.
+        if constexpr (need::transport_expect_frames<transport>)
+            bytes = std::min(this->frames().usual_bytes_max, record_payload_max);
+        const bool met = gather() && arrives(mail_of(timeout_now{{1}}), a, b);
+        say("the largest entry arrives",
+            met && arrives(lend(mail_with_entries(1, 1, bytes)), a, b, 200),
+            "it never did: an empty lane must take any frame up to frame_sizes::bytes_max");
     }
 
     // The core builds messages in place, and lends its log's own bytes for the call.
@@ -356,10 +349,35 @@ private:
         say("another group is not heard", !is_heard(1, 2), "it is");
     }
 
-    Places& places_;
+    // A node that is added gets its first configuration by answering the leader. This is no
+    // failure, because a program may have fixed members, or tell the addresses in another way.
+    void a_newcomer_answers() {
+        clear();
+        const own_message what = mail_of(timeout_now{{13}});
+        if (sit_down(a) && sit_down(b)) {
+            introduce_all(b);
+            if (arrives(what, a, b) && arrives(what, b, a)) return;
+        }
+        RAFTKIT_NOT_CHECKED(report_, "adding members",
+                            "a node does not hear or answer a peer before members() names it");
+    }
+    // The low 16 bits of an incarnation rise when its log is repaired.
+    void a_known_peer_is_heard() {
+        bool heard = true;
+        for (const bool forgotten : {false, true}) {
+            heard = heard && gather();
+            if (!heard) break;
+            const identity before = at(a).who();
+            (void)at(b).wire().know(a, forgotten ? u64{0} : before.incarnation);
+            heard = sit_down(a, before.cluster, before.group, 1);
+            if (heard) introduce_all();
+            heard = heard && arrives(mail_of(timeout_now{{14}}), a, b);
+        }
+        say("know() keeps no rightful peer out", heard,
+            "it does: compare the upper 48 bits alone, and take 0 for any incarnation");
+    }
+
     Report& report_;
-    std::deque<own_message> lent_;
-    std::vector<std::unique_ptr<seat>> seats_;
 };
 
 template <class Places, class Report>

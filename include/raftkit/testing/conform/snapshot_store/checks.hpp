@@ -3,9 +3,8 @@
 
 #include <array>
 
+#include <raftkit/testing/conform/report.hpp>
 #include <raftkit/testing/conform/snapshot_store.hpp>
-#include <raftkit/testing/conform/snapshot_store/endurance.hpp>
-#include <raftkit/testing/conform/snapshot_store/power_cuts.hpp>
 #include <raftkit/testing/conform/snapshot_store/refinements.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -13,12 +12,6 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace conform {
 
 inline constexpr std::array<u64, 3> plain_sizes{1000, 0, 333};
-
-// Declared, for who includes one of their headers alone.
-template <class Places, class Report>
-class snapshot_store_endurance;
-template <class Places, class Report>
-class snapshot_store_power_cuts;
 
 template <class Places, class Report>
 class snapshot_store_checks {
@@ -53,6 +46,7 @@ private:
     using store = decltype(std::declval<Places&>().fresh());
 
     void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+    void no_writer() { RAFTKIT_NOT_CHECKED(report_, "a writer's errors", "create() failed"); }
     store ready() {
         store made = places_.fresh();
         if (!made.recover(store_owner))
@@ -150,7 +144,7 @@ private:
         store made = ready();
         const contents all = some_contents(plain_sizes, 1);
         result<typename store::writer> writer = made.create(captured_manifest(5, 2, 9, 64));
-        if (!writer) return;
+        if (!writer) return no_writer();
         (void)writer->begin_section(section_named(0));
         const bool refused = !writer->write(piece_of(all, 0, 10, 20));  // not the next offset
         say("a gap in a save is an error", refused, "it was taken");
@@ -162,7 +156,7 @@ private:
     void publishing_twice_is_an_error() {
         store made = ready();
         result<typename store::writer> writer = made.create(captured_manifest(5, 2, 9, 64));
-        if (!writer) return;
+        if (!writer) return no_writer();
         (void)pump_all(*writer, some_contents(plain_sizes, 1), 64);
         typename store::writer moved = std::move(*writer);
         say("publish() of a moved-from writer is an error", !writer->publish() && listed(made) == 0,
@@ -176,7 +170,7 @@ private:
         store made = ready();
         const contents all = some_contents(plain_sizes, 1);
         result<typename store::writer> writer = made.create(captured_manifest(5, 2, 9, 64));
-        if (!writer) return;
+        if (!writer) return no_writer();
         (void)writer->begin_section(section_named(0));
         chunk first = piece_of(all, 0, 0, all[0].size());
         first.end_of_section = true;
@@ -260,7 +254,7 @@ private:
             store made = ready();
             result<typename store::writer> writer =
                 made.create(described_manifest(5, 2, 9, 64, all));
-            if (!writer) return;
+            if (!writer) return no_writer();
             chunk piece = piece_of(all, 0, 0, 20);
             piece.section = section;
             piece.offset = offset;
@@ -337,7 +331,7 @@ private:
         const contents all = some_contents(plain_sizes, 1);
         (void)save(made, captured_manifest(5, 2, 9, 64), all, 64);
         result<typename store::reader> reader = made.open({{{5}, {2}}, 9});
-        if (!reader) return;
+        if (!reader) return void(RAFTKIT_NOT_CHECKED(report_, "bounds of read()", "open() failed"));
         const bool refused =
             !reader->read(3, 0, 10) && !reader->read(0, 1001, 10) && !reader->read(0, 0, 0);
         say("reading outside of a snapshot, or nothing, is an error", refused, "it is not");
@@ -368,7 +362,8 @@ private:
                               (*list)[1].meta.id.at.index == index_t{5};
             say("what was published survives, what was removed or not published does not", both,
                 "another list");
-            if (!both) return;
+            if (!both)
+                return void(RAFTKIT_NOT_CHECKED(report_, "what survives", "the list differs"));
             say("the marker survives", (*list)[0].meta.installing && !(*list)[1].meta.installing,
                 "it does not");
             const result<contents> first = read_snapshot(again, (*list)[1].meta.id, 500);
@@ -381,16 +376,6 @@ private:
     Places& places_;
     Report& report_;
 };
-
-template <class Places, class Report>
-void check_snapshot_store(Places&& places, Report&& report) {
-    using all_places = std::remove_reference_t<Places>;
-    using all_reports = std::remove_reference_t<Report>;
-    snapshot_store_checks<all_places, all_reports>(places, report).run();
-    snapshot_store_endurance<all_places, all_reports>(places, report).run();
-    if constexpr (requires { places.crash(1); })
-        snapshot_store_power_cuts<all_places, all_reports>(places, report).run();
-}
 
 }  // namespace conform
 

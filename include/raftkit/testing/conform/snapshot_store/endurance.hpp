@@ -2,6 +2,7 @@
 // The checks of conform/snapshot_store.hpp that look further than one life of a store: what of a
 // snapshot is kept, how one is written beside another, and how an install is gone on with.
 
+#include <raftkit/testing/conform/report.hpp>
 #include <raftkit/testing/conform/snapshot_store.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -124,7 +125,7 @@ private:
             result<typename store::writer> begun = resumed(made, asked);
             const bool left = begun && put(*begun, all, 0) && begun->suspend();
             say("an install can be suspended", left, "it can't");
-            if (!left) return;
+            if (!left) return void(RAFTKIT_NOT_CHECKED(report_, "resuming", "suspend() failed"));
         }
         const result<std::vector<snapshot_manifest>> list = made.list();
         say("a suspended install is not listed", list && list->empty(), "it is");

@@ -15,6 +15,7 @@ public:
 
     void run() {
         an_append();
+        a_vote();
         a_compaction();
         a_truncation();
         a_reset();
@@ -55,6 +56,24 @@ private:
         }
         say("what was acknowledged survives a power cut", kept, "it is gone, or damaged");
         say("a batch is there whole or not at all", whole, "half of it is");
+    }
+
+    // A storage that syncs only for entries lets its node vote twice in one term.
+    void a_vote() {
+        bool kept = false;
+        {
+            user first(places_->fresh(), *places_);
+            persist_batch vote = first.batch();
+            vote.hard = &storage_vote;
+            kept = first.open() && first.persist(vote);
+            places_->crash(0);
+        }
+        user again(places_->again(), *places_);
+        const auto found = again.open();
+        say("a vote without entries survives a power cut",
+            kept && found && found->hard.term == storage_vote.term &&
+                found->hard.voted_for == storage_vote.voted_for,
+            "it is gone");
     }
 
     void a_compaction() {

@@ -10,6 +10,7 @@
 
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/core/configuration.hpp>
+#include <raftkit/io/clock.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -107,6 +108,27 @@ public:
         end_turn();
         take_events();
     }
+    // Ends the turn once, and then waits as a node does that has nothing more to write.
+    bool told_unasked(ticket asked) {
+        end_turn();
+        for (int count = 0; count < waits_max; ++count) {
+            take_events();
+            if (seen_.upto >= asked) return true;
+            (void)tick();
+            places_->wait();
+        }
+        return false;
+    }
+    // A millisecond passes. True if the storage wants the next turn at once.
+    bool tick() {
+        if constexpr (need::storage_tick<Storage>) {
+            now_ = now_ + milliseconds(1);
+            const instant due = of_->tick(now_);
+            if (due <= now_) end_turn();
+            return due <= now_;
+        }
+        return false;
+    }
     // What the batch points to is lent for the call alone.
     void begin(const persist_batch& what) {
         // Kept, so that who reads them later reads what is wrong, and not freed memory.
@@ -151,6 +173,7 @@ public:
                 const run_view& view = each.view();
                 if (!check_run(view.span(), {index}, view.term, view.count).sound) return false;
                 for (const entry_view entry : each.view()) {
+                    if (index - first == marks.size()) return true;
                     const u8 mark = marks[static_cast<std::size_t>(index - first)];
                     const bool command = entry.kind == entry_kind::command;
                     if (entry.at.index.value != index++) return false;
@@ -191,8 +214,10 @@ public:
     bool in_order = true, only_asked = true;  // of what was said to be durable
 
 private:
+    static constexpr int waits_max = 10'000;
+
     void end_turn() {
-        if constexpr (requires(Storage& s) { s.flush(); }) note_returned(of_->flush());
+        if constexpr (need::storage_flush<Storage>) note_returned(of_->flush());
     }
     // What is returned and what is posted may overtake each other, but neither itself.
     void note_returned(const persisted& what) {
@@ -221,9 +246,10 @@ private:
     }
     template <class Done>
     bool wait(Done done) {
-        for (int count = 0; count < 10'000; ++count) {
+        for (int count = 0; count < waits_max; ++count) {
             turn();
             if (done()) return true;
+            (void)tick();
             places_->wait();
         }
         return false;
@@ -239,6 +265,7 @@ private:
     persisted seen_;
     u64 next_ = 0, asked_ = 0;
     ticket returned_, posted_;
+    instant now_ = monotonic_now();
 };
 
 }  // namespace conform

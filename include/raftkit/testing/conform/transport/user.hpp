@@ -2,6 +2,7 @@
 // The hands of the transport conformance suite: messages of every kind with all of their fields
 // set, what they are as bytes, and a seat that opens a transport, listens, and keeps what it hears.
 
+#include <algorithm>
 #include <array>
 #include <deque>
 #include <string>
@@ -100,7 +101,10 @@ namespace detail {
 
 inline void fill(mutable_byte_span into, u64 seed) noexcept {
     prng random(seed);
-    for (std::byte& each : into) each = static_cast<std::byte>(random.next());
+    for (std::size_t at = 0; at < into.size(); at += sizeof(u64)) {
+        const u64 word = random.next();
+        std::memcpy(into.data() + at, &word, std::min(sizeof word, into.size() - at));
+    }
 }
 
 }  // namespace detail
@@ -203,10 +207,16 @@ public:
 
     result<void> open() { return wire_->open(who_, {&box_}); }
     void send(const own_message& what, node_id to) {
+        queue(what, to);
+        flush();
+    }
+    void queue(const own_message& what, node_id to) {
         if (const auto* control = std::get_if<0>(&what.body))
             wire_->send(envelope{to, 0, *control});
         if (const auto* bulk = std::get_if<1>(&what.body)) wire_->send(bulk_envelope{to, 0, *bulk});
-        if constexpr (requires { wire_->flush(); }) wire_->flush();
+    }
+    void flush() {
+        if constexpr (need::transport_flush<Transport>) wire_->flush();
     }
     void listen() {
         std::vector<event> arrived;
@@ -216,8 +226,11 @@ public:
             if (const auto* one = std::get_if<received_bulk>(&each)) (*this)(one->mail);
             if (const auto* one = std::get_if<peer_state>(&each)) (*this)(*one);
         }
-        if constexpr (pollable_transport<Transport>) wire_->drain(*this);
+        if constexpr (need::transport_drain<Transport>) wire_->drain(*this);
     }
+    // Whether the port would have woken a node since the last call.
+    bool woken() { return box_.take_wake() || !box_.may_sleep(); }
+    Transport& wire() { return *wire_; }
     void members(const configuration& now) { wire_->members(now); }
     // What was posted before counts as heard before.
     void close() {

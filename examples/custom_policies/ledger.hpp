@@ -1,0 +1,137 @@
+#pragma once
+// A storage of one's own: the log in a database, one transaction a batch. It commits inside
+// persist(), which is the simplest way and makes the node wait for the disk.
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+#include <vector>
+
+#include <raftkit/concepts/storage.hpp>
+#include <raftkit/io/clock.hpp>
+
+#include "database.hpp"
+
+namespace custom {
+
+class ledger {
+public:
+    explicit ledger(database& in) : in_(&in) {}
+
+    raftkit::result<raftkit::identity> stored_identity() const {
+        if (in_->head.owner.self) return in_->head.owner;
+        return raftkit::error{raftkit::errc::not_found, 0, "ledger: the database is new"};
+    }
+    raftkit::result<raftkit::recovered_log> open(const raftkit::identity& who,
+                                                 raftkit::completion_port port) {
+        if (!stored_identity()) {
+            database::transaction first{in_->head};
+            first.head.owner = who;
+            // Peers tell by it that this is not a database that the same node had before.
+            if (who.incarnation == 0)
+                first.head.owner.incarnation = (raftkit::os_random() | 1) << 16;
+            if (const raftkit::error why = in_->commit(std::move(first))) return why;
+        }
+        const raftkit::identity& owner = in_->head.owner;
+        if (owner.self != who.self || owner.group != who.group || owner.cluster != who.cluster)
+            return raftkit::error{raftkit::errc::foreign, 0,
+                                  "ledger: the database belongs to another node, group or cluster"};
+        port_ = port;
+        return recover();
+    }
+    raftkit::persisted persist(const raftkit::persist_batch& batch) noexcept {
+        database::transaction change{in_->head};
+        if (batch.hard != nullptr) change.head.hard = *batch.hard;
+        if (batch.fence != nullptr) change.head.fence = *batch.fence;
+        if (batch.peers != nullptr) change.head.peers = *batch.peers;
+        if (batch.reset != nullptr) {
+            change.head.base = *batch.reset;
+            change.keep_end = 0;
+        }
+        for (const raftkit::run_view& entries : batch.append) {
+            change.keep_end = std::min(change.keep_end, entries.first.value);
+            for (auto each = entries.begin(); each != entries.end(); ++each) {
+                const std::byte* at = each.record();
+                change.added[(*each).at.index.value].assign(
+                    at, at + raftkit::run_view::record_stride(at));
+            }
+        }
+        commit(std::move(change));
+        if (!done_.status) done_.upto = batch.id;
+        return done_;
+    }
+    void load(raftkit::load_request asked) noexcept {
+        raftkit::loaded answer{asked.id, {}, {}};
+        answer.status = collect(asked, answer.entries);
+        port_.post(std::move(answer));
+    }
+    void compact(const raftkit::log_base& upto) noexcept {
+        if (upto.at.index <= in_->head.base.at.index) return;
+        database::transaction change{in_->head, upto.at.index.value + 1};
+        change.head.base = upto;
+        commit(std::move(change));
+        port_.post(done_);  // the new size, or the failure
+    }
+    void close() noexcept {}
+
+private:
+    // After one failure nothing is written, or the log could get a gap.
+    void commit(database::transaction change) {
+        if (!done_.status) done_.status = in_->commit(std::move(change));
+        done_.log_bytes = in_->bytes;
+    }
+    raftkit::result<raftkit::recovered_log> recover() {
+        const database::header& head = in_->head;
+        raftkit::recovered_log found;
+        found.self = head.owner;
+        found.hard = head.hard;
+        if (head.fence.at_damage) found.fence = head.fence;
+        found.peers = head.peers;
+        found.base = head.base;
+        found.last = head.base.at;
+        while (const database::record* next = in_->read(found.last.index.value + 1)) {
+            const raftkit::entry_view entry = raftkit::view_record(next->data());
+            if (found.term_runs.empty() || entry.at.term != found.last.term)
+                found.term_runs.push_back(entry.at);
+            found.last = entry.at;
+            if (entry.kind != raftkit::entry_kind::membership) continue;
+            auto members = raftkit::decode_configuration(entry.body);
+            if (!members) return members.why();
+            members->index = entry.at.index;
+            found.members.push_back(std::move(*members));
+        }
+        return found;
+    }
+    // One run, which ends where the term changes: the node asks again for the rest.
+    raftkit::error collect(const raftkit::load_request& asked, std::vector<raftkit::run>& into) {
+        if (asked.first <= in_->head.base.at.index)
+            return {raftkit::errc::compacted, 0, "ledger: below the base", asked.first.value};
+        raftkit::run_view made{nullptr, 0, 0, asked.first, {}, 0};
+        std::vector<std::byte> bytes;
+        for (; made.end_index() <= asked.last; ++made.count) {
+            const database::record* next = in_->read(made.end_index().value);
+            if (next == nullptr) break;
+            const raftkit::term_t term = raftkit::view_record(next->data()).at.term;
+            if (!made.empty() &&
+                (term != made.term || bytes.size() + next->size() > asked.bytes_max))
+                break;
+            made.term = term;
+            bytes.insert(bytes.end(), next->begin(), next->end());
+        }
+        if (made.empty())
+            return {raftkit::errc::not_found, 0, "ledger: above the last entry", asked.first.value};
+        made.bytes = static_cast<raftkit::u32>(bytes.size());
+        made.owner = raftkit::allocate_block(made.bytes);
+        if (made.owner == nullptr) return {raftkit::errc::busy, 0, "ledger: out of memory"};
+        std::memcpy(made.owner->bytes(), bytes.data(), bytes.size());
+        into.emplace_back(made, raftkit::run::adopt_t{});
+        return {};
+    }
+
+    database* in_;
+    raftkit::completion_port port_;
+    raftkit::persisted done_;
+};
+static_assert(raftkit::storage<ledger> && raftkit::need::storage_stored_identity<ledger>);
+
+}  // namespace custom

@@ -1,0 +1,62 @@
+#pragma once
+// Optional members that a node would ignore: the name is right and the signature is not, or the
+// name is a likely misspelling. Such a function may be a helper of a part that works, so the
+// compiler warns and goes on, even under -Werror. The conformance suites report from the same
+// lists.
+
+#include <type_traits>
+
+#include <raftkit/config.hpp>
+
+#define RAFTKIT_HAS_FUNCTION(name) \
+    requires { requires std::is_member_function_pointer_v<decltype(&Part::name)>; }
+
+// Describes one member as a type of its name. `fits` is its concept; `a`, `b`, `c` misspell it.
+#define RAFTKIT_OPTIONAL(who, name, fits, declaration, a, b, c)                                    \
+    struct name {                                                                                  \
+        static constexpr const char* signature = declaration;                                      \
+        static constexpr const char* absent =                                                      \
+            "not checked: optional " #name "() (" who " has no public `" declaration "`)";         \
+        template <class Part>                                                                      \
+        static constexpr bool found = fits<Part>;                                                  \
+        template <class Part>                                                                      \
+        static constexpr bool resembled = RAFTKIT_HAS_FUNCTION(name) || RAFTKIT_HAS_FUNCTION(a) || \
+                                          RAFTKIT_HAS_FUNCTION(b) || RAFTKIT_HAS_FUNCTION(c);      \
+        [[deprecated(                                                                              \
+            "raftkit: " who " has a function like the optional `" declaration                      \
+            "`, but its name or signature differs, so no node calls it. Correct it, or make it "   \
+            "private if it is something else; see concepts/replacing.md")]] static constexpr void  \
+        ignored() noexcept {}                                                                      \
+    }
+
+// For a member that a node calls, but whose result it can't use.
+#define RAFTKIT_SAY_OPTIONAL(fact, who, name, declaration)                            \
+    static_assert(fact, "raftkit: " who "'s optional `" name "` is not `" declaration \
+                        "`; see concepts/replacing.md")
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+template <class... Members>
+struct optional_members {};
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic warning "-Wdeprecated-declarations"
+template <class Part, class Member>
+constexpr void warn_of_near_miss() noexcept {
+    if constexpr (!Member::template found<Part>) {
+        if constexpr (Member::template resembled<Part>) Member::ignored();
+    }
+}
+#pragma GCC diagnostic pop
+
+template <class Part, class... Members>
+constexpr bool said_of_near_misses(optional_members<Members...>) noexcept {
+    (warn_of_near_miss<Part, Members>(), ...);
+    return true;
+}
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,78 @@
+#pragma once
+// The checks of conform/snapshot_store.hpp for a store that is correct but slow. They count syncs
+// and bytes, never time, and their limits are wide: they find a cost of the wrong order.
+
+#include <raftkit/testing/conform/report.hpp>
+#include <raftkit/testing/conform/snapshot_store.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace conform::detail {
+
+template <class Places, class Report>
+class snapshot_store_costs {
+public:
+    snapshot_store_costs(Places& places, Report& report) : places_(places), report_(report) {}
+
+    void run() {
+        if constexpr (requires { places_.syncs(); }) {
+            count_syncs();
+        } else {
+            RAFTKIT_NOT_CHECKED(report_, "syncs per snapshot", "no syncs()");
+        }
+        if constexpr (requires { places_.bytes_moved(); }) {
+            count_bytes();
+        } else {
+            RAFTKIT_NOT_CHECKED(report_, "costs that grow with a snapshot", "no bytes_moved()");
+        }
+    }
+
+private:
+    using store = decltype(std::declval<Places&>().fresh());
+    static constexpr snapshot_id id{{{5}, {2}}, 9};
+    static constexpr u32 chunks = 64, chunk_bytes = 4096, size = chunks * chunk_bytes;
+
+    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+
+    static contents state() { return some_contents(std::array<u64, 1>{size}, 9); }
+
+    void count_syncs() {
+        store made = places_.fresh();
+        const bool ready = bool(made.recover(store_owner));
+        const u64 before = places_.syncs();
+        const bool saved =
+            ready && save(made, captured_manifest(5, 2, 9, chunk_bytes), state(), chunk_bytes);
+        const u64 syncs = places_.syncs() - before;
+        say("a snapshot is synced before it is published", saved && syncs != 0, "it was not");
+        say("the chunks of a snapshot share their syncs", syncs <= chunks / 2,
+            "64 chunks of 4 KiB took more than 32");
+    }
+    void count_bytes() {
+        const contents all = state();
+        store made = places_.fresh();
+        const bool ready = bool(made.recover(store_owner));
+        const auto within = [&](u64 limit, auto work) {
+            const u64 before = places_.bytes_moved();
+            return ready && work() && places_.bytes_moved() - before <= limit;
+        };
+        const auto write = [&] {
+            return save(made, captured_manifest(4, 2, 9, chunk_bytes), all, chunk_bytes) &&
+                   save(made, described_manifest(5, 2, 9, chunk_bytes, all), all, chunk_bytes);
+        };
+        say("write() does not go through the whole snapshot", within(u64{16} * size, write),
+            "a save and an install failed, or moved over 8 times their size");
+        say("read() does not go through the whole snapshot",
+            within(u64{8} * size, [&] { return read_snapshot(made, id, chunk_bytes); }),
+            "reading it once failed, or moved over 8 times its size");
+        say("list() and settle() leave the sections alone",
+            within(size / 2, [&] { return made.list() && made.settle(id); }),
+            "they failed, or moved over half of a snapshot");
+    }
+
+    Places& places_;
+    Report& report_;
+};
+
+}  // namespace conform::detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,82 @@
+#pragma once
+// The checks of conform/snapshot_store.hpp that read as a leader and a restarted node do: out of
+// order, with several chunks in hand, and trusting every field of the manifest.
+
+#include <raftkit/testing/conform/snapshot_store.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace conform::detail {
+
+template <class Places, class Report>
+class snapshot_store_reading {
+public:
+    snapshot_store_reading(Places& places, Report& report) : places_(places), report_(report) {}
+
+    void run() {
+        chunks_are_independent();
+        the_manifest_is_whole();
+    }
+
+private:
+    using store = decltype(std::declval<Places&>().fresh());
+    static constexpr snapshot_id id{{{5}, {2}}, 9};
+
+    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+
+    void chunks_are_independent() {
+        const contents all = some_contents(std::array<u64, 1>{640}, 7);
+        store made = places_.fresh();
+        if (made.recover(store_owner)) (void)save(made, captured_manifest(5, 2, 9, 64), all, 64);
+        result<typename store::reader> reader = made.open(id);
+        const auto is_right = [&](const chunk& got) {
+            return std::ranges::equal(got.bytes.bytes(),
+                                      piece_of(all, 0, got.offset, 64).bytes.bytes());
+        };
+        bool right = bool(reader);
+        std::vector<chunk> held;
+        for (const u64 offset : {512u, 0u, 256u, 256u, 64u}) {
+            if (!right) break;
+            result<chunk> got = reader->read(0, offset, 64);
+            right = got && got->offset == offset && is_right(*got);
+            if (right) held.push_back(std::move(*got));
+        }
+        say("chunks are read in any order, and again", right, "an error, or other bytes");
+        say("a chunk keeps its bytes while others are read", std::ranges::all_of(held, is_right),
+            "a later read() overwrote it");
+    }
+
+    // With more than ten sections, names that are sorted as text come in the wrong order.
+    void the_manifest_is_whole() {
+        const contents all = some_contents(std::vector<u64>(12, 20), 8);
+        snapshot_manifest asked = captured_manifest(5, 2, 9, 64);
+        asked.schema = 3;
+        const auto is_whole = [&](store& in) {
+            result<typename store::reader> reader = in.open(id);
+            if (!reader) return false;
+            const result<contents> read = read_all(*reader, 64);
+            const snapshot_manifest& told = reader->manifest();
+            return read && *read == all && told.schema == asked.schema &&
+                   told.meta.members == asked.meta.members &&
+                   told.sections == described_manifest(5, 2, 9, 64, all).sections;
+        };
+        bool whole = false;
+        {
+            store made = places_.fresh();
+            whole = made.recover(store_owner) && save(made, asked, all, 64) && is_whole(made);
+        }
+        if constexpr (requires { places_.again(); }) {
+            store again = places_.again();
+            whole = whole && again.recover(store_owner) && is_whole(again);
+        }
+        say("a snapshot keeps its schema, its members and a dozen sections", whole,
+            "one differs, at once or after a restart");
+    }
+
+    Places& places_;
+    Report& report_;
+};
+
+}  // namespace conform::detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,92 @@
+#pragma once
+// The checks of conform/storage.hpp for optional members. flush() takes part in all other checks.
+
+#include <raftkit/concepts/diagnose/storage.hpp>
+#include <raftkit/testing/conform/optional.hpp>
+#include <raftkit/testing/conform/report.hpp>
+#include <raftkit/testing/conform/storage/user.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace conform::detail {
+
+template <class Places, class Report>
+class storage_optional {
+public:
+    storage_optional(Places& places, Report& report) : places_(places), report_(report) {}
+
+    void run() {
+        report_absent<store>(report_, raftkit::detail::optional_in_storage::all{});
+        if constexpr (need::storage_tick<store>) tick_comes_to_rest();
+        if constexpr (need::storage_ready_for<store>) an_empty_log_has_room();
+        if constexpr (need::storage_batches_max<store>) no_batch_is_refused();
+        if constexpr (need::storage_stored_identity<store>) the_owner_is_told();
+        if constexpr (need::storage_repair<store> || need::storage_scrub<store> ||
+                      need::storage_locate<store>) {
+            RAFTKIT_NOT_CHECKED(report_, "repair(), scrub() and locate()",
+                                "the suite can't damage a log");
+        }
+        if constexpr (need::storage_flush_waits<store> || need::storage_prepare_failures<store>) {
+            RAFTKIT_NOT_CHECKED(report_, "flush_waits() and prepare_failures()",
+                                "any answer may be right");
+        }
+    }
+
+private:
+    using store = std::remove_reference_t<decltype(std::declval<Places&>().fresh())>;
+    using user = storage_user<store, Places>;
+
+    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+
+    template <class Holds>
+    bool comes_true(Holds holds) {
+        user first(places_.fresh(), places_);
+        if (!first.open() || !first.append(storage_run(1, 1, 1, 99))) return false;
+        for (int count = 0; count < 10'000; ++count) {
+            const bool busy = first.tick();
+            if (holds(first.of(), busy)) return true;
+            places_.wait();
+        }
+        return false;
+    }
+    void tick_comes_to_rest() {
+        say("tick() lets an idle node sleep", comes_true([](store&, bool busy) { return !busy; }),
+            "it is always due at once; return `never` when there is nothing to do");
+    }
+    void an_empty_log_has_room() {
+        say("ready_for() admits a small entry to a new log",
+            comes_true([](store& log, bool) { return bool(log.ready_for(u64{100})); }),
+            "it never does");
+    }
+    void no_batch_is_refused() {
+        user first(places_.fresh(), places_);
+        const bool open = bool(first.open());
+        if (open) (void)first.of().batches_max(u32{2});
+        for (u64 index = 1; open && index <= 5; ++index)
+            (void)first.try_append(storage_run(index, 1, 1, 99), {{1}, {}, {}});
+        say("batches beyond batches_max() are stored too",
+            open && first.append(storage_run(6, 1, 1, 99)) &&
+                first.holds(1, std::vector<u8>(6, 99)),
+            "one was refused or lost");
+    }
+    void the_owner_is_told() {
+        bool ok = false;
+        {
+            user first(places_.fresh(), places_);
+            const result<identity> nobody = first.of().stored_identity();
+            ok = first.open() && nobody.why().code == errc::not_found;
+        }
+        user again(places_.again(), places_);
+        const result<identity> owner = again.of().stored_identity();
+        say("stored_identity() tells the owner before open()",
+            again.open() && ok && owner && owner->cluster == storage_owner.cluster,
+            "it tells another cluster, or a fresh place is not `not_found`");
+    }
+
+    Places& places_;
+    Report& report_;
+};
+
+}  // namespace conform::detail
+
+RAFTKIT_NAMESPACE_END

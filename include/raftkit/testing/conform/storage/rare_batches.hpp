@@ -1,0 +1,136 @@
+#pragma once
+// The checks of conform/storage.hpp for what a node writes seldom, or only after a long life. A
+// storage that gets these wrong works for weeks.
+
+#include <array>
+
+#include <raftkit/testing/conform/storage/user.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace conform::detail {
+
+template <class Places, class Report>
+class storage_rare_batches {
+public:
+    storage_rare_batches(Places& places, Report& report) : places_(places), report_(report) {}
+
+    void run() {
+        several_runs();
+        entries_beside_a_reset();
+        large_numbers();
+        everything_compacted();
+        a_lifted_fence();
+        a_newcomer();
+    }
+
+private:
+    using store = std::remove_reference_t<decltype(std::declval<Places&>().fresh())>;
+    using user = storage_user<store, Places>;
+
+    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+
+    // True if `write` succeeds on a fresh place, and `look` likes what a restart finds.
+    template <class Write, class Look>
+    bool survives(Write write, Look look) {
+        {
+            user first(places_.fresh(), places_);
+            if (!first.open() || !write(first)) return false;
+        }
+        user again(places_.again(), places_);
+        const auto found = again.open();
+        return found && !found->found && look(*found, again);
+    }
+    static bool persist(user& to, const log_base* reset, std::span<const run_view> entries) {
+        persist_batch batch = to.batch();
+        batch.hard = &storage_vote;
+        batch.reset = reset;
+        batch.append = entries;
+        return to.persist(batch);
+    }
+
+    void several_runs() {
+        const auto one = storage_run(1, 1, 2, 90), two = storage_run(3, 2, 1, 91);
+        const bool kept = survives(
+            [&](user& first) {
+                return persist(first, nullptr, std::array{one.view(), two.view()});
+            },
+            [](const recovered_log&, user& again) {
+                return again.holds(1, {90, 90, 91});
+            });
+        say("every run of a batch is stored", kept, "one of two is missing");
+    }
+    void entries_beside_a_reset() {
+        const log_base base{{{50}, {4}}, storage_members(3)};
+        const auto entries = storage_run(51, 4, 2, 92);
+        const bool kept = survives(
+            [&](user& first) {
+                return persist(first, &base, {&entries.view(), 1});
+            },
+            [](const recovered_log&, user& again) {
+                return again.holds(51, {92, 92});
+            });
+        say("entries in the batch of a reset follow it", kept, "they are missing");
+    }
+    // Keys that are sorted as text or as little-endian bytes fail here, and so do narrow fields.
+    void large_numbers() {
+        bool kept = true;
+        for (const u64 edge : {u64{1000}, u64{1} << 32}) {
+            const log_base base{{{edge - 2}, {4}}, storage_members(3)};
+            const auto entries = storage_run(edge - 1, 4, 2, 93, 70'000);
+            const auto write = [&](user& first) {
+                return persist(first, &base, {}) && persist(first, nullptr, {&entries.view(), 1});
+            };
+            const auto look = [&](const recovered_log& found, user& again) {
+                return found.last == log_id{{edge}, {4}} && again.holds(edge - 1, {93, 93});
+            };
+            kept = kept && survives(write, look);
+        }
+        say("large indexes and large entries are stored", kept,
+            "entries of 70,000 bytes around index 1000 or 2^32 are missing or out of order");
+    }
+    void everything_compacted() {
+        const bool kept = survives(
+            [](user& first) {
+                return first.append(storage_run(1, 2, 3, 94)) && first.compact(3, 2);
+            },
+            [](const recovered_log& found, user&) {
+                return found.last == log_id{{3}, {2}};
+            });
+        say("a log without entries ends at its base", kept, "open() reports another `last`");
+    }
+    void a_lifted_fence() {
+        const auto write = [](user& first) {
+            bool ok = true;
+            for (const fence_mark& mark : {fence_mark{true, {{12}, {3}}, {4}}, fence_mark{}}) {
+                persist_batch batch = first.batch();
+                batch.hard = &storage_vote;
+                batch.fence = &mark;
+                ok = ok && first.persist(batch);
+            }
+            return ok;
+        };
+        say("an empty mark lifts the fence",
+            survives(write, [](const recovered_log& found,
+                               user&) { return !found.fence || !found.fence->at_damage; }),
+            "open() reports the old fence after a mark whose at_damage is 0");
+    }
+    void a_newcomer() {
+        const peer_book book{false, {}, true};
+        const auto write = [&](user& first) {
+            persist_batch batch = first.batch();
+            batch.peers = &book;
+            return first.persist(batch);
+        };
+        say("the peer book of a newcomer is stored",
+            survives(write, [&](const recovered_log& found, user&) { return found.peers == book; }),
+            "`newcomer` or `joined` differs after a restart");
+    }
+
+    Places& places_;
+    Report& report_;
+};
+
+}  // namespace conform::detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,12 @@
+// expect: raftkit: Transport's optional `attach` is not `result<void> attach(poller&)`
+#include <raftkit/concepts/archetypes.hpp>
+#include <raftkit/concepts/diagnose.hpp>
+
+using namespace raftkit;
+
+struct own_pollable_transport : archetype::pollable_transport {
+#ifndef FIXED
+    void attach(poller&);
+#endif
+};
+static_assert(detail::diagnose_transport<own_pollable_transport>::said);
