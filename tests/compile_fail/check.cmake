@@ -15,7 +15,7 @@ if(NOT SOURCE)  # gcc looks for FILE.gch beside FILE, clang does so too for -inc
         COMMAND_ERROR_IS_FATAL ANY)
     return()
 endif()
-list(APPEND compile -fsyntax-only -include "${HEADERS}")
+list(APPEND compile -fsyntax-only)
 
 file(STRINGS "${SOURCE}" warnings REGEX "^// warning: " ENCODING UTF-8)
 if(warnings)
@@ -33,6 +33,9 @@ if(warnings)
     endif()
     return()
 endif()
+
+# Not for warnings: g++ 12 drops the diagnostic pragmas of a precompiled header.
+list(APPEND compile -include "${HEADERS}")
 
 file(STRINGS "${SOURCE}" sentences REGEX "^// expect: " ENCODING UTF-8)
 if(NOT sentences)

@@ -108,22 +108,20 @@ struct ledger_places : bare_ledger_places {
 };
 
 class broken_post : public custom::post {
-    using enum post_defect;
-
 public:
     broken_post(custom::post_office& at, post_defect how) : post(at), office_(at), how_(how) {}
 
     void expect_frames(need::frame_sizes sizes) noexcept {
-        if (how_ == ignores_the_frame_size) sizes.bytes_max = 1u << 20;
+        if (how_ == post_defect::ignores_the_frame_size) sizes.bytes_max = 1u << 20;
         post::expect_frames(sizes);
     }
     result<void> open(const identity& who, completion_port port) {
         address_ = {who.cluster, who.group, who.self};
-        return post::open(who, how_ == never_wakes ? completion_port{&nobody_} : port);
+        return post::open(who, how_ == post_defect::never_wakes ? completion_port{&nobody_} : port);
     }
     using post::send;
     void send(const envelope& mail) noexcept {
-        if (how_ == sends_one_letter_a_turn && std::exchange(writing_, true)) return;
+        if (how_ == post_defect::sends_one_letter_a_turn && std::exchange(writing_, true)) return;
         post::send(mail);
     }
     void flush() noexcept { writing_ = false; }
@@ -133,19 +131,19 @@ public:
         if (!office_.holes.contains(address_)) return;
         custom::pigeonhole& hole = office_.holes[address_];
         std::vector<custom::letter> rest;
-        if (how_ == waits_for_a_second_letter && hole.letters.size() < 2) return;
-        if (how_ == wakes_once && !hole.letters.empty()) hole.owner = {&nobody_};
+        if (how_ == post_defect::waits_for_a_second_letter && hole.letters.size() < 2) return;
+        if (how_ == post_defect::wakes_once && !hole.letters.empty()) hole.owner = {&nobody_};
         std::erase_if(hole.letters, [this](const custom::letter& each) {
-            return how_ == compares_all_bits && known_[each.from] != 0 &&
+            return how_ == post_defect::compares_all_bits && known_[each.from] != 0 &&
                    known_[each.from] != each.incarnation;
         });
-        if (how_ == drains_one_letter && !hole.letters.empty()) {
+        if (how_ == post_defect::drains_one_letter && !hole.letters.empty()) {
             rest.swap(hole.letters);
             hole.letters.push_back(std::move(rest.front()));
             rest.erase(rest.begin());
         }
         post::drain(sink);
-        if (how_ == always_wakes || !rest.empty()) hole.owner.wake();
+        if (how_ == post_defect::always_wakes || !rest.empty()) hole.owner.wake();
         hole.letters = std::move(rest);
     }
 
