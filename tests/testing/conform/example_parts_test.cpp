@@ -205,14 +205,13 @@ struct broken_cabinet : custom::cabinet {
     struct reader : custom::cabinet_reader {
         cabinet_defect how;
         std::map<u32, u64> position{};
-        buffer last{};
+        buffer last = buffer::allocate(64);
         result<chunk> read(u32 section, u64 offset, u32 bytes_max) {
             if (how == reads_all_for_each_chunk) (void)cabinet_reader::read(section, 0, ~0u);
             if (how == never_seeks_back)
                 offset = position[section] = std::max(position[section], offset);
             result<chunk> got = cabinet_reader::read(section, offset, bytes_max);
-            if (how != reuses_its_buffer || !got || got->bytes.empty()) return got;
-            if (last.size() != got->bytes.size()) last = buffer::allocate(got->bytes.size());
+            if (how != reuses_its_buffer || !got || got->bytes.size() != last.size()) return got;
             std::memcpy(last.owner()->bytes(), got->bytes.data(), last.size());
             got->bytes = bytes_view::of(last).keep();
             return got;
