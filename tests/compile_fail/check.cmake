@@ -15,7 +15,27 @@ if(NOT SOURCE)  # gcc looks for FILE.gch beside FILE, clang does so too for -inc
         COMMAND_ERROR_IS_FATAL ANY)
     return()
 endif()
-list(APPEND compile -fsyntax-only -include "${HEADERS}")
+list(APPEND compile -fsyntax-only)
+
+file(STRINGS "${SOURCE}" warnings REGEX "^// warning: " ENCODING UTF-8)
+if(warnings)
+    execute_process(COMMAND ${compile} -Werror "${SOURCE}" RESULT_VARIABLE status ERROR_VARIABLE output)
+    foreach(sentence IN LISTS warnings)
+        string(REGEX REPLACE "^// warning: " "" sentence "${sentence}")
+        string(FIND "${output}" "${sentence}" place)
+        if(NOT status EQUAL 0 OR place EQUAL -1)
+            refuse("it does not compile with the warning\n  ${sentence}\nbut\n${output}")
+        endif()
+    endforeach()
+    execute_process(COMMAND ${compile} -DFIXED "${SOURCE}" RESULT_VARIABLE status ERROR_VARIABLE output)
+    if(NOT status EQUAL 0 OR NOT output STREQUAL "")
+        refuse("the cure does not compile in silence (-DFIXED):\n${output}")
+    endif()
+    return()
+endif()
+
+# Not for warnings: g++ 12 drops the diagnostic pragmas of a precompiled header.
+list(APPEND compile -include "${HEADERS}")
 
 file(STRINGS "${SOURCE}" sentences REGEX "^// expect: " ENCODING UTF-8)
 if(NOT sentences)
