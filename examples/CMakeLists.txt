@@ -57,6 +57,17 @@ else()
         "(apt install libsqlite3-dev libhttp-parser-dev nlohmann-json3-dev).")
 endif()
 
+# A node in an Asio program, where Asio is.
+find_path(RAFTKIT_ASIO_INCLUDE asio.hpp)
+mark_as_advanced(RAFTKIT_ASIO_INCLUDE)
+if(RAFTKIT_ASIO_INCLUDE)
+    add_executable(asio_tickets asio/main.cpp)
+    target_include_directories(asio_tickets SYSTEM PRIVATE "${RAFTKIT_ASIO_INCLUDE}")
+    target_link_libraries(asio_tickets PRIVATE raftkit::compiled)
+else()
+    message(NOTICE "raftkit: asio_tickets is left out: it needs Asio (apt install libasio-dev).")
+endif()
+
 # What snapshots are for, a program a reason. Each prints what it measured.
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/reasons/*.cpp")
 foreach(source IN LISTS sources)

@@ -61,6 +61,7 @@ public:
     instant deadline() const noexcept;
     void publish() noexcept;
     node_status status() const noexcept;
+    void release_thread() noexcept { polls_on_.store(nullptr, std::memory_order_relaxed); }
     // Called before a poll waits for the disk in its own thread: what is for clients goes out.
     void before_wait(void (*what)(void*) noexcept, void* with) noexcept {
         before_wait_ = what;

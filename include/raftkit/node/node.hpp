@@ -121,6 +121,12 @@ public:
     }
     // Before a drive sleeps: makes status() exact for the other threads.
     void publish_status() noexcept { made_of_.publish_status(); }
+    // For a drive whose host runs between polls: until the next poll(), a call that leaves work for
+    // it wakes the drive as a submission does.
+    void wake_on_calls() noexcept { made_of_.wake_on_calls(); }
+    // After a poll() if another thread may make the next one: status() on this thread then reads
+    // the published copy, too.
+    void release_thread() noexcept { made_of_.release_thread(); }
 
 private:
     friend struct detail::node_access;

@@ -56,6 +56,65 @@ TEST_CASE("the descriptor becomes readable when another thread submits") {
     CHECK(turns < 200);
 }
 
+TEST_CASE("a call between two polls makes the descriptor readable") {
+    inproc_hub hub;
+    plain_disk disk;
+    witness heard;
+    test_policies rules;
+    rules.observer.to = &heard;
+    node_options options;
+    options.who.self = {1};
+    options.bootstrap = voters({1});
+    test_node alone(options, plain_storage(disk), heard_transport(hub, heard),
+                    testing::register_map{}, memory_snapshots(), std::move(rules));
+    drive::manual<test_node> drive(alone);
+    REQUIRE(drive.open_with_descriptor());
+    const auto readable = [&] {
+        pollfd one{drive.fd(), POLLIN, 0};
+        return ::poll(&one, 1, 0) == 1;
+    };
+    // Time stands still, so no deadline can do the descriptor's work.
+    const instant now = monotonic_now() + minutes(10);
+    const auto settle = [&] {
+        for (int turn = 0; drive.poll(now) <= now || readable(); ++turn) REQUIRE(turn < 100);
+    };
+    settle();
+    REQUIRE(alone.status().serving_reads);
+    set_command command(1, 2);
+
+    SUBCASE("propose, after which other threads see the new status") {
+        alone.propose(command.command, command);
+        CHECK(readable());
+        settle();
+        CHECK(command.ok());
+        index_t applied;
+        std::thread([&] { applied = alone.status().applied; }).join();
+        CHECK(applied == alone.status().applied);
+    }
+    SUBCASE("replace_state") {
+        asked<opened_snapshot<memory_snapshots>> saved;
+        alone.snapshot_now(saved);
+        settle();
+        REQUIRE(saved.ok());
+        alone.replace_state(*saved.reader, command);
+        CHECK(readable());
+        settle();
+        CHECK(command.ok());
+    }
+    SUBCASE("close, and requests after it") {
+        alone.close(now);
+        CHECK(readable());
+        settle();
+        CHECK(alone.closed());
+        alone.propose(command.command, command);
+        CHECK(readable());
+        alone.cancel(command);
+        alone.inbox().post(peer_state{});
+        settle();
+        CHECK(command.how.code == errc::stopped);
+    }
+}
+
 TEST_CASE(
     "who polls at the deadlines alone has nothing to do for an idle node but its heartbeats") {
     cluster c(1);

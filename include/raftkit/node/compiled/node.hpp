@@ -48,6 +48,8 @@ public:
     result<void> reconfigure(const node_options& next) noexcept;
     node_status status() const noexcept;
     void publish_status() noexcept;
+    void wake_on_calls() noexcept;
+    void release_thread() noexcept;
 
     wal& storage() noexcept;
     tcp_transport& transport() noexcept;
@@ -117,6 +119,8 @@ public:
     result<void> reconfigure(const node_options& next) noexcept { return part_.reconfigure(next); }
     node_status status() const noexcept { return part_.status(); }
     void publish_status() noexcept { part_.publish_status(); }
+    void wake_on_calls() noexcept { part_.wake_on_calls(); }
+    void release_thread() noexcept { part_.release_thread(); }
 
     StateMachine& machine() noexcept { return machine_; }
     const StateMachine& machine() const noexcept { return machine_; }

@@ -35,22 +35,34 @@ public:
     template <class Reader>
     void replace_state(Reader& snapshot, operation& asked) noexcept {
         driver_.replace_state(snapshot, asked);
+        called();
     }
 
     result<void> open() { return driver_.open(); }
-    instant poll(instant now) noexcept { return driver_.poll(now); }
+    instant poll(instant now) noexcept {
+        wakes_on_calls_ = false;
+        return driver_.poll(now);
+    }
     instant deadline() const noexcept { return driver_.deadline(); }
-    void close(instant deadline) noexcept { driver_.close(deadline); }
+    void close(instant deadline) noexcept {
+        driver_.close(deadline);
+        called();
+    }
     bool closed() const noexcept { return driver_.stopped(); }
 
     void submit(operation& asked) noexcept { parts_.inbox.submit(asked); }
     void nudge() noexcept { parts_.inbox.nudge(); }
-    void propose(byte_span command, operation& asked) noexcept { driver_.propose(command, asked); }
+    void propose(byte_span command, operation& asked) noexcept {
+        driver_.propose(command, asked);
+        called();
+    }
     result<void> reconfigure(const node_options& next) noexcept {
         return driver_.reconfigure(next);
     }
     node_status status() const noexcept { return driver_.status(); }
     void publish_status() noexcept { driver_.publish(); }
+    void wake_on_calls() noexcept { wakes_on_calls_ = true; }
+    void release_thread() noexcept { driver_.release_thread(); }
 
     StateMachine& machine() noexcept { return parts_.machine; }
     const StateMachine& machine() const noexcept { return parts_.machine; }
@@ -79,6 +91,15 @@ public:
 private:
     using parts_type = node_parts<Storage, Transport, StateMachine, SnapshotStore, Policies>;
 
+    // drive::loop polls after every call anyway, and never sets the flag.
+    void called() noexcept {
+        if (!wakes_on_calls_) [[likely]]
+            return;
+        wakes_on_calls_ = false;
+        parts_.inbox.wake();
+    }
+
+    bool wakes_on_calls_ = false;
     // Destroyed last to first: executors join before what their jobs use is gone.
     parts_type parts_;
     driver<parts_type> driver_;

@@ -69,6 +69,8 @@ RAFTKIT_INLINE result<void> node_part::reconfigure(const node_options& next) noe
 }
 RAFTKIT_INLINE node_status node_part::status() const noexcept { return node_->status(); }
 RAFTKIT_INLINE void node_part::publish_status() noexcept { node_->publish_status(); }
+RAFTKIT_INLINE void node_part::wake_on_calls() noexcept { node_->wake_on_calls(); }
+RAFTKIT_INLINE void node_part::release_thread() noexcept { node_->release_thread(); }
 
 RAFTKIT_INLINE wal& node_part::storage() noexcept { return node_->storage(); }
 RAFTKIT_INLINE tcp_transport& node_part::transport() noexcept { return node_->transport(); }

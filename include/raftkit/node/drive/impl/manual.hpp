@@ -30,8 +30,8 @@ public:
         node_.watch_sleep();
         return node_.open();
     }
-    // With a descriptor: sockets and other threads make fd() readable. Uses the real clock for
-    // slices and stamps.
+    // With a descriptor: sockets, other threads and requests make fd() readable. Uses the real
+    // clock for slices and stamps.
     result<void> open_with_descriptor() {
         if (result<void> done = poller_.open(); !done) return done.why();
         if (result<void> done = node_.inbox().open(); !done) return done.why();
@@ -54,12 +54,23 @@ public:
             node_.inbox().woke(true);
         }
         const instant next = node_.poll(now);
-        // From here on a submission of another thread makes the descriptor readable.
-        return polls_ && next > now && !node_.inbox().may_sleep() ? now : next;
+        if (!polls_ || next <= now) return next;
+        if (node_.closed()) forget_unread();
+        node_.publish_status();
+        // From here on every request makes the descriptor readable.
+        node_.wake_on_calls();
+        return node_.inbox().may_sleep() ? next : now;
     }
     int fd() const noexcept { return poller_.fd(); }
 
 private:
+    // A closed node takes only submissions. Anything else would keep the host polling for ever.
+    void forget_unread() noexcept {
+        detail::lean_vector<event> unread;
+        (void)node_.inbox().drain(unread);
+        (void)node_.inbox().take_nudge();
+    }
+
     Node& node_;
     poller poller_;
     watcher wakes_;

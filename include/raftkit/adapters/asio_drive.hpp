@@ -1,0 +1,226 @@
+#pragma once
+// Runs a node in your asio::io_context, on a strand of its own, however many threads run the
+// context. README.md has a complete program. Define RAFTKIT_BOOST_ASIO to use Boost.Asio.
+//
+// It keeps the rules of node/drive/manual.hpp: it polls once at the start, whenever the descriptor
+// is readable, and when the returned instant has come, never twice at once. That leaves you these:
+//
+// - Never call the node's open() or poll(). Every request wakes the drive by itself.
+// - What node.hpp allows to any thread is allowed anywhere. What it allows to "the thread of
+//   poll()" is allowed on get_executor(): propose(command, operation), machine(), members() ...
+// - apply and callbacks run on that strand unless `apply_on` names another executor. They must not
+//   block, throw, or destroy the drive.
+// - To end, call stop() and let the context run: waiting operations finish, on_closed is called,
+//   and the drive leaves no work behind.
+// - Destroy the drive before the node and before the context. Any thread may do so, also without
+//   stop(): it waits for a running poll, and handlers that are still queued do nothing. Operations
+//   that were waiting then never finish, and must outlive the node.
+
+#if defined(RAFTKIT_BOOST_ASIO)
+#define RAFTKIT_ASIO_NAMESPACE on_boost_asio
+#include <utility>  // Boost 1.74 uses it without including it
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/posix/stream_descriptor.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/strand.hpp>
+#elif __has_include(<asio/io_context.hpp>)
+#define RAFTKIT_ASIO_NAMESPACE on_asio
+#include <asio/any_io_executor.hpp>
+#include <asio/io_context.hpp>
+#include <asio/posix/stream_descriptor.hpp>
+#include <asio/post.hpp>
+#include <asio/steady_timer.hpp>
+#include <asio/strand.hpp>
+#else
+#error "raftkit: asio_drive.hpp needs Asio (apt install libasio-dev), or -DRAFTKIT_BOOST_ASIO"
+#endif
+
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <thread>
+#include <utility>
+
+#include <raftkit/io/clock.hpp>
+#include <raftkit/node/drive/manual.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace drive {
+inline namespace RAFTKIT_ASIO_NAMESPACE {  // so that a program may have units of both kinds
+
+#if defined(RAFTKIT_BOOST_ASIO)
+namespace asio_names = ::boost::asio;
+namespace asio_errors = ::boost::system;
+#else
+namespace asio_names = ::asio;
+namespace asio_errors = ::asio;
+#endif
+
+template <class Node>
+class asio_drive {
+public:
+    using executor_type = asio_names::strand<asio_names::any_io_executor>;
+
+    // If `on` is a strand of yours, the node runs inside it.
+    asio_drive(const asio_names::any_io_executor& on, Node& driven)
+        : state_(std::make_shared<state>(on, driven)) {}
+    asio_drive(asio_names::io_context& on, Node& driven) : asio_drive(on.get_executor(), driven) {}
+    asio_drive(asio_drive&&) = delete;
+    ~asio_drive() { state_->detach(); }
+
+    // Once. Recovers the node on the calling thread. `on_closed` runs on the strand when the node
+    // has closed, with the failure that stopped it, if any; it may destroy the drive and the node.
+    result<void> open(std::function<void(error)> on_closed = {}) {
+        return state_->open(std::move(on_closed));
+    }
+    executor_type get_executor() const noexcept { return state_->strand; }
+
+    // Any thread, after open(). Begins to close, and returns at once; the hand-over of leadership
+    // and a last snapshot get at most `patience`.
+    void stop(duration patience) { state_->post_turn(monotonic_now() + patience); }
+    template <class Rep, class Period>
+    void stop(std::chrono::duration<Rep, Period> patience) {
+        stop(duration::from(patience));
+    }
+    // Any thread. A closed node is not watched any more: whoever submits an operation and then sees
+    // ended() calls refuse_late(), which finishes it with errc::stopped on the strand.
+    bool ended() const noexcept { return state_->ended; }
+    void refuse_late() { state_->post_turn(); }
+
+private:
+    class state;
+    std::shared_ptr<state> state_;
+};
+
+// Shared with the handlers, which may outlive the drive.
+template <class Node>
+class asio_drive<Node>::state : public std::enable_shared_from_this<state> {
+public:
+    state(const asio_names::any_io_executor& on, Node& driven)
+        : strand(on), node_(driven), manual_(std::in_place, driven) {}
+
+    result<void> open(std::function<void(error)> on_closed) {
+        const std::lock_guard hold(guard_);
+        if (result<void> opened = manual_->open_with_descriptor(); !opened) return opened;
+        try {
+            timer_.emplace(strand);
+            descriptor_.emplace(strand, manual_->fd());
+        } catch (const asio_errors::system_error& failed) {
+            return cannot_wait(failed.code());
+        }
+        on_closed_ = std::move(on_closed);
+        post_turn();
+        return {};
+    }
+    void post_turn(std::optional<instant> close_by = {}) {
+        asio_names::post(strand,
+                         [self = this->shared_from_this(), close_by] { self->turn(close_by); });
+    }
+    void detach() noexcept {
+        const bool destroyed_by_a_callback = polled_by_ == std::this_thread::get_id();
+        RAFTKIT_ASSERT(!destroyed_by_a_callback);
+        const std::lock_guard hold(guard_);
+        stop_waiting();
+        manual_.reset();
+        on_closed_ = nullptr;
+    }
+
+    const executor_type strand;
+    std::atomic<bool> ended{false};
+
+private:
+    static error cannot_wait(const asio_errors::error_code& why) noexcept {
+        return {errc::io, why.value(), "asio_drive: the io_context cannot watch the node"};
+    }
+
+    void turn(std::optional<instant> close_by = {}) {
+        std::unique_lock hold(guard_);
+        if (!manual_ || (!descriptor_ && !ended)) return;  // destroyed, or never opened
+        instant next = poll();
+        if (close_by && !node_.closed()) {  // after a poll, so that the node knows the time
+            node_.close(*close_by);
+            next = poll();
+        }
+        if (!node_.closed()) return wait(next);
+        if (ended.exchange(true)) return;
+        poll();  // refuses what was submitted before ended() could be seen
+        stop_waiting();
+        const error why = wait_failed_ ? wait_failed_ : node_.status().stop_cause;
+        const std::function<void(error)> tell = std::exchange(on_closed_, nullptr);
+        hold.unlock();
+        if (tell) tell(why);
+    }
+    instant poll() noexcept {
+        polled_by_ = std::this_thread::get_id();
+        const instant next = manual_->poll(monotonic_now());
+        node_.release_thread();
+        polled_by_ = std::thread::id();
+        return next;
+    }
+
+    void wait(instant next) {
+        const auto self = this->shared_from_this();
+        // Asio's epoll is edge-triggered, but each async_wait arms the descriptor again, so what a
+        // poll has left unread completes the next wait.
+        if (!std::exchange(watching_, true)) {
+            descriptor_->async_wait(
+                asio_names::posix::descriptor_base::wait_read,
+                [self](const asio_errors::error_code& why) { self->readable(why); });
+        }
+        const instant now = monotonic_now();
+        if (next <= now) {  // through the queue, so that the host's handlers get their turn
+            if (std::exchange(posted_, true)) return;
+            asio_names::post(strand, [self] {
+                self->posted_ = false;
+                self->turn();
+            });
+        } else if (next < timer_at_) {  // an early poll is cheaper than a new timer at every turn
+            timer_at_ = next;
+            timer_->expires_after(std::chrono::nanoseconds((next - now).ns));
+            timer_->async_wait([self](const asio_errors::error_code& cancelled) {
+                if (cancelled) return;
+                self->timer_at_ = never;
+                self->turn();
+            });
+        }
+    }
+    void readable(const asio_errors::error_code& why) {
+        watching_ = false;
+        if (!why) return turn();
+        if (why == asio_names::error::operation_aborted) return;
+        wait_failed_ = cannot_wait(why);
+        turn(monotonic_now());
+    }
+    void stop_waiting() noexcept {
+        if (descriptor_) descriptor_->release();  // the manual drive closes it
+        descriptor_.reset();
+        timer_.reset();
+    }
+
+    // The strand orders the turns. The lock is for open() and the destructor, which are outside it.
+    std::mutex guard_;
+    Node& node_;
+    std::optional<manual<Node>> manual_;
+    std::optional<asio_names::posix::stream_descriptor> descriptor_;
+    std::optional<asio_names::steady_timer> timer_;
+    std::function<void(error)> on_closed_;
+
+    std::atomic<std::thread::id> polled_by_{};
+    instant timer_at_ = never;
+    bool watching_ = false, posted_ = false;
+    error wait_failed_;
+};
+
+}  // namespace RAFTKIT_ASIO_NAMESPACE
+}  // namespace drive
+
+RAFTKIT_NAMESPACE_END
+
+#undef RAFTKIT_ASIO_NAMESPACE

@@ -1,0 +1,89 @@
+#pragma once
+// Takes your state machine, and your policies and parts if you have any, through power cuts,
+// partitions, restarts, snapshots and installs: real nodes on simulated disks and a simulated
+// network, in virtual time and on one thread. The same seed gives the same run. README.md has a
+// complete program and lists what is checked.
+
+#include <atomic>
+#include <cstdio>
+#include <optional>
+#include <string>
+
+#include <raftkit/testing/simulation/assemble.hpp>
+#include <raftkit/testing/simulation/scenario.hpp>
+#include <raftkit/transport/inproc.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing {
+
+namespace simulated {
+
+template <class Machine>
+inline std::atomic<bool> waited_for_clock{false};
+
+// Requires: `all` has an argument of every role but `invariant`.
+template <class Machine, class Workload, class... Arguments>
+simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
+    shared in(seed, pick<role::options>(all...), &reply_comparison<Machine>::same);
+    if (waited_for_clock<Machine>) in.options.wait_for_clock = false;
+    if (!reply_comparison<Machine>::possible)
+        in.log.not_checked("replies, because their type may have padding and has no operator==");
+
+    auto next_command = [&](prng& dice) { return command_bytes(workload(dice)); };
+    auto view = [&](const Machine& machine) { return pick<role::view>(all...).function(machine); };
+    auto broken_invariant = [&](const Machine& machine) {
+        const std::string* name = nullptr;
+        ((name = name != nullptr ? name : name_if_broken(machine, all)), ...);
+        return name;
+    };
+    using checks = machine_checks<Machine>;
+    const checks checked{decltype(checks::view)(&view),
+                         decltype(checks::broken_invariant)(&broken_invariant)};
+    auto make = [&](member_state& of, const node_options& options) {
+        return make_process(of, options, checked, all...);
+    };
+    using made = std::invoke_result_t<decltype(make), member_state&, const node_options&>;
+    using node_type = typename decltype(made::node)::element_type;
+
+    // The seed comes first, in case the code under test ends the process.
+    const std::string heading = in.log.heading();
+    if (in.options.print) std::fputs(heading.c_str(), stderr);
+    scenario<node_type>(in, process_maker<node_type>(&make),
+                        callback<std::string, prng&>(&next_command))
+        .play();
+    simulation_report report = in.log.report();
+    if (report.ok && in.options.wait_for_clock) waited_for_clock<Machine> = true;
+    if (in.options.print) std::fputs(report.text.c_str() + heading.size(), stderr);
+    return report;
+}
+
+}  // namespace simulated
+
+// `workload(prng&)` returns the next command. After it come, in any order, a simulation_options and
+// what the functions of `use` return (simulation/options.hpp).
+template <class Machine, class Workload, class... Arguments>
+simulation_report simulation(u64 seed, Workload workload, Arguments... given) {
+    static_assert(std::invocable<Workload&, prng&>,
+                  "raftkit: a workload is a function `std::string (raftkit::prng&)`");
+    static_assert((simulated::role_of<Arguments>.has_value() && ...),
+                  "raftkit: after the workload, simulation() takes simulation_options and "
+                  "use::machine, storage, transport, snapshots, policies, view and invariant");
+    static_assert(!(simulated::is_repeated<Arguments, Arguments...> || ...),
+                  "raftkit: simulation() takes each kind of argument once, except use::invariant");
+    inproc_hub hub;
+    return simulated::simulate<Machine>(
+        seed, workload, given..., simulation_options(),
+        use::machine(simulated::default_machine<Machine>()),
+        use::storage([](simulated_host& host) { return host.log(); }),
+        use::transport([&hub] { return inproc_transport(hub); }),
+        use::snapshots([](simulated_host& host) {
+            return basic_file_snapshots<sim_files>("snap", host.files());
+        }),
+        use::policies([] { return manual_policies(); }),
+        use::view([](const Machine&) { return std::nullopt; }));
+}
+
+}  // namespace testing
+
+RAFTKIT_NAMESPACE_END

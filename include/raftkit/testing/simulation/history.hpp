@@ -1,0 +1,203 @@
+#pragma once
+// The one history that all machines of a simulation must share. The first node to apply an entry
+// records its command, its reply and the state after it. Every other node, and every replay after a
+// restart, is compared with that. Where the two machines got their state tells which mistake it is.
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+
+#include <raftkit/testing/simulation/journal.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing::simulated {
+
+inline constexpr const char* sync_advice =
+    "the Storage must sync entries, term and vote before it reports their ticket, and find them "
+    "again in open(). The SnapshotStore must sync files and their directory before publish() "
+    "returns.";
+
+// Where a machine got its state. Of two that differ, the later kind is the suspect.
+struct lineage {
+    enum class kind : u8 { log, restored, own_files, restored_over };
+    node_id node;
+    kind from = kind::log;
+    index_t at{};
+
+    std::string in_words() const {
+        const std::string name = node_name(node);
+        if (from == kind::log) return name + " (applied the whole log)";
+        if (from == kind::own_files)
+            return name + " (started from its own files at entry " + words(at) + ")";
+        return name + " (restored the snapshot of entry " + words(at) +
+               (from == kind::restored ? " into a new machine)" : " over an older state)");
+    }
+};
+
+struct state_sample {
+    enum class kind : u8 { view, digest, snapshot };
+    static constexpr std::size_t shown_bytes_max = 16u << 10;  // one is kept for each command
+
+    state_sample(kind how, std::string_view bytes)
+        : by(how), size(bytes.size()), shown(bytes.substr(0, shown_bytes_max)) {
+        digest128_builder all;
+        all.update(as_bytes(bytes));
+        hash = exact_hash = all.finish()[0];
+        if (by != kind::snapshot) return;
+        // Equal hash tables write their items in different orders, so only count the bytes.
+        u64 counts[256] = {};
+        for (const char each : bytes) ++counts[static_cast<unsigned char>(each)];
+        digest128_builder counted;
+        counted.update(std::as_bytes(std::span(counts)));
+        hash = counted.finish()[0];
+    }
+
+    kind by;
+    std::size_t size;
+    std::string shown;
+    u64 hash = 0, exact_hash = 0;
+};
+
+class history {
+public:
+    using same_reply_fn = bool (*)(std::string_view, std::string_view);
+
+    history(journal& log, same_reply_fn same_reply) noexcept
+        : log_(&log), same_reply_(same_reply) {}
+
+    index_t last() const noexcept { return last_; }
+    // Whether any command had another reply or left another state than the first one.
+    bool varied() const noexcept { return varied_; }
+    std::string entry_name(index_t at) const {
+        const auto found = records_.find(at);
+        if (found == records_.end()) return "entry " + words(at);
+        return "command " + excerpt(found->second.body) + " (entry " + words(at) + ")";
+    }
+
+    // Before a machine gets the entry.
+    void entry(const lineage& who, const entry_view& next);
+    // Requires: entry() has accepted a command there.
+    void reply(const lineage& who, index_t at, std::string_view said);
+    void state(const lineage& who, index_t at, state_sample now);
+
+private:
+    template <class Value>
+    struct first_seen {
+        lineage by;
+        Value value;
+    };
+    struct record {
+        node_id by;
+        term_t term;
+        std::string body;
+        std::optional<first_seen<std::string>> reply{};
+        std::optional<first_seen<state_sample>> state{};
+    };
+
+    static std::string advice(const lineage& one, const lineage& other);
+    static std::string side_by_side(const lineage& one, std::string_view a, const lineage& other,
+                                    std::string_view b) {
+        const auto differs = std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first;
+        const auto at = static_cast<std::size_t>(differs - a.begin());
+        return "\n    " + one.in_words() + ": " + excerpt(a, at) + "\n    " + other.in_words() +
+               ": " + excerpt(b, at);
+    }
+
+    journal* log_;
+    same_reply_fn same_reply_;
+    std::map<index_t, record> records_;  // of commands
+    index_t last_;
+    bool varied_ = false;
+};
+
+inline void history::entry(const lineage& who, const entry_view& next) {
+    const index_t at = next.at.index;
+    const bool is_command = next.kind == entry_kind::command;
+    const std::string_view body = as_text(next.body);
+    if (at > last_) {
+        last_ = at;
+        if (!is_command) return;
+        records_.emplace(at, record{who.node, next.at.term, std::string(body)});
+        return log_->mix(at.value << 32 | crc32c(next.body));
+    }
+    const auto found = records_.find(at);
+    const bool was_command = found != records_.end();
+    if (!was_command && !is_command) return;
+    if (was_command && found->second.term == next.at.term && found->second.body == body) return;
+    log_->fail("A committed entry was lost or changed: " +
+                   (was_command ? node_name(found->second.by) : "a node") + " applied " +
+                   entry_name(at) + ", but " + node_name(who.node) + " has " +
+                   (is_command ? excerpt(body) : "no command") + " there, of term " +
+                   words(next.at.term) + ".",
+               std::string(sync_advice) + " Storage and Transport must not change entries.");
+}
+
+inline void history::reply(const lineage& who, index_t at, std::string_view said) {
+    auto& first = records_.at(at).reply;
+    if (!first) {
+        first = {who, std::string(said)};
+        const auto& oldest = records_.begin()->second.reply;
+        varied_ = varied_ || (oldest && oldest->value != said);
+    }
+    if (first->value == said || same_reply_(first->value, said)) return;
+    log_->fail("The replies to " + entry_name(at) +
+                   " differ:" + side_by_side(first->by, first->value, who, said),
+               advice(first->by, who));
+}
+
+inline void history::state(const lineage& who, index_t at, state_sample now) {
+    const auto found = records_.find(at);
+    if (found == records_.end()) return;  // a snapshot that ends with no command
+    auto& first = found->second.state;
+    if (!first) {
+        const auto& oldest = records_.begin()->second.state;
+        varied_ = varied_ || (oldest && oldest->value.exact_hash != now.exact_hash);
+        first = {who, std::move(now)};
+        return;
+    }
+    if (first->value.exact_hash == now.exact_hash) return;
+    if (first->value.hash == now.hash) {
+        return log_->not_checked(
+            "the order of the bytes in snapshots, which differs between nodes; digest() or "
+            "use::view compares states exactly");
+    }
+    std::string by = now.by == state_sample::kind::view ? "use::view" : "digest()";
+    std::string look_at = advice(first->by, who);
+    if (now.by == state_sample::kind::snapshot) {
+        by = "snapshots of " + std::to_string(first->value.size) + " and " +
+             std::to_string(now.size) + " bytes";
+        look_at +=
+            "\n  If snapshots of equal states may differ in more than their order (padding, "
+            "compression), add digest() or use::view.";
+    }
+    log_->fail("The states after " + entry_name(at) + " differ, going by " + by + ":" +
+                   side_by_side(first->by, first->value.shown, who, now.shown),
+               look_at);
+}
+
+inline std::string history::advice(const lineage& one, const lineage& other) {
+    std::string pure =
+        "apply must depend only on the state and the command: no clock, random number, address, "
+        "global or uninitialised variable, or order of a hash table.";
+    const std::string complete =
+        "the snapshot must hold every member that apply uses, as it was when the snapshot was "
+        "taken, and restore must set each of them.\n  Otherwise: ";
+    switch (std::max(one.from, other.from)) {
+        case lineage::kind::log: break;
+        case lineage::kind::restored: return complete + pure;
+        case lineage::kind::own_files:
+            return "durable_index() must name exactly the state that survives a power cut: store "
+                   "both in one atomic step.\n  Otherwise: " +
+                   pure;
+        case lineage::kind::restored_over:
+            return "restore must replace the old state, not merge into it.\n  Otherwise: " +
+                   complete + pure;
+    }
+    return pure;
+}
+
+}  // namespace testing::simulated
+
+RAFTKIT_NAMESPACE_END

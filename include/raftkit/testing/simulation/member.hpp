@@ -1,0 +1,302 @@
+#pragma once
+// One node of a simulation through all its restarts: it is polled in virtual time, takes requests,
+// dies, and must come back with everything that it had acknowledged.
+
+#include <algorithm>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include <raftkit/testing/sim/swarm.hpp>
+#include <raftkit/testing/simulation/watched_parts.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing::simulated {
+
+template <class Node>
+struct process {
+    std::shared_ptr<void> machine;  // if the node only refers to it
+    std::unique_ptr<Node> node;
+};
+template <class Node>
+using process_maker = callback<process<Node>, member_state&, const node_options&>;
+
+// Of the node that is being polled: a node's clocks are plain functions.
+inline thread_local i64 wall_clock_ns = 0;
+
+template <class Node>
+class cluster_member {
+public:
+    cluster_member(shared& in, node_id id, process_maker<Node> make)
+        : state_{&in, id, sim_disk(in.dice.next())},
+          in_(in),
+          make_(make),
+          alarm_(in.time, this, [](void* self) { static_cast<cluster_member*>(self)->poll(); }),
+          wall_clock_at_0_(seconds(1'700'000'000) + drawn(in.dice, {}, seconds(1))) {}
+    ~cluster_member() { end_process(); }
+
+    node_id id() const noexcept { return state_.id; }
+    std::string name() const { return node_name(id()); }
+    bool up() const noexcept { return process_.has_value(); }
+    bool serves() const noexcept {
+        return up() && status_.phase == node_phase::serving && !status_.closing;
+    }
+    bool leads() const noexcept { return serves() && status_.role == role_kind::leader; }
+    const node_status& status() const noexcept { return status_; }  // after its last poll
+    std::string in_words() const;
+
+    void start();
+    void kill();
+    void cut_power();
+    // In the middle of one of its next calls to the disk; 0: not after all.
+    void cut_power_at_call(u64 nth) {
+        if (up()) state_.disk.crash_at(nth, crash_moment::inside);
+    }
+    void shut_down();
+    // After every step of the scheduler.
+    void attend();
+    void wake() { wake_at(in_.time.now()); }
+
+    void pass_on(const parcel& mail) {
+        if (up()) node().transport().pass_on(mail);
+    }
+    bool takes_commands() const noexcept { return leads() && commands_.size() < commands_max; }
+    void propose(std::string body);
+    // Saves a snapshot and drops the log that it covers, unless that is being done.
+    void compact();
+
+private:
+    static constexpr std::size_t commands_max = 8;
+    static constexpr u32 restless_polls_max = 10'000;
+
+    struct command_request : proposal {
+        cluster_member* of = nullptr;
+        std::string body;
+        bool finished = false;
+    };
+    struct snapshot_request : snapshot_ticket {
+        member_state* of = nullptr;
+        instant again_at{};
+    };
+
+    Node& node() noexcept { return *process_->node; }
+    node_options draw_options();
+    void check_recovery();
+    void wake_at(instant when) {
+        if (up() && when < wakes_at_) alarm_.set(wakes_at_ = when);
+    }
+    void poll();
+    void answered(command_request& asked, error why);
+    void end_process();
+
+    member_state state_;
+    shared& in_;
+    process_maker<Node> make_;
+    scheduler::alarm alarm_;
+    instant wakes_at_ = never;
+    duration wall_clock_at_0_;
+    node_status status_;
+    index_t acknowledged_;  // committed, and durable here by the word of its Storage
+    u32 restless_polls_ = 0;
+    std::list<command_request> commands_;
+    snapshot_request snapshot_;
+    std::optional<process<Node>> process_;
+};
+
+template <class Node>
+std::string cluster_member<Node>::in_words() const {
+    if (!up()) return name() + " is down";
+    return name() + ": " + name_of(status_.phase) + ", term " + words(status_.term) +
+           (status_.leader ? ", leader " + words(status_.leader) : ", no leader") + ", log " +
+           words(status_.first) + " to " + words(status_.last) + ", durable " +
+           words(status_.stable) + ", committed " + words(status_.commit) + ", applied " +
+           words(status_.applied) + (state_.trouble.empty() ? "" : "; it " + state_.trouble);
+}
+
+template <class Node>
+node_options cluster_member<Node>::draw_options() {
+    node_options made = in_.options.node;
+    made.who.self = id();
+    made.who.incarnation = id().value << 48;  // or a Storage would draw one from the system
+    made.seed = in_.dice.next() | 1;
+    made.bootstrap.emplace();
+    for (u64 each = 1; each <= in_.options.nodes; ++each)
+        made.bootstrap->members.push_back({{each}, member_role::voter, member_role::none, 0, ""});
+    return made;
+}
+
+template <class Node>
+void cluster_member<Node>::start() {
+    if (up() || !in_.log.ok()) return;
+    const bool again = state_.work != nullptr;
+    if (again) ++in_.log.counts.restarts;
+    in_.log.event(name() + " starts");
+    state_.trouble.clear();
+    state_.work = std::make_shared<sim_workshop>();
+    sim_workshop& work = *state_.work;
+    work.time = &in_.time;
+    work.group = id().value;
+    work.dice = prng(in_.dice.next());
+    // Slow jobs, so that commands are applied while an image is read.
+    work.job_max = in_.options.node.heartbeat_interval / 5;
+    work.commit_max = work.commit_min + in_.options.node.heartbeat_interval / 20;
+    work.who = this;
+    work.durable = [](void*, const persisted&) {};
+    work.posted = [](void* self, error) { static_cast<cluster_member*>(self)->wake(); };
+
+    process_ = make_(state_, draw_options());
+    node().policies().connect_observer();
+    node().use_clocks({.unix_ns = []() noexcept { return wall_clock_ns; }});
+    if (const result<void> opened = node().open(); !opened) {
+        return in_.log.fail("The start of " + name() + " failed: " + to_string(opened.why()),
+                            again ? sync_advice : "the option or the part that this error names.");
+    }
+    node().publish_status();
+    status_ = node().status();
+    check_recovery();
+    wake();
+}
+
+template <class Node>
+void cluster_member<Node>::check_recovery() {
+    const index_t has = std::max(status_.last, status_.snapshot);
+    if (has < acknowledged_) {
+        in_.log.fail("Acknowledged writes are lost: " + name() + " had reported " +
+                         in_.past.entry_name(acknowledged_) +
+                         " as durable, but after its restart its log ends at entry " + words(has) +
+                         ".",
+                     sync_advice);
+    }
+    const hard_state& vote = state_.promised;
+    if (status_.term < vote.term ||
+        (vote.term && status_.term == vote.term && status_.voted_for != vote.voted_for)) {
+        in_.log.fail("A vote is lost: " + name() + " voted for " + node_name(vote.voted_for) +
+                         " in term " + words(vote.term) + ", and forgot it in a restart.",
+                     sync_advice);
+    }
+}
+
+template <class Node>
+void cluster_member<Node>::kill() {
+    if (!up()) return;
+    in_.log.event(name() + " is killed");
+    end_process();
+    state_.disk.process_crash();
+}
+
+template <class Node>
+void cluster_member<Node>::cut_power() {
+    in_.log.event(name() + " loses power");
+    // Every other cut takes all that was not synced, the others a random part of it.
+    const power_cut_odds all{.survive_per_million = 0, .names = power_cut_odds::names_fate::lost};
+    end_process();
+    state_.disk.power_cut(in_.log.counts.power_cuts++ % 2 == 0 ? all : power_cut_odds{});
+}
+
+template <class Node>
+void cluster_member<Node>::shut_down() {
+    if (!up()) return;
+    in_.log.event(name() + " shuts down");
+    node().close(in_.time.now() + in_.options.node.election_timeout_max);
+    status_.closing = true;
+    wake();
+}
+
+// What destructors write must not reach the disk.
+template <class Node>
+void cluster_member<Node>::end_process() {
+    if (!state_.disk.crashed()) state_.disk.crash_at(1);
+    process_.reset();
+    in_.time.drop(id().value);
+    alarm_.stop();
+    wakes_at_ = never;
+    commands_.clear();
+    snapshot_.again_at = {};
+}
+
+template <class Node>
+void cluster_member<Node>::attend() {
+    if (!up()) return;
+    if (state_.disk.crashed()) return cut_power();
+    if (status_.stop_cause) {
+        return in_.log.fail(
+            "An error stopped " + name() + ": " + to_string(status_.stop_cause),
+            "the machine or the part that returned it. The simulated disk did not fail.");
+    }
+    if (node().closed()) {
+        process_.reset();  // a clean end: destructors may write
+        end_process();
+        return state_.disk.process_crash();
+    }
+    if (!node().inbox().may_sleep()) wake();
+}
+
+template <class Node>
+void cluster_member<Node>::poll() {
+    const instant now = in_.time.now();
+    wakes_at_ = never;
+    wall_clock_ns = (now + wall_clock_at_0_).ns;
+    const instant next = node().poll(now);
+    if (state_.disk.crashed()) return;
+    commands_.remove_if([](const command_request& each) { return each.finished; });
+    status_ = node().status();
+    acknowledged_ = std::max(acknowledged_, std::min(status_.stable, status_.commit));
+    restless_polls_ = next <= now || !node().inbox().may_sleep() ? restless_polls_ + 1 : 0;
+    if (restless_polls_ > restless_polls_max) {
+        in_.log.fail("No rest: " + name() + " asks to be polled again at once, without end.",
+                     "wake_at() of a policy and tick() of a Storage must return a time in the "
+                     "future, or `never`, when there is nothing to do.");
+    }
+    wake_at(std::max(next, now + microseconds(50)));
+}
+
+template <class Node>
+void cluster_member<Node>::propose(std::string body) {
+    command_request& asked = commands_.emplace_back();
+    asked.of = this;
+    asked.body = std::move(body);
+    asked.command = as_bytes(asked.body);
+    asked.deadline = in_.time.now() + in_.options.node.election_timeout_max;
+    asked.finish = [](operation& self, error why, byte_span) noexcept {
+        auto& mine = static_cast<command_request&>(self);
+        mine.of->answered(mine, why);
+    };
+    asked.what = operation::kind::propose;
+    node().submit(asked);
+}
+
+template <class Node>
+void cluster_member<Node>::answered(command_request& asked, error why) {
+    asked.finished = true;
+    if (state_.disk.crashed()) return;
+    if (!why) ++in_.log.counts.commands;
+    if (why.code == errc::busy) state_.trouble = "refused a command: " + to_string(why);
+    if (why.code != errc::too_large) return;
+    in_.log.fail("The command " + excerpt(asked.body) + " of " + std::to_string(asked.body.size()) +
+                     " bytes is too large for " + name() + ".",
+                 "the workload, or node.command_bytes_max in simulation_options.");
+}
+
+template <class Node>
+void cluster_member<Node>::compact() {
+    if constexpr (keeping_store<typename Node::store_type>) {
+        if (!serves() || in_.time.now() < snapshot_.again_at) return;
+        snapshot_.of = &state_;
+        snapshot_.again_at = never;
+        snapshot_.trailing = 0;
+        snapshot_.finish = [](operation& self, error, byte_span) noexcept {
+            auto& mine = static_cast<snapshot_request&>(self);
+            const shared& in = *mine.of->in;
+            mine.again_at = in.time.now() + in.options.node.heartbeat_interval * 3;
+        };
+        snapshot_.what = operation::kind::snapshot;
+        node().submit(snapshot_);
+        wake();
+    }
+}
+
+}  // namespace testing::simulated
+
+RAFTKIT_NAMESPACE_END

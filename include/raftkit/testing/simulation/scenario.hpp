@@ -1,0 +1,320 @@
+#pragma once
+// What a simulation does to its cluster while clients send commands. Every run begins with one
+// fault of each kind, one at a time, so that no run passes without them and the first difference
+// points at its cause. Then come faults that the seed draws, several at once, on a bad network.
+
+#include <algorithm>
+#include <deque>
+#include <string>
+#include <vector>
+
+#include <raftkit/io/clock.hpp>
+#include <raftkit/testing/simulation/member.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing::simulated {
+
+template <class Node>
+class scenario {
+public:
+    scenario(shared& in, process_maker<Node> make, callback<std::string, prng&> workload)
+        : in_(in), make_(make), workload_(workload), workload_dice_(in.dice.next()) {}
+
+    void play();
+
+private:
+    using member = cluster_member<Node>;
+    static constexpr bool has_snapshots = keeping_store<typename Node::store_type>;
+    static constexpr u64 commands_per_step = 40;
+    // Clients pause in a long wait, so that a cluster that is stuck costs little.
+    static constexpr u64 commands_per_wait_max = 200;
+    static constexpr i64 patience_in_elections = 60;
+
+    struct receiver {
+        scenario* of;
+        member* to;
+    };
+
+    void assemble();
+    void send_commands();
+
+    void replay_log();
+    void restart_from_snapshot();
+    void install_snapshot();
+    void cut_all_power();
+    void random_faults();
+    void random_fault();
+
+    member& leave_behind();
+    void isolate(const std::vector<node_id>& some, cut_way way);
+    void heal();
+    void recover();
+    void work(u64 commands);
+
+    duration election() const noexcept { return in_.options.node.election_timeout_max; }
+    member& any() { return members_[in_.dice.below(members_.size())]; }
+    member& any_that_leads(bool leads) {
+        const u64 from = in_.dice.below(members_.size());
+        for (u64 i = 0; i < members_.size(); ++i) {
+            member& each = members_[(from + i) % members_.size()];
+            if (each.leads() == leads) return each;
+        }
+        return members_[from];
+    }
+    template <class Done>
+    bool run_until(duration at_most, Done done);
+    void run_for(duration time) {
+        run_until(time, [] { return false; });
+    }
+    template <class Done>
+    void expect(const std::string& what, const char* look_at, Done done) {
+        if (!run_until(election() * patience_in_elections, done)) stuck(what, look_at);
+    }
+    void stuck(const std::string& what, const char* look_at);
+
+    shared& in_;
+    process_maker<Node> make_;
+    callback<std::string, prng&> workload_;
+    prng workload_dice_;
+    u64 commands_until_ = 0;
+    std::vector<node_id> ids_;
+    std::deque<member> members_;
+    std::deque<receiver> receivers_;
+};
+
+template <class Node>
+void scenario<Node>::play() {
+    if (in_.options.nodes < 3 || in_.options.nodes > 7) {
+        return in_.log.fail(
+            "A cluster of " + std::to_string(in_.options.nodes) + " nodes cannot be simulated.",
+            "`nodes` in simulation_options must be 3 to 7.");
+    }
+    assemble();
+    if (!in_.log.ok()) return;
+    send_commands();
+    recover();
+    replay_log();
+    if (has_snapshots) {
+        restart_from_snapshot();
+        install_snapshot();
+    } else {
+        in_.log.not_checked("snapshots, because the SnapshotStore keeps none");
+    }
+    cut_all_power();
+    random_faults();
+    if (in_.past.varied()) return;
+    in_.log.fail("Nothing happened: all " + std::to_string(in_.log.counts.commands) +
+                     " commands had the same reply and left the same state, the last being " +
+                     in_.past.entry_name(in_.past.last()) + ".",
+                 "the workload must make commands that the machine accepts, and their effect must "
+                 "show in replies, the snapshot, digest() or use::view.");
+}
+
+template <class Node>
+void scenario<Node>::assemble() {
+    const auto arrive = [](void* at, parcel&& mail) {
+        const receiver& here = *static_cast<receiver*>(at);
+        member& from = here.of->members_[mail.peer().value - 1];
+        mail.address(here.to->id(), from.status().incarnation);
+        from.pass_on(mail);
+        here.to->wake();
+    };
+    for (u64 id = 1; id <= in_.options.nodes; ++id) {
+        ids_.push_back({id});
+        receivers_.push_back({this, &members_.emplace_back(in_, ids_.back(), make_)});
+        in_.net.attach({id}, {&receivers_.back(), arrive});
+        members_.back().start();
+    }
+}
+
+// To every node that believes it leads: one that was cut off gets commands that must be lost.
+template <class Node>
+void scenario<Node>::send_commands() {
+    for (member& each : members_) {
+        u64 burst = in_.log.counts.commands < commands_until_ ? in_.dice.between(1, 4) : 0;
+        for (; burst > 0 && each.takes_commands(); --burst) each.propose(workload_(workload_dice_));
+    }
+    const duration pause = drawn(in_.dice, microseconds(1), in_.options.node.heartbeat_interval);
+    in_.time.after(pause, 0, [this] { send_commands(); });
+}
+
+template <class Node>
+void scenario<Node>::replay_log() {
+    any_that_leads(false).kill();
+    work(commands_per_step);
+    if (in_.options.wait_for_clock && in_.log.ok()) {
+        // time() follows the exact clock by up to a tick of the kernel.
+        const duration rest{seconds(1).ns - unix_ns() % seconds(1).ns};
+        sleep_until(monotonic_now() + rest + milliseconds(20));
+    }
+    recover();
+}
+
+template <class Node>
+void scenario<Node>::restart_from_snapshot() {
+    member& one = any_that_leads(false);
+    const u64 before = one.status().snapshots_saved;
+    expect(one.name() + " to save a snapshot",
+           "the machine's snapshot, the SnapshotStore's writer, and the throttle.", [&] {
+               one.compact();
+               return one.status().snapshots_saved > before;
+           });
+    work(5);
+    one.cut_power();
+    recover();
+}
+
+template <class Node>
+void scenario<Node>::install_snapshot() {
+    const member& one = leave_behind();
+    const u64 before = one.status().snapshots_installed;
+    heal();
+    expect(one.name() + " to install a snapshot",
+           "send(const bulk_envelope&) of the Transport, the SnapshotStore (pieces arrive in any "
+           "order), and the machine's restore.",
+           [&] { return one.status().snapshots_installed > before; });
+    recover();
+}
+
+template <class Node>
+void scenario<Node>::cut_all_power() {
+    for (member& each : members_) each.cut_power();
+    recover();
+}
+
+template <class Node>
+void scenario<Node>::random_faults() {
+    for (u32 left = in_.options.faults; left > 0 && in_.log.ok();) {
+        if (has_snapshots && in_.dice.below(2) == 0) {  // the next fault strikes an install
+            member& one = leave_behind();
+            heal();
+            run_until(election(), [&] { return one.status().installing; });
+            if (in_.dice.below(2) == 0) one.cut_power_at_call(in_.dice.between(1, 40));
+        }
+        in_.net.faults.loss = static_cast<u32>(in_.dice.below(100'000));
+        in_.net.faults.repeat = in_.net.faults.linger = 20'000;
+        for (u32 together = 0; together < 4 && left > 0; ++together, --left) {
+            random_fault();
+            run_for(drawn(in_.dice, {}, in_.dice.below(2) == 0 ? election() : election() / 20));
+            for (member& each : members_) {
+                if (in_.dice.below(2) == 0) each.start();
+            }
+        }
+        recover();
+    }
+}
+
+template <class Node>
+void scenario<Node>::random_fault() {
+    member& one = any_that_leads(in_.dice.below(2) == 0);
+    switch (in_.dice.below(8)) {
+        case 0: return one.kill();
+        case 1: return one.shut_down();
+        case 2: return one.cut_power();
+        case 3: return one.cut_power_at_call(in_.dice.between(1, 10));
+        case 4: one.compact(); return one.cut_power_at_call(in_.dice.between(1, 40));
+        case 5: return isolate({one.id()}, static_cast<cut_way>(in_.dice.below(3)));
+        case 6: return isolate({one.id(), ids_[one.id().value % ids_.size()]}, cut_way::both);
+        default:
+            for (member& each : members_) each.cut_power();
+    }
+}
+
+// Cuts a running node off until no other log has the entries that it needs.
+template <class Node>
+auto scenario<Node>::leave_behind() -> member& {
+    member& one = any();
+    isolate({one.id()}, cut_way::both);
+    work(commands_per_step);
+    const index_t needed = one.status().last.next();
+    expect("the others to save a snapshot and drop the log that " + one.name() + " lacks",
+           "the machine's snapshot, the SnapshotStore, and what holds the log: an archive, or "
+           "snapshot_fallback with a retention that keeps old snapshots.",
+           [&] {
+               bool dropped = true;
+               for (member& each : members_) {
+                   if (&each == &one || each.status().first > needed) continue;
+                   each.compact();
+                   dropped = false;
+               }
+               return dropped;
+           });
+    return one;
+}
+
+template <class Node>
+void scenario<Node>::isolate(const std::vector<node_id>& some, cut_way way) {
+    std::string who;
+    for (const node_id each : some) who += (who.empty() ? "" : " and ") + node_name(each);
+    const char* const direction = way == cut_way::both ? "off "
+                                  : way == cut_way::in ? "messages to "
+                                                       : "messages from ";
+    in_.log.event(std::string("a partition cuts ") + direction + who);
+    ++in_.log.counts.partitions;
+    in_.net.partition(ids_, some, way);
+}
+
+template <class Node>
+void scenario<Node>::heal() {
+    bool parted = false;
+    for (const node_id each : ids_)
+        parted = parted || !in_.net.connected(each, {1}) || !in_.net.connected({1}, each);
+    if (parted) in_.log.event("the partition ends");
+    in_.net.heal();
+}
+
+// Ends all faults. Then every node must apply new commands, which compares it with the others.
+template <class Node>
+void scenario<Node>::recover() {
+    heal();
+    for (member& each : members_) each.cut_power_at_call(0);
+    for (member& each : members_) {
+        expect(each.name() + " to shut down", "an image or a part whose work never ends.",
+               [&] { return !each.up() || !each.status().closing; });
+        each.start();
+    }
+    work(commands_per_step);
+    const index_t last = in_.past.last();
+    for (const member& each : members_) {
+        expect(each.name() + " to apply entry " + words(last),
+               "the Transport must reach a peer that comes back, the Storage must answer every "
+               "load(), and snapshots must be readable.",
+               [&] { return each.serves() && each.status().applied >= last; });
+    }
+}
+
+template <class Node>
+void scenario<Node>::work(u64 commands) {
+    const u64 goal = in_.log.counts.commands + commands;
+    expect("a connected majority to commit " + std::to_string(commands) + " commands",
+           "the Transport must deliver, and the Storage must report every ticket, both without "
+           "threads or sockets.",
+           [&] { return in_.log.counts.commands >= goal; });
+}
+
+template <class Node>
+template <class Done>
+bool scenario<Node>::run_until(duration at_most, Done done) {
+    const instant end = in_.time.now() + at_most;
+    commands_until_ = in_.log.counts.commands + commands_per_wait_max;
+    while (in_.log.ok() && in_.time.now() < end) {
+        if (done()) return true;
+        in_.time.step();
+        for (member& each : members_) each.attend();
+    }
+    return false;
+}
+
+template <class Node>
+void scenario<Node>::stuck(const std::string& what, const char* look_at) {
+    const i64 waited = (election() * patience_in_elections).ns / seconds(1).ns;
+    std::string text =
+        "No progress: waited " + std::to_string(waited) + " simulated seconds for " + what + ".";
+    for (const member& each : members_) text += "\n    " + each.in_words();
+    in_.log.fail(text, look_at);
+}
+
+}  // namespace testing::simulated
+
+RAFTKIT_NAMESPACE_END

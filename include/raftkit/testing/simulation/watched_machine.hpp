@@ -1,0 +1,251 @@
+#pragma once
+// A user's machine as a simulated node sees it: every call goes through to it, and the history is
+// told every command, reply and state.
+
+#include <array>
+#include <bit>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <raftkit/base/error_text.hpp>
+#include <raftkit/node/simple_machine.hpp>
+#include <raftkit/testing/conform/state_machine/user.hpp>
+#include <raftkit/testing/simulation/shared.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing::simulated {
+
+template <class Machine>
+struct machine_checks {
+    callback<std::optional<std::string>, const Machine&> view;
+    callback<const std::string*, const Machine&> broken_invariant;  // its name, or null
+};
+
+template <class Machine>
+auto reply_type_of() {
+    if constexpr (simple_machine<Machine>) {
+        using raftkit::detail::apply_simple;
+        return std::type_identity<decltype(apply_simple(std::declval<Machine&>(), command()))>();
+    } else {
+        return std::type_identity<void>();
+    }
+}
+
+// A struct that a simple machine returns is sent with its padding, whose bytes mean nothing.
+template <class Machine>
+struct reply_comparison {
+    using reply = std::remove_cvref_t<typename decltype(reply_type_of<Machine>())::type>;
+    static constexpr bool padded = !std::is_void_v<reply> && !text_reply<reply> &&
+                                   !std::has_unique_object_representations_v<reply>;
+    static constexpr bool possible = !padded || std::equality_comparable<reply>;
+
+    // Requires: their bytes differ.
+    static bool same([[maybe_unused]] std::string_view a, [[maybe_unused]] std::string_view b) {
+        if constexpr (padded && possible) {
+            const auto value = [](std::string_view from) {
+                std::array<char, sizeof(reply)> bytes{};
+                from.copy(bytes.data(), bytes.size());
+                return std::bit_cast<reply>(bytes);
+            };
+            return value(a) == value(b);
+        }
+        return !possible;
+    }
+};
+
+template <class Machine>
+using full_machine = std::conditional_t<state_machine<Machine>, Machine, simple_adapter<Machine>>;
+
+// The table of calls for simple_image itself exists only in the compiled part.
+struct simple_machine_image : raftkit::detail::simple_image {
+    explicit simple_machine_image(simple_image&& of) noexcept : simple_image(std::move(of)) {}
+};
+
+template <class Machine>
+class watched_machine : public raftkit::detail::schema_of<full_machine<Machine>> {
+    using inner = full_machine<Machine>;
+    static_assert(raftkit::detail::diagnose_state_machine<inner>::said);
+
+public:
+    static constexpr bool restores_in_place = in_place_machine<inner>;
+    static constexpr bool cuts_log_at_durable_index =
+        requires { requires inner::cuts_log_at_durable_index; };
+    using image = std::conditional_t<std::same_as<image_of<inner>, raftkit::detail::simple_image>,
+                                     simple_machine_image, image_of<inner>>;
+    struct writer {
+        restore_writer_of<inner> into;
+        watched_machine* of;
+        index_t at;
+
+        result<void> write(const chunk& part) { return into.write(part); }
+        void commit() noexcept {
+            into.commit();
+            of->restored(at);
+        }
+    };
+
+    watched_machine(Machine machine, machine_checks<Machine> checks, shared& in,
+                    simulated_host host)
+        : machine_(std::move(machine)),
+          checks_(checks),
+          in_(&in),
+          disk_(&host.disk()),
+          lineage_{host.id()} {
+        if constexpr (durable_machine<inner>) {
+            lineage_.at = machine_.durable_index().index;
+            has_state_ = bool(lineage_.at);
+            if (has_state_) lineage_.from = lineage::kind::own_files;
+        }
+    }
+
+    result<void> apply(command_range batch, reply_sink& replies);
+    result<image> capture() {
+        result<image_of<inner>> made = machine_.capture();
+        if (!made) return made.why();
+        return image(std::move(*made));
+    }
+    result<writer> restore(const snapshot_meta& of) {
+        result<restore_writer_of<inner>> made = machine_.restore(of);
+        if (!made) return made.why();
+        return writer{std::move(*made), this, of.id.at.index};
+    }
+
+    result<image> capture_delta(const image& since)
+        requires incremental_machine<inner>
+    {
+        return machine_.capture_delta(since);
+    }
+    u64 digest() const noexcept
+        requires digesting_machine<inner>
+    {
+        return machine_.digest();
+    }
+    log_id durable_index() const noexcept
+        requires durable_machine<inner>
+    {
+        return machine_.durable_index();
+    }
+    void on_membership(log_id at, const configuration& now)
+        requires membership_machine<inner>
+    {
+        machine_.on_membership(at, now);
+    }
+
+private:
+    // After a power cut in a call to the disk the node runs to the end of its poll(), unseen.
+    bool judged() const noexcept { return in_->log.ok() && !disk_->crashed(); }
+    const Machine& users() const noexcept {
+        if constexpr (state_machine<Machine>) {
+            return machine_;
+        } else {
+            return machine_.machine();
+        }
+    }
+    void apply_part(const run_view& entries, reply_sink& replies);
+    void restored(index_t at);
+    void check_state(index_t at);
+    std::optional<state_sample> sample();
+
+    inner machine_;
+    machine_checks<Machine> checks_;
+    shared* in_;
+    const sim_disk* disk_;
+    lineage lineage_;
+    bool has_state_ = false;
+};
+
+// One entry at a time, so that a report names the very command. A machine that takes ranges gets
+// those that are recorded already in one piece: how they are cut must not matter.
+template <class Machine>
+result<void> watched_machine<Machine>::apply(command_range batch, reply_sink& replies) {
+    const run all = batch.keep();
+    for (index_t first = batch.first(); first <= batch.last() && judged();) {
+        const index_t last =
+            batch_machine<inner> ? std::clamp(in_->past.last(), first, batch.last()) : first;
+        apply_part(all.view().slice(first, last), replies);
+        first = last.next();
+    }
+    return {};
+}
+
+template <class Machine>
+void watched_machine<Machine>::apply_part(const run_view& entries, reply_sink& replies) {
+    for (const entry_view each : entries) in_->past.entry(lineage_, each);
+    reply_sink said;
+    raftkit::detail::machine_call call;
+    const error why = raftkit::detail::call_machine(
+        [&] { return apply_commands(machine_, entries, said, &call); }, [&] { return call; });
+    if (!judged()) return;
+    const auto fail = [&](const std::string& what, const char* look_at) {
+        in_->log.fail("At " + in_->past.entry_name(entries.last()) + " on " + lineage_.in_words() +
+                          ", apply " + what,
+                      look_at);
+    };
+    if (why) {
+        return fail("failed: " + to_string(why),
+                    "an error from apply stops the node. Refuse a bad command with a reply.");
+    }
+    if (!said.ordered() || !said.within(entries.first, entries.last()))
+        return fail("replied out of turn.", "reply at most once to each command, with its index.");
+    for (const command each : command_range(entries)) {
+        const byte_span reply = said.reply_of(each.at.index);
+        in_->past.reply(lineage_, each.at.index, as_text(reply));
+        replies.reply(each.at.index, reply);
+        has_state_ = true;
+    }
+    if (has_state_) check_state(entries.last());
+}
+
+template <class Machine>
+void watched_machine<Machine>::restored(index_t at) {
+    lineage_.from =
+        std::exchange(has_state_, true) ? lineage::kind::restored_over : lineage::kind::restored;
+    lineage_.at = at;
+    if (!judged()) return;
+    in_->log.event(node_name(lineage_.node) + " restores the snapshot of entry " + words(at));
+    check_state(at);
+}
+
+template <class Machine>
+void watched_machine<Machine>::check_state(index_t at) {
+    std::optional<state_sample> now = sample();
+    const std::string* broken = checks_.broken_invariant(users());
+    if (!judged()) return;  // both may have read the disk
+    const std::string shown = broken != nullptr && now ? " State: " + excerpt(now->shown) : "";
+    if (now) in_->past.state(lineage_, at, std::move(*now));
+    if (broken == nullptr) return;
+    in_->log.fail("The invariant \"" + *broken + "\" does not hold on " + lineage_.in_words() +
+                      " after " + in_->past.entry_name(at) + "." + shown,
+                  lineage_.at == at ? "what the snapshot holds, and what restore makes of it."
+                                    : "what apply does with this command.");
+}
+
+template <class Machine>
+std::optional<state_sample> watched_machine<Machine>::sample() {
+    if (const std::optional<std::string> view = checks_.view(users()))
+        return state_sample(state_sample::kind::view, *view);
+    if constexpr (digesting_machine<inner>) {
+        return state_sample(state_sample::kind::digest, std::to_string(machine_.digest()));
+    } else if constexpr (durable_machine<inner> || positioned_image<image>) {
+        // Its image may lag behind its state, and a capture that syncs would hide lost writes.
+        in_->log.not_checked("states, only replies; add digest() or use::view");
+        return std::nullopt;
+    } else {
+        in_->log.not_checked(
+            "state that shows in neither replies nor snapshots; add digest() or use::view");
+        // A machine may refuse a second image while the node saves one.
+        result<image_of<inner>> taken = machine_.capture();
+        if (!taken) return std::nullopt;
+        const result<conform::image_bytes> sections = conform::read_image(*taken, 4096);
+        if (!sections) return std::nullopt;
+        std::string bytes;
+        for (const conform::byte_string& each : *sections) bytes += as_text(each);
+        return state_sample(state_sample::kind::snapshot, bytes);
+    }
+}
+
+}  // namespace testing::simulated
+
+RAFTKIT_NAMESPACE_END

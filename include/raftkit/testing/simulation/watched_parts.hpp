@@ -1,0 +1,113 @@
+#pragma once
+// A user's transport and policies as a simulated node has them.
+//
+//   node ─▶ delayed_transport::send ─▶ network: loss, delay, partitions ─▶ Transport::send ─▶ peer
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include <raftkit/base/error_text.hpp>
+#include <raftkit/testing/simulation/shared.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing::simulated {
+
+// What the simulation knows of a node across its restarts.
+struct member_state {
+    shared* in;
+    node_id id;
+    sim_disk disk;
+    std::shared_ptr<sim_workshop> work{};
+    hard_state promised{};  // the last vote that it gave to a peer
+    std::string trouble{};  // the last thing that it complained of
+
+    simulated_host host() { return {id, disk, work}; }
+};
+
+// Derived, so that the node finds the optional members of the transport.
+template <class Transport>
+class delayed_transport : public Transport {
+    static_assert(raftkit::detail::diagnose_transport<Transport>::said);
+
+public:
+    delayed_transport(Transport&& inner, member_state& of)
+        : Transport(std::move(inner)), of_(&of) {}
+
+    void send(const envelope& mail) noexcept {
+        if (of_->disk.crashed()) return;
+        const auto* vote = std::get_if<vote_reply>(&mail.body);
+        if (vote != nullptr && vote->granted && !vote->pre) {
+            of_->promised.term = vote->term;
+            of_->promised.voted_for = mail.peer;
+        }
+        of_->in->net.send(of_->id, mail);
+    }
+    void send(const bulk_envelope& mail) noexcept {
+        if (!of_->disk.crashed()) of_->in->net.send(of_->id, mail);
+    }
+    void pass_on(const parcel& mail) noexcept {
+        Transport& inner = *this;
+        if (mail.letter() != nullptr) inner.send(*mail.letter());
+        if (mail.bulk() != nullptr) inner.send(*mail.bulk());
+        if constexpr (requires { inner.flush(); }) inner.flush();
+    }
+
+private:
+    member_state* of_;
+};
+
+inline void record(member_state& of, const role_changed& now) {
+    if (now.role == role_kind::leader)
+        of.in->log.event(node_name(of.id) + " leads in term " + words(now.term));
+}
+inline void record(member_state& of, const snapshot_published& made) {
+    const bool received = made.origin == snapshot_origin::installed;
+    ++(received ? of.in->log.counts.installs : of.in->log.counts.snapshots);
+    of.in->log.event(node_name(of.id) + (received ? " receives" : " saves") +
+                     " the snapshot of entry " + words(made.id.at.index));
+}
+inline void record(member_state& of, const snapshot_failed& failed) {
+    if (failed.why.code == errc::cancelled) return;
+    of.trouble =
+        std::string("could not ") + name_of(failed.use) + " a snapshot: " + to_string(failed.why);
+}
+// The simulation damages nothing that was synced, and a node could hide this by falling back.
+inline void record(member_state& of, const damage_found& found) {
+    const std::string file = found.what.file.empty() ? "" : " in " + found.what.file;
+    of.in->log.fail("What " + node_name(of.id) + " had stored is lost or unreadable" + file + ": " +
+                        raftkit::detail::damage_words(found.what.where) + ".",
+                    std::string(sync_advice) + " The machine must read every snapshot it writes.");
+}
+
+template <class Observer>
+struct recording_observer {
+    member_state* of;
+    Observer* users = nullptr;  // set when the policies have their place in the node
+
+    template <class Event>
+    void on(const Event& what) noexcept {
+        if (of->disk.crashed()) return;
+        if constexpr (requires { record(*of, what); }) record(*of, what);
+        tell(*users, what);
+    }
+};
+
+// Threads would make a run depend on more than its seed, so the executors are replaced.
+template <class Policies>
+struct watched_policies : Policies {
+    static_assert(raftkit::detail::diagnose_policies<Policies>::said);
+
+    watched_policies(Policies&& users, member_state& of)
+        : Policies(std::move(users)), work_on(of.work), observer{&of} {}
+    void connect_observer() noexcept { observer.users = &static_cast<Policies&>(*this).observer; }
+
+    inline_executor apply_on{};
+    sim_executor work_on;
+    recording_observer<std::remove_reference_t<decltype(Policies::observer)>> observer;
+};
+
+}  // namespace testing::simulated
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,332 @@
+// simulation() passes right machines, and names the mistake of each wrong one. Mistakes are values,
+// not types, and all runs share one type of node: that keeps this file cheap to compile.
+
+#include <raftkit/testing/simulation.hpp>
+
+#include <doctest/doctest.h>
+
+#include <ctime>
+#include <sstream>
+#include <unordered_map>
+
+#include <raftkit/testing/machine/register_map.hpp>
+
+namespace {
+
+using namespace raftkit;
+using testing::simulated_host;
+using testing::simulation;
+using testing::simulation_options;
+using testing::simulation_report;
+namespace use = testing::use;
+
+enum class flaw : u8 {
+    none,
+    clock,
+    global,
+    address,
+    omits_counter,
+    omits_item,
+    merges,
+    unreadable,
+    unwritable,
+    inert,
+    overfull,
+    log_unsynced,
+    store_unsynced,
+    deaf,
+    no_chunks,
+    restless,
+    index_ahead
+};
+
+struct table {
+    struct copy {
+        std::string text;
+        flaw wrong = flaw::none;
+    };
+    flaw wrong = flaw::none;
+    std::unordered_map<std::string, u64> items{};
+    u64 counter = 0;
+
+    std::string apply(std::string_view text, const command& entry) {
+        static u64 global = 0;
+        if (wrong == flaw::inert) return "unknown command";
+        auto value = static_cast<u64>(entry.unix_ns);
+        if (wrong == flaw::clock) value = static_cast<u64>(std::time(nullptr));
+        if (wrong == flaw::global) value = ++global;
+        if (wrong == flaw::address) value = reinterpret_cast<std::uintptr_t>(this);
+        if (items.erase(std::string(text)) == 0) items.emplace(text, value);
+        return std::to_string(++counter);
+    }
+    copy snapshot() const {
+        std::string text = std::to_string(wrong == flaw::omits_counter ? 0 : counter);
+        for (const auto& [key, value] : items) text += " " + key + " " + std::to_string(value);
+        return {text, wrong};
+    }
+    void restore(copy&& from) {
+        if (wrong != flaw::merges) items.clear();
+        std::istringstream in(from.text);
+        in >> counter;
+        for (std::string key; in >> key;) in >> items[key];
+        if (wrong == flaw::omits_item && !items.empty()) items.erase(items.begin());
+    }
+    static result<void> write(const copy& from, byte_sink& into) {
+        if (from.wrong == flaw::unwritable) return error{errc::io, 0, "the table is stuck"};
+        into.write(from.wrong == flaw::unreadable ? "?" : from.text);
+        return {};
+    }
+    static result<copy> read(byte_source& from) {
+        const std::string text(as_text(from.read(from.left())));
+        if (text == "?") return error{errc::corrupt, 0, "this is no table"};
+        return copy{text};
+    }
+};
+
+struct wire : inproc_posting_transport {
+    wire(inproc_hub& hub, flaw with) : inproc_posting_transport(hub), wrong(with) {}
+    void send(const envelope& mail) noexcept {
+        if (wrong != flaw::deaf) inproc_posting_transport::send(mail);
+    }
+    void send(const bulk_envelope& mail) noexcept {
+        if (wrong != flaw::no_chunks) inproc_posting_transport::send(mail);
+    }
+    flaw wrong;
+};
+
+struct sleepless_trigger {
+    bool restless = false;
+    trigger_verdict due(const growth&, instant) noexcept { return {}; }
+    instant wake_at(const growth&) const noexcept { return restless ? instant{} : never; }
+};
+struct counting_observer {
+    u64* published = nullptr;
+    void on(const snapshot_published&) const noexcept { ++*published; }
+};
+struct own_policies : default_policies {
+    sleepless_trigger trigger;
+    counting_observer observer;
+};
+
+simulation_options quiet(u32 faults = 4) {
+    return {.faults = faults, .print = false, .wait_for_clock = false};
+}
+std::string some_key(prng& dice) { return "key" + std::to_string(dice.below(16)); }
+
+template <class Machine, class... More>
+simulation_report simulate(u64 seed, flaw wrong, More... more) {
+    inproc_hub hub;
+    u64 published = 0;
+    simulation_report report = simulation<Machine>(
+        seed, more..., use::transport([&] { return wire(hub, wrong); }), use::policies([&] {
+            return own_policies{{}, {wrong == flaw::restless}, {&published}};
+        }),
+        use::storage([&](simulated_host& host) {
+            wal_options numbers;
+            if (wrong == flaw::log_unsynced) numbers.sync = wal_sync::none_unsafe;
+            if (wrong == flaw::store_unsynced) host.disk().lose_writes(1000, "snap");
+            return host.log(numbers);
+        }));
+    CHECK(published == report.snapshots + report.installs);
+    return report;
+}
+
+simulation_report of_table(flaw wrong, u64 seed = 1, const simulation_options& options = quiet()) {
+    const auto stamped = [&](const table& now) {
+        return wrong != flaw::none || now.items.empty() || now.items.begin()->second > 1'000'000;
+    };
+    const auto small = [&](const table& now) {
+        return wrong != flaw::overfull || now.items.size() < 5;
+    };
+    return simulate<table>(seed, wrong, some_key, options,
+                           use::machine([&] { return table{wrong}; }),
+                           use::invariant("stamped", stamped), use::invariant("small", small));
+}
+
+void says(const simulation_report& report, bool ok, std::initializer_list<const char*> phrases) {
+    INFO(report.text);
+    CHECK(report.ok == ok);
+    for (const std::string_view each : phrases)
+        CHECK_MESSAGE(report.text.find(each) != std::string::npos, each);
+}
+
+// Counts in a file of the simulated disk, which it syncs now and then. Takes ranges.
+class stored_count {
+public:
+    struct state {
+        log_id at;
+        u64 count = 0;
+    };
+    struct image {
+        u64 count;
+        result<image_step> next(std::span<std::byte> into) const {
+            std::memcpy(into.data(), &count, sizeof count);
+            return image_step{sizeof count, true, true};
+        }
+    };
+    struct writer {
+        stored_count* of;
+        state next;
+        result<void> write(const chunk& part) {
+            if (part.bytes.size() != 0) std::memcpy(&next.count, part.bytes.bytes().data(), 8);
+            return {};
+        }
+        void commit() const noexcept { (void)of->store(of->now = next); }
+    };
+
+    stored_count(testing::sim_files files, flaw wrong)
+        : files_(files),
+          file_(std::move(*files.open("count", {.write = true, .create = true}))),
+          wrong_(wrong) {
+        (void)files_.sync_directory(".");
+        (void)files_.read_at(file_, 0, std::as_writable_bytes(std::span(&now, 1)));
+        durable_ = now.at;
+    }
+    result<void> apply(command_range batch, reply_sink&) {
+        const u64 before = now.count;
+        for (const command each : batch) now = {each.at, now.count + 1};
+        if (now.count / 8 == before / 8) return {};
+        return store({now.at, wrong_ == flaw::index_ahead ? before : now.count});
+    }
+    result<image> capture() const { return image{now.count}; }
+    result<writer> restore(const snapshot_meta& of) { return writer{this, {of.id.at}}; }
+    log_id durable_index() const noexcept { return durable_; }
+
+    state now;
+
+private:
+    result<void> store(const state& what) {
+        const byte_span bytes[] = {std::as_bytes(std::span(&what, 1))};
+        if (result<void> written = files_.write_at(file_, 0, bytes); !written) return written;
+        durable_ = what.at;
+        return files_.sync_data(file_);
+    }
+
+    testing::sim_files files_;
+    testing::sim_file file_;
+    flaw wrong_;
+    log_id durable_;
+};
+
+simulation_report of_stored_count(flaw wrong, u64 seed = 1) {
+    return simulate<stored_count>(
+        seed, wrong, some_key, quiet(),
+        use::machine([&](simulated_host& host) { return stored_count(host.files(), wrong); }),
+        use::view([](const stored_count& of) { return std::to_string(of.now.count); }));
+}
+
+struct padded {
+    char small;
+    u64 large;
+    bool operator==(const padded&) const = default;
+};
+struct incomparable {
+    char small;
+    u64 large;
+};
+template <class Reply>
+struct replying {
+    Reply apply(std::string_view) { return {}; }
+    std::string snapshot() const { return {}; }
+    void restore(std::string&&) {}
+};
+
+}  // namespace
+
+TEST_CASE("a right machine passes although its snapshots are in the order of a hash table") {
+    for (const u32 nodes : {3U, 4U, 5U}) {
+        simulation_options options = quiet(12);
+        options.nodes = nodes;
+        says(of_table(flaw::none, nodes, options), true, {"Not checked: the order"});
+    }
+}
+
+TEST_CASE("even the shortest run has every kind of fault") {
+    const simulation_report report = of_table(flaw::none, 1, quiet(0));
+    says(report, true, {"seed 1: passed"});
+    CHECK(report.commands >= 200);
+    CHECK(std::min({report.power_cuts, report.restarts, report.partitions, report.snapshots,
+                    report.installs}) > 0);
+}
+
+TEST_CASE("a run depends on its seed") {
+    const u64 fingerprint = of_table(flaw::none, 7).fingerprint;
+    CHECK(of_table(flaw::none, 7).fingerprint == fingerprint);
+    CHECK(of_table(flaw::none, 8).fingerprint != fingerprint);
+    CHECK(of_table(flaw::merges, 7).text == of_table(flaw::merges, 7).text);
+}
+
+TEST_CASE("an apply that depends on more than its command is named") {
+    simulation_options options = quiet();
+    options.wait_for_clock = true;
+    for (const flaw each : {flaw::clock, flaw::global, flaw::address}) {
+        says(of_table(each, 3, options), false,
+             {"The states after command \"key", "(applied the whole log)",
+              "Look at: apply must depend", "run seed 3"});
+    }
+}
+
+TEST_CASE("mistakes in snapshot and restore are told apart") {
+    says(of_table(flaw::omits_counter), false, {"The replies to", "Look at: the snapshot must"});
+    says(of_table(flaw::omits_item), false, {"into a new machine", "Look at: the snapshot must"});
+    says(of_table(flaw::merges), false, {"over an older state", "Look at: restore must replace"});
+    says(of_table(flaw::unreadable), false, {"is no table"});
+    says(of_table(flaw::unwritable), false, {"to save a snapshot", "table is stuck"});
+}
+
+TEST_CASE("parts that do not sync lose what they acknowledged") {
+    says(of_table(flaw::log_unsynced), false, {"loses power", "must sync"});
+    says(of_table(flaw::store_unsynced), false, {"loses power", "must sync"});
+}
+
+TEST_CASE("a broken invariant is named with its command") {
+    says(of_table(flaw::overfull), false, {"invariant \"small\"", "after command \"key"});
+}
+
+TEST_CASE("a run without progress or without effect is no pass") {
+    says(of_table(flaw::deaf), false, {"No progress", "no leader"});
+    says(of_table(flaw::no_chunks), false, {"No progress", "to install a snapshot"});
+    says(of_table(flaw::restless), false, {"No rest"});
+    says(of_table(flaw::inert), false, {"Nothing happened"});
+}
+
+TEST_CASE("wrong options are reported") {
+    simulation_options options = quiet();
+    options.node.command_bytes_max = 2;
+    says(of_table(flaw::none, 1, options), false, {"too large"});
+    options.node.heartbeat_interval = seconds(-1);
+    says(of_table(flaw::none, 1, options), false, {"heartbeat_interval"});
+    options.nodes = 0;
+    says(of_table(flaw::none, 1, options), false, {"3 to 7"});
+}
+
+TEST_CASE("a full machine is compared by its digest") {
+    const auto add = [](prng& dice) {
+        return testing::register_command(testing::register_op::add, u32(dice.below(9)), 1);
+    };
+    const simulation_report report = simulate<testing::register_map>(1, flaw::none, add, quiet());
+    says(report, true, {});
+    CHECK(report.text.find("Not checked") == std::string::npos);
+}
+
+TEST_CASE("a durable machine must store its index together with its state") {
+    says(of_stored_count(flaw::none), true, {});
+    says(of_stored_count(flaw::index_ahead), false, {"own files", "Look at: durable_index()"});
+}
+
+TEST_CASE("the padding of a reply is not compared") {
+    using testing::simulated::reply_comparison;
+    const std::string_view one = "a_______12345678";
+    CHECK(reply_comparison<replying<padded>>::same(one, "a-------12345678"));
+    CHECK(!reply_comparison<replying<padded>>::same(one, "b_______12345678"));
+    CHECK(!reply_comparison<replying<u32>>::same("1234", "1235"));
+    CHECK(!reply_comparison<replying<incomparable>>::possible);
+}
+
+TEST_CASE("an entry that was applied must be the same everywhere") {
+    testing::simulated::shared in(1, quiet(), nullptr);
+    in.past.entry({{1}}, {{{5}, {1}}, entry_kind::command, as_bytes("pay")});
+    SUBCASE("changed") { in.past.entry({{2}}, {{{5}, {1}}, entry_kind::command, as_bytes("pax")}); }
+    SUBCASE("lost") { in.past.entry({{2}}, {{{5}, {2}}, entry_kind::barrier, {}}); }
+    says(in.log.report(), false, {"node 1 applied command \"pay\" (entry 5), but node 2"});
+}
