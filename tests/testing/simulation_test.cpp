@@ -37,7 +37,9 @@ enum class flaw : u8 {
     deaf,
     no_chunks,
     restless,
-    index_ahead
+    index_ahead,
+    forgets_log,
+    forgets_vote
 };
 
 struct table {
@@ -94,6 +96,15 @@ struct wire : inproc_posting_transport {
     flaw wrong;
 };
 
+struct own_log : basic_wal<testing::sim_files, testing::sim_runner> {
+    result<recovered_log> open(const identity& who, completion_port port) {
+        result<recovered_log> found = basic_wal::open(who, port);
+        if (found && wrong == flaw::forgets_vote) found->hard.voted_for = {};
+        return found;
+    }
+    flaw wrong;
+};
+
 struct sleepless_trigger {
     bool restless = false;
     trigger_verdict due(const growth&, instant) noexcept { return {}; }
@@ -125,7 +136,8 @@ simulation_report simulate(u64 seed, flaw wrong, More... more) {
             wal_options numbers;
             if (wrong == flaw::log_unsynced) numbers.sync = wal_sync::none_unsafe;
             if (wrong == flaw::store_unsynced) host.disk().lose_writes(1000, "snap");
-            return host.log(numbers);
+            if (wrong == flaw::forgets_log) host.disk().wipe("log");
+            return own_log{host.log(numbers), wrong};
         }));
     CHECK(published == report.snapshots + report.installs);
     return report;
@@ -174,12 +186,10 @@ public:
         void commit() const noexcept { (void)of->store(of->now = next); }
     };
 
-    stored_count(testing::sim_files files, flaw wrong)
-        : files_(files),
-          file_(std::move(*files.open("count", {.write = true, .create = true}))),
-          wrong_(wrong) {
+    stored_count(testing::sim_files files, flaw wrong) : files_(files), wrong_(wrong) {
         (void)files_.sync_directory(".");
-        (void)files_.read_at(file_, 0, std::as_writable_bytes(std::span(&now, 1)));
+        if (auto file = files_.open("count", {}))
+            (void)files_.read_at(*file, 0, std::as_writable_bytes(std::span(&now, 1)));
         durable_ = now.at;
     }
     result<void> apply(command_range batch, reply_sink&) {
@@ -197,13 +207,15 @@ public:
 private:
     result<void> store(const state& what) {
         const byte_span bytes[] = {std::as_bytes(std::span(&what, 1))};
-        if (result<void> written = files_.write_at(file_, 0, bytes); !written) return written;
+        auto file = files_.open("next", {.write = true, .create = true});
+        const bool stored = file && files_.write_at(*file, 0, bytes) && files_.sync_data(*file) &&
+                            files_.rename("next", "count") && files_.sync_directory(".");
+        if (!stored) return error{errc::io, 0, "the count was not stored"};
         durable_ = what.at;
-        return files_.sync_data(file_);
+        return {};
     }
 
     testing::sim_files files_;
-    testing::sim_file file_;
     flaw wrong_;
     log_id durable_;
 };
@@ -275,6 +287,8 @@ TEST_CASE("mistakes in snapshot and restore are told apart") {
 }
 
 TEST_CASE("parts that do not sync lose what they acknowledged") {
+    says(of_table(flaw::forgets_log), false, {"Acknowledged writes are lost", "command \"key"});
+    says(of_table(flaw::forgets_vote), false, {"A vote is lost"});
     says(of_table(flaw::log_unsynced), false, {"loses power", "must sync"});
     says(of_table(flaw::store_unsynced), false, {"loses power", "must sync"});
 }

@@ -152,7 +152,8 @@ private:
         if (ended.exchange(true)) return;
         poll();  // refuses what was submitted before ended() could be seen
         stop_waiting();
-        const error why = wait_failed_ ? wait_failed_ : node_.status().stop_cause;
+        const error cause = node_.status().stop_cause;
+        const error why = cause && cause.code != errc::stopped ? cause : wait_failed_;
         const std::function<void(error)> tell = std::exchange(on_closed_, nullptr);
         hold.unlock();
         if (tell) tell(why);

@@ -220,7 +220,7 @@ template <class Node>
 void cluster_member<Node>::attend() {
     if (!up()) return;
     if (state_.disk.crashed()) return cut_power();
-    if (status_.stop_cause) {
+    if (status_.stop_cause && status_.stop_cause.code != errc::stopped) {
         return in_.log.fail(
             "An error stopped " + name() + ": " + to_string(status_.stop_cause),
             "the machine or the part that returned it. The simulated disk did not fail.");

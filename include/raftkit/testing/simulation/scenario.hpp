@@ -29,7 +29,6 @@ private:
     static constexpr u64 commands_per_step = 40;
     // Clients pause in a long wait, so that a cluster that is stuck costs little.
     static constexpr u64 commands_per_wait_max = 200;
-    static constexpr i64 patience_in_elections = 60;
 
     struct receiver {
         scenario* of;
@@ -53,6 +52,10 @@ private:
     void work(u64 commands);
 
     duration election() const noexcept { return in_.options.node.election_timeout_max; }
+    // A transfer that was interrupted holds the log until its lease ends.
+    duration patience() const noexcept {
+        return election() * 30 + in_.options.node.snapshot_lease * 2;
+    }
     member& any() { return members_[in_.dice.below(members_.size())]; }
     member& any_that_leads(bool leads) {
         const u64 from = in_.dice.below(members_.size());
@@ -69,7 +72,7 @@ private:
     }
     template <class Done>
     void expect(const std::string& what, const char* look_at, Done done) {
-        if (!run_until(election() * patience_in_elections, done)) stuck(what, look_at);
+        if (!run_until(patience(), done)) stuck(what, look_at);
     }
     void stuck(const std::string& what, const char* look_at);
 
@@ -308,7 +311,7 @@ bool scenario<Node>::run_until(duration at_most, Done done) {
 
 template <class Node>
 void scenario<Node>::stuck(const std::string& what, const char* look_at) {
-    const i64 waited = (election() * patience_in_elections).ns / seconds(1).ns;
+    const i64 waited = patience().ns / seconds(1).ns;
     std::string text =
         "No progress: waited " + std::to_string(waited) + " simulated seconds for " + what + ".";
     for (const member& each : members_) text += "\n    " + each.in_words();
