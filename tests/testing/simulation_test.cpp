@@ -180,7 +180,7 @@ public:
         stored_count* of;
         state next;
         result<void> write(const chunk& part) {
-            if (part.bytes.size() != 0) std::memcpy(&next.count, part.bytes.bytes().data(), 8);
+            if (!part.bytes.empty()) std::memcpy(&next.count, part.bytes.bytes().data(), 8);
             return {};
         }
         void commit() const noexcept { (void)of->store(of->now = next); }

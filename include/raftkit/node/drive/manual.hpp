@@ -14,7 +14,7 @@
 //
 // Polls must not overlap or nest, so a callback does not poll. If they move between threads, call
 // node.release_thread() after each. To stop, call node.close(deadline) and poll until
-// node.closed(); a later poll() refuses what was submitted since. Destroy the drive before the node.
+// node.closed(); a later poll() refuses what was submitted since. Destroy the drive first.
 
 #include <raftkit/node/node.hpp>
 #if RAFTKIT_BODIES

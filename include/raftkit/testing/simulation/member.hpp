@@ -63,7 +63,7 @@ public:
         if (up()) node().transport().pass_on(mail);
     }
     bool takes_commands() const noexcept { return leads() && commands_.size() < commands_max; }
-    void propose(std::string body);
+    void propose(std::string&& body);
     // Saves a snapshot and drops the log that it covers, unless that is being done.
     void compact();
 
@@ -253,7 +253,7 @@ void cluster_member<Node>::poll() {
 }
 
 template <class Node>
-void cluster_member<Node>::propose(std::string body) {
+void cluster_member<Node>::propose(std::string&& body) {
     command_request& asked = commands_.emplace_back();
     asked.of = this;
     asked.body = std::move(body);
