@@ -192,6 +192,7 @@ TEST_CASE("a node that fails tells on_closed, which may destroy it") {
     host h;
     error cause;
     h.start([&](error why) {
+        h.driver->refuse_late();  // a turn that finds both gone
         h.destroy();
         cause = why;
     });

@@ -48,7 +48,10 @@ simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
 
     // The seed comes first, in case the code under test ends the process.
     const std::string heading = in.log.heading();
-    if (in.options.print) std::fputs(heading.c_str(), stderr);
+    if (in.options.print) {
+        std::fflush(stdout);
+        std::fputs(heading.c_str(), stderr);
+    }
     scenario<node_type>(in, process_maker<node_type>(&make),
                         callback<std::string, prng&>(&next_command))
         .play();
