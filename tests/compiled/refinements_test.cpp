@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <raftkit/node/drive/manual.hpp>
+#include <raftkit/node/restore_to.hpp>
 #include <raftkit/node/waited.hpp>
 #include <raftkit/policy/snapshot_quota.hpp>
 #include <raftkit/snapshot/archive.hpp>
@@ -72,6 +73,10 @@ struct telling_letters : letters {
 struct durable_letters : letters {
     log_id durable_index() const noexcept { return of->last; }
 };
+struct cutting_letters : durable_letters {
+    cutting_letters(letters plain) : durable_letters{plain} {}
+    static constexpr bool cuts_log_at_durable_index = true;
+};
 struct overwritten_letters : letters {
     static constexpr bool restores_in_place = true;
     result<writer> restore(const snapshot_meta& from) {
@@ -89,7 +94,7 @@ struct lone {
 
     lone(const std::string& path, facts& of, Policies rules = {},
          void (*change)(node_options&) = nullptr)
-        : here(numbers(change), log_in(path), tcp_transport(tcp_options{}), Machine{{&of}},
+        : here(numbers(change), log_in(path), tcp_transport(tcp_options{}), Machine{letters{&of}},
                file_snapshots(path + "/snap"), std::move(rules)) {}
     ~lone() { stop(); }
 
@@ -176,6 +181,76 @@ TEST_CASE("a compiled node does not apply again what a durable machine has") {
         CHECK(of.applied == life);
     }
     CHECK(of.restores == 0);
+}
+
+TEST_CASE("a durable machine is not restored from a snapshot that ends with a barrier") {
+    directory files;
+    facts of;
+    for (int life = 1; life <= 4; ++life) {
+        lone<durable_letters> one(files.path, of, {},
+                                  [](node_options& numbers) { numbers.snapshot_fallback = false; });
+        REQUIRE(one.start());
+        if (life == 1) one.call("a");
+        REQUIRE(loop_cluster::eventually([&] {
+            const node_status now = one.here.status();
+            return now.serving_reads && now.applied == now.last;
+        }));
+        waited<snapshot_ticket> asked;
+        asked.trailing = 0;
+        one.here.snapshot_now(asked);
+        REQUIRE(asked.wait().code == errc::ok);
+        CHECK((asked.id.at.index > of.last.index) == (life > 1));
+    }
+    CHECK(of.restores == 0);
+    CHECK(of.applied == 1);
+}
+
+namespace {
+
+struct cutting_policies : default_policies {
+    trigger::entries trigger{.count = 4};
+    compaction::standard compaction{{.entries = 1}};
+    thread_executor apply_on{};
+};
+struct archiving_policies : default_policies {
+    trigger::manual trigger{};
+    compaction::to_snapshot compaction{};
+    log_archive<file_snapshots> archive;
+};
+
+}  // namespace
+
+TEST_CASE("a compiled node cuts its log at the machine, and an archive still gets a state") {
+    directory files;
+    facts of;
+    for (u64 life = 1; life <= 2; ++life) {
+        lone<cutting_letters, cutting_policies> one(files.path, of);
+        REQUIRE(one.start());
+        one.call("a");
+        if (life == 2) {  // one that the log leaves behind
+            waited<snapshot_ticket> asked;
+            one.here.snapshot_now(asked);
+            REQUIRE(asked.wait().code == errc::ok);
+        }
+        for (int i = 1; i < 20; ++i) one.call("a");
+        one.stop();
+        CHECK(one.here.status().first.value > of.last.index.value - 10);
+        CHECK(one.here.status().snapshots_kept == life - 1);
+        CHECK(of.applied == life * 20);
+    }
+    CHECK(of.restores == 0);
+    {
+        lone<cutting_letters, archiving_policies> one(
+            files.path, of, {{}, {}, {}, {file_snapshots(files.path + "/archive")}});
+        REQUIRE(one.start());
+        one.call("b");
+    }
+    file_snapshots archive(files.path + "/archive");
+    REQUIRE(archive.recover({}));
+    facts restored;
+    letters machine{&restored};
+    CHECK(restore_to(machine, archive, {.index = of.last.index}).why().code == errc::ok);
+    CHECK(restored.all == of.all);
 }
 
 TEST_CASE("a stand-in says of its machine what the compiler knows of it") {

@@ -63,6 +63,7 @@ public:
             tell(to, "a batch is durable");
         }
         save(from, tell);
+        if (how_.cuts_log) cut_at_machine(from, tell);
         receive(from, tell);
         crash(from, visit);
     }
@@ -188,6 +189,20 @@ private:
         }
     }
 
+    template <class Tell>
+    void cut_at_machine(const state& from, Tell& tell) const {
+        state to = from;
+        if (from.machine < from.applied) {
+            to.machine = from.applied;
+            tell(to, "the machine syncs");
+            to = from;
+        }
+        const u8 upto = is(order::cut_at_applied) ? from.applied : from.machine;
+        if (full(from) || upto <= from.memory.base || upto > stable(from)) return;
+        put(to, {.compact = upto});
+        tell(to, "cuts the log at the machine");
+    }
+
     // ---- an install ---------------------------------------------------------------------------
 
     template <class Tell>
@@ -304,9 +319,9 @@ private:
 
     void open(state& to) const {
         using raftkit::core::start_action;
-        const raftkit::core::recovered seen = seen_by_plan(to);
+        raftkit::core::recovered seen = seen_by_plan(to);
         const raftkit::log_id machine{{to.machine}, {truth[to.machine]}};
-        const auto plan = raftkit::judge_machine(seen, raftkit::core::reconcile(seen), machine);
+        const auto plan = raftkit::detail::plan_start(seen, {machine, how_.cuts_log});
         to.up = 1;
         if (plan.action == start_action::damaged) {
             if (to.faulted == 0) to.wrong = 1;
@@ -319,8 +334,8 @@ private:
         if (to.faulted != 0) to.wrong = 5;
         to.memory = to.disk;
         const u8 newest = to.shots == 0 ? 0 : to.shelf[to.shots - 1u].index;
-        to.applied = std::max(newest, to.machine);
-        to.commit = std::max(to.applied, to.disk.hint);
+        to.applied = seen.restore_skipped ? to.machine : std::max(newest, to.machine);
+        to.commit = std::max({to.applied, newest, to.disk.hint});
         if (plan.action == start_action::reset_to_snapshot) {
             to.installs_at = newest;
             put(to, {.reset = newest, .reset_term = truth[newest]});

@@ -30,6 +30,7 @@ enum class order : u8 {
     capture_unstable,  // with a machine that runs ahead of the log
     marker_stays,
     marker_goes_early,
+    cut_at_applied,  // instead of at what the machine has synced
 };
 
 struct setup {
@@ -37,6 +38,7 @@ struct setup {
     bool durable_machine = false;
     bool applies_ahead = false;  // entries reach the machine before they are stable
     u8 crashes = 2, saves = 1, installs = 1, faults = 0;
+    bool cuts_log = false;  // the machine syncs when it likes, and the log is cut there
 };
 
 struct log {

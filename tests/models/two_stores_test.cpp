@@ -27,6 +27,12 @@ setup with_durable_machine(order how) {
     made.durable_machine = true;
     return made;
 }
+setup with_cutting_machine(order how) {
+    setup made = with(how);
+    made.cuts_log = true;
+    made.crashes = scale() == 1 ? 1 : 2;
+    return made;
+}
 setup with_machine_ahead(order how) {
     setup made = with(how);
     made.applies_ahead = true;
@@ -44,6 +50,11 @@ TEST_CASE("two crashes of a node with log and snapshots lose nothing and are nev
     must_hold(model(with(order::right)), 1'000'000);
     must_hold(model(with_durable_machine(order::right)), 1'000'000);
     must_hold(model(with_machine_ahead(order::right)), 1'000'000);
+}
+
+TEST_CASE("a log may be cut at what its machine has synced, and no further") {
+    must_hold(model(with_cutting_machine(order::right)), 1'000'000);
+    must_break(model(with_cutting_machine(order::cut_at_applied)), refused);
 }
 
 TEST_CASE("more crashes, saves and installs change nothing") {

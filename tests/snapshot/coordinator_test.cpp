@@ -330,3 +330,15 @@ TEST_CASE("a failed save for peers is told, and the next one waits for the back-
     at.it.wanted_by_peers({40}, at.now, at.out);
     CHECK(count<order::capture>(at.out) == 1);
 }
+
+TEST_CASE("a trigger that stays due captures an image with nothing new only once") {
+    applied_part node(11, {}, {10});  // entry 11 is a barrier
+    node.it.due("interval", node.now, node.out);
+    node.captured(10);
+    node.it.due("interval", node.now, node.out);
+    CHECK_FALSE(node.capturing());
+    SUBCASE("until more is applied") { node.it.applied({12}); }
+    SUBCASE("or the snapshot is gone") { node.it.relisted({}, node.now, node.out); }
+    node.it.due("interval", node.now, node.out);
+    CHECK(node.capturing());
+}

@@ -68,6 +68,14 @@ constexpr bool is_durable(const Machine& machine) noexcept {
         return durable_machine<Machine>;
     }
 }
+template <class Machine>
+constexpr bool cuts_log(const Machine& machine) noexcept {
+    if constexpr (stands_for_another<Machine>) {
+        return machine.cuts_log();
+    } else {
+        return log_cutting_machine<Machine>;
+    }
+}
 // What it applied by itself. Requires: is_durable().
 template <class Machine>
 log_id durable_index_of(const Machine& machine) noexcept {

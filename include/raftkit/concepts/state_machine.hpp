@@ -6,8 +6,8 @@
 // - State and replies depend on the commands and their places alone, however ranges are cut, and
 //   whenever they are applied: a time that matters is in the command.
 // - apply does not throw: its command is in the log, and would end every member at every start to
-//   come (README.md, "What apply must not do"). What a command asks in vain is a reply like any
-//   other; an error means that this node can't go on.
+//   come (state_machine.md, "What apply must not do"). What a command asks in vain is a reply like
+//   any other; an error means that this node can't go on.
 // - Replies come in index order, at most one an entry, for entries of the range.
 // - The image holds everything that later commands or replies depend on; a restored machine goes on
 //   as the captured one, and replaces all that was there, also by nothing.
@@ -161,10 +161,17 @@ template <class M>
 concept digesting_machine = requires(const M& m) {
     { m.digest() } noexcept -> std::same_as<u64>;
 };
+// Stores its state itself. A start goes on from durable_index() if the log does.
 template <class M>
-concept durable_machine = requires(const M& m) {  // no restore at open if it is not behind
+concept durable_machine = requires(const M& m) {
     { m.durable_index() } noexcept -> std::same_as<log_id>;
 };
+namespace detail {
+// Promises that no power cut takes it back behind a durable_index() that it has reported. The log
+// is cut there without a snapshot (state_machine.md, "Cutting the log without snapshots").
+template <class M>
+concept log_cutting_machine = requires { requires M::cuts_log_at_durable_index; };
+}  // namespace detail
 template <class M>
 concept membership_machine = requires(M& m, log_id at, const configuration& now) {
     { m.on_membership(at, now) };

@@ -38,6 +38,10 @@ struct diagnose_together {
         !stateless_machine<StateMachine> || !requires(Policies& p) { p.archive; },
         "raftkit: a witness has no state for an archive: another member's Policies have the "
         "member `archive`; see node/witness.hpp");
+    static_assert(!log_cutting_machine<StateMachine> || keeping_store<SnapshotStore>,
+                  "raftkit: a StateMachine with `cuts_log_at_durable_index` needs a SnapshotStore "
+                  "that keeps snapshots, for peers that fall behind the log; see "
+                  "concepts/state_machine.md");
     static_assert(
         !discarding_store<SnapshotStore> || requires { requires Policies::discards_snapshots; },
         "raftkit: discard_snapshots is for tests: this node could neither send nor "

@@ -81,6 +81,8 @@ public:
     bool wait_for_install() noexcept;
     void ship_ended(node_id to, snapshot_id id, errc why) noexcept;
     void compact_to(index_t keep_from) noexcept;
+    // Needs no snapshot: the host vouches that the machine has synced all below `keep_from`.
+    void compact_behind_machine(index_t keep_from) noexcept;
     void fence(const fence_mark& mark) noexcept;  // lifted by the core itself
     void stop(error why) noexcept;
     result<void> reconfigure(const options& numbers) noexcept;  // effective at the next decision
@@ -317,6 +319,8 @@ private:
     void answer_offer(install_status status, snapshot_id id, index_t match, node_id to) noexcept;
     void maybe_restore() noexcept;
     void close_flow_as_kept() noexcept;
+    void move_base(index_t to) noexcept;
+    bool has_state_to_ship() const noexcept { return newest_ || machine_base_; }
     void reset_log_to(const snapshot_meta& meta) noexcept;
     void snapshot_effects(snapshot_effect what) noexcept;
 
@@ -372,7 +376,8 @@ private:
     snapshot_flow flow_;
     std::optional<accept_snapshot> early_offer_;  // before the term of its leader was durable
     std::optional<snapshot_meta> newest_;         // newest durable snapshot
-    bool opening_restore_ = false;                // the start plan's restore is not finished
+    index_t machine_base_;          // the last base for which the machine stood in; else 0
+    bool opening_restore_ = false;  // the start plan's restore is not finished
 
     error stopped_;
     u64 rejected_ = 0, elections_ = 0, leaderships_ = 0;

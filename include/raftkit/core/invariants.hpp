@@ -25,8 +25,11 @@ struct invariants {
                 return "applied <= min(commit, stable)";
         }
         if (of.applied_ > of.handed_) return "applied <= handed out";
-        if (of.newest_ && base > of.newest_->id.at.index) return "base <= newest durable snapshot";
-        if (!of.newest_ && base && !of.flow_.machine_lost) return "a base needs a snapshot";
+        if (base != of.machine_base_) {
+            if (of.newest_ && base > of.newest_->id.at.index)
+                return "base <= newest durable snapshot";
+            if (!of.newest_ && base && !of.flow_.machine_lost) return "a base needs a snapshot";
+        }
         if (of.members_.latest().index > last) return "configuration in force is in the log";
         if (of.members_.latest().index <= base && of.members_.size() != 1)
             return "one configuration at the base";

@@ -24,6 +24,7 @@ struct recovered {
     bool restore_skipped = false;           // a durable machine that already holds at least base
     index_t machine_applied;                // of a durable machine; else 0
     bool needs_install = false;             // nothing reaches the log: it votes and stores entries
+    bool machine_has_base = false;  // a machine that cuts the log holds all that is before it
 };
 
 enum class start_action : u8 { replay, keep_log, reset_to_snapshot, damaged };
@@ -72,6 +73,7 @@ inline start_plan reconcile(const recovered& seen) noexcept {
                        last.next(), seen.hard.commit_hint);
     }
     if (snapshot == nullptr && !base) return {start_action::replay, 3, "", {}, {}};
+    if (seen.machine_has_base && at.index < base) return {start_action::replay, 11, "", {}, {}};
     if (snapshot == nullptr || at.index < base) {
         return damaged(4, "no snapshot reaches the log", at.index.next(), base);
     }

@@ -55,6 +55,9 @@ public:
         bool replacing = false;
         index_t replaced;
         std::vector<restore_writer> gone;
+        // Of a durable machine: the last command or snapshot that it was given. Of one that cuts the
+        // log: what it has synced.
+        index_t last_command, synced;
     };
 
     // `keeps_states`: an incremental machine gives what later deltas are made from.
@@ -63,7 +66,9 @@ public:
     applier(applier&&) = delete;
 
     // Raft context: fills the queue.
-    void starts_at(index_t applied) noexcept { applied_ = applied; }
+    void starts_at(index_t applied) noexcept {
+        progress_.synced = progress_.last_command = applied_ = applied;
+    }
     // The operations of the range that is added next: position `index - first` of `count`.
     // `digests`: entries that ask for one are looked for.
     operation** range(const run_view& entries, bool with_operations, bool digests = false);
@@ -183,6 +188,7 @@ private:
     error apply_entries(const item& next) noexcept;
     void capture_now(const item& next) noexcept;
     void begin_restore_now(const snapshot_meta& of) noexcept;
+    void note_durable(const run_view& entries) noexcept;
     void take_reads() noexcept;
     void serve_reads() noexcept;
 
@@ -260,6 +266,8 @@ void applier<Machine>::run(const item& next, clock_fn clock) noexcept {
             next.writer->commit();
             progress_.commit_took = time() - began;
             applied_ = next.upto;
+            progress_.last_command = applied_;
+            progress_.synced = {};
             half_restored_ = false;
             lost_ = {};
             log_.incoming().drop();
@@ -287,6 +295,7 @@ void applier<Machine>::apply(const item& next) noexcept {
             applied_ = entries.last();
             progress_.bytes += entries.bytes;
             if (!progress_.first) progress_.first = entries.first;
+            if (detail::is_durable(*machine_)) note_durable(entries);
         }
     }
     if (!next.with_operations) return;
@@ -319,6 +328,15 @@ error applier<Machine>::apply_entries(const item& next) noexcept {
     const error why = detail::call_machine(apply, [this] { return log_.failed(); });
     if (why) detail::say_last_words({log_.failed(), "failed", why.where, detail::advice::machine});
     return why;
+}
+
+template <class Machine>
+void applier<Machine>::note_durable(const run_view& entries) noexcept {
+    for (const command each : command_range(entries)) progress_.last_command = each.at.index;
+    if (!detail::cuts_log(*machine_)) return;
+    // More than was applied can only be of a state that a restore has replaced.
+    const index_t synced = detail::durable_index_of(*machine_).index;
+    if (synced <= applied_) progress_.synced = synced;
 }
 
 template <class Machine>

@@ -14,7 +14,7 @@
 // refused, and two clusters never write into one another.
 //
 // For nodes with a basic_wal and basic_file_snapshots, whatever their machine; of one that is
-// durable by itself, its files are copied by whoever knows them.
+// durable by itself, its files are copied by whoever knows them. If it cuts the log at its durable_index(), those files may be the only state: see `state_in_machine`.
 
 #include <algorithm>
 #include <optional>
@@ -43,17 +43,21 @@ struct offline_recovery {
     configuration members;  // the new ones: this node votes, others only learn. Empty: it alone
     wal_options log;        // numbers of the new log; its directory is `into`
     bool dry_run = true;    // look, and change nothing
+    // The machine has `cuts_log_at_durable_index`, and the caller takes its files along. Nothing in
+    // the directory tells such a log from one whose snapshots are lost.
+    bool state_in_machine = false;
 };
 
 struct offline_findings {
     identity was, becomes;  // becomes.cluster: what learners are started with
     configuration members_were, members_become;
-    snapshot_id snapshot;  // what the new directory begins with; index 0: the log is whole
+    snapshot_id snapshot;  // what the new directory begins with; index 0: none
     u64 snapshot_bytes = 0;
-    log_id last;          // the newest entry that is left
-    index_t committed;    // known here to have been; those up to `last` may have been, or not
-    bool fenced = false;  // it had lost entries before, and not yet got all of them back
-    bool done = false;    // the new directory is there, and durable
+    log_id last;              // the newest entry that is left
+    index_t committed;        // known here to have been; those up to `last` may have been, or not
+    bool fenced = false;      // it had lost entries before, and not yet got all of them back
+    bool done = false;        // the new directory is there, and durable
+    index_t only_in_machine;  // the new directory starts only with a machine that is this far
 };
 
 namespace detail {
@@ -114,8 +118,9 @@ private:
     recovered_log log_;
     wal_disk::catalog places_;
     std::optional<snapshot_manifest> state_;
-    std::string place_;  // of the state
-    log_base base_;      // of the new log
+    std::string place_;         // of the state
+    log_base base_;             // of the new log
+    bool passed_over_ = false;  // a snapshot that is no readable state
     hard_state hard_;
     ticket tickets_;
 };
@@ -123,7 +128,7 @@ private:
 }  // namespace detail
 
 // Blocks. `goes_on(const recovery_progress&)` is asked after each chunk; false: `cancelled`.
-// Refuses a directory that is in use (`busy`), holds no state (`not_found`) or a damaged log
+// Refuses a directory that is in use (`busy`), holds no state (`not_found`), no snapshot that reaches its log (`no_snapshot`) or a damaged log
 // (`corrupt`; `detail` is the offset), and an `into` that exists (`invalid_option`). After any
 // error, and after a crash, `into` is not there, and the next attempt begins anew.
 template <files Files, class GoesOn>
@@ -195,6 +200,7 @@ error offline_salvage<Files>::choose_state() {
     if (auto published = published_in(files_, shelf)) places = std::move(*published);
     for (std::string& place : places) {
         std::optional<snapshot_manifest> state = read_whole(place);
+        passed_over_ |= !state;
         if (!state || begin_with(std::move(state))) continue;
         place_ = std::move(place);
         return {};
@@ -220,7 +226,17 @@ error offline_salvage<Files>::begin_with(std::optional<snapshot_manifest> state)
     if (state) listing.push_back(*state);
     std::optional<log_id> machine(std::in_place);  // g++ 12 takes std::nullopt for uninitialised
     machine.reset();
-    const core::start_plan plan = core::reconcile(gather(log_, listing, machine));
+    core::recovered seen = gather(log_, listing, machine);
+    seen.machine_has_base = asked_.state_in_machine && !state;
+    const core::start_plan plan = core::reconcile(seen);
+    if (plan.row == 4 && !passed_over_) {
+        return {errc::no_snapshot, 0,
+                "none that reaches its log. If the state machine cuts the log at its "
+                "durable_index(), recover with state_in_machine and copy its files; otherwise "
+                "the snapshots are lost, so recover another member",
+                plan.first.value};
+    }
+    if (seen.machine_has_base) found.only_in_machine = log_.base.at.index;
     if (plan.action == core::start_action::damaged)
         return {errc::corrupt, 0, plan.why, plan.first.value};
     base_ = state ? log_base{state->meta.id.at, state->meta.members} : log_.base;

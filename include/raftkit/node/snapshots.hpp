@@ -9,8 +9,8 @@
 //                                    orders, first to last: jobs, captures, inputs of the core
 //                                    offers and pieces: the transport
 //
-// What happens is told in the files of snapshots/: save, ship, install, compact; turn carries it
-// out. The calling conventions are those of snapshot/{coordinator,sender,receiver}.hpp. Raft
+// What happens is told in the files of snapshots/: save, ship, install, compact, durable; turn
+// carries it out. The calling conventions are those of snapshot/{coordinator,sender,receiver}.hpp. Raft
 // context only.
 
 #include <memory>
@@ -19,6 +19,7 @@
 
 #include <raftkit/base/lean_vector.hpp>
 #include <raftkit/node/delta_states.hpp>
+#include <raftkit/node/durable_marks.hpp>
 #include <raftkit/node/parts.hpp>
 #include <raftkit/node/restart_cost.hpp>
 #include <raftkit/node/snapshots/none.hpp>
@@ -55,6 +56,7 @@ public:
 
     // ---- life ----
     void listed(const std::vector<snapshot_manifest>& listing);
+    void starts_at(index_t applied) noexcept;
     // The start plan's restore: into the machine before anything is applied. Then done() of
     // opening.
     void restore_at_open(const snapshot_meta& of);
@@ -233,8 +235,17 @@ private:
     // Whether the policy is asked, and woken. Past its time a closing node gives up nothing more:
     // its last save may have ended before it was read back.
     bool compacts() const noexcept {
-        return parts_.core && !coordinator_.kept().empty() && parts_.now < close_at_;
+        const bool has_state = !coordinator_.kept().empty() || cuts_at_machine();
+        return parts_.core && has_state && parts_.now < close_at_;
     }
+
+    // ---- snapshots/durable.hpp ----
+    // An archive needs snapshots, so a node that has one saves and cuts like any other.
+    bool cuts_at_machine() const noexcept { return cuts_log(parts_.machine) && !parts_.archived; }
+    void ask_trigger_for_mark();
+    void set_mark();
+    void cut_at_machine(index_t wanted, log_bounds bounds);
+    bool state_is_only_in_machine() const noexcept;
 
     Parts& parts_;
     snapshot_actions actions_;
@@ -293,6 +304,10 @@ private:
     snapshot_id unreadable_;                   // where it is
     std::optional<snapshot_id> settle_first_;  // an install that a crash interrupted is finished
 
+    // Of a durable machine.
+    index_t last_command_;
+    durable_marks marks_;
+
     index_t corrupt_upto_;  // of the log, up to there; 0: nothing
     instant measure_at_{};
 };
@@ -306,6 +321,7 @@ using snapshots_of = std::conditional_t<keeping_store<typename Parts::store_type
 RAFTKIT_NAMESPACE_END
 
 #include <raftkit/node/snapshots/compact.hpp>
+#include <raftkit/node/snapshots/durable.hpp>
 #include <raftkit/node/snapshots/install.hpp>
 #include <raftkit/node/snapshots/save.hpp>
 #include <raftkit/node/snapshots/ship.hpp>

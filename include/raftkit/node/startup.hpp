@@ -123,7 +123,8 @@ result<core::recovered> startup<Parts>::plan(on_disk& found) {
                        (durable->index > log.last.index || superseded(log, *durable));
     if (ahead) durable.reset();
     result<chosen_start> start =
-        choose_start(log, listing, durable, parts_.snapshots, parts_.options.snapshot_chunk_bytes);
+        choose_start(log, listing, {durable, cuts_log(parts_.machine)}, parts_.snapshots,
+                     parts_.options.snapshot_chunk_bytes);
     if (!start) return start.why();
     core::recovered& seen = start->seen;
     report_damage(parts_, start->gone);
@@ -153,6 +154,8 @@ void startup<Parts>::locate(damage& seen, const store_report& report) {
         seen.offset = report.found.front().offset;
         return;
     }
+    // Then the files of the machine are to blame, and not those of the log.
+    if (seen.part == damaged_part::no_snapshot && cuts_log(parts_.machine)) return;
     if constexpr (requires { parts_.storage.locate(seen); }) parts_.storage.locate(seen);
 }
 

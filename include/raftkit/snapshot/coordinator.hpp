@@ -133,6 +133,8 @@ private:
     identity who_;
     kept_snapshots kept_;
     index_t applied_;
+    index_t begun_at_;    // what was applied when the last attempt began
+    index_t in_vain_at_;  // the same, of the last one whose image had nothing new
     bool serving_ = false, closing_ = false;
     bool last_begun_ = false;  // the last save, one while closing
     instant close_at_ = never;

@@ -80,6 +80,8 @@ public:
 
     bool idle() const noexcept { return transfers_.empty(); }
     u32 sending() const noexcept;  // transfers that hold a slot
+    // Whether a transfer waits for its snapshot or its slot: no lease holds the log for it yet.
+    bool prepares() const noexcept;
 
 private:
     enum class phase_t : u8 { waiting, queued, opening, shipping, ending };

@@ -20,6 +20,10 @@ concept digest = requires(M& m) { m.digest(); };
 template <class M>
 concept durable_index = requires(M& m) { m.durable_index(); };
 template <class M>
+concept cuts_log = requires { &M::cuts_log_at_durable_index; };
+template <class M>
+concept cuts_no_log = requires { requires !M::cuts_log_at_durable_index; };
+template <class M>
 concept capture_delta = requires { &M::capture_delta; };
 template <class M>
 concept reads =
@@ -100,6 +104,11 @@ struct diagnose_state_machine {
     RAFTKIT_SAY(!lax::durable_index<M> || durable_machine<M>,
                 "StateMachine's optional `durable_index` is not "
                 "`log_id durable_index() const noexcept`",
+                "state_machine");
+    RAFTKIT_SAY(!lax::cuts_log<M> || lax::cuts_no_log<M> ||
+                    (log_cutting_machine<M> && lax::durable_index<M>),
+                "StateMachine's optional `cuts_log_at_durable_index` is a `static constexpr bool` "
+                "and needs `log_id durable_index() const noexcept`",
                 "state_machine");
     RAFTKIT_SAY(!lax::capture_delta<M> || incremental_machine<M>,
                 "StateMachine's optional `capture_delta` is not "

@@ -149,7 +149,7 @@ inline void basic_consensus<Unused>::flush_peer(leader_state& office, progress& 
     const index_t base = log_.base().index;
     // The log no longer reaches the peer. Even with a full window: if what is in flight was lost,
     // no refusal can say so, because there is no position left that a heartbeat could ask about.
-    const bool out_of_reach = each.next() <= base && newest_;
+    const bool out_of_reach = each.next() <= base && has_state_to_ship();
     if (out_of_reach && each.reachable && !each.is_snapshotting()) each.become_snapshotting();
     for (;;) {
         const bool entries = each.next() <= log_.last_index();
@@ -251,7 +251,7 @@ inline void basic_consensus<Unused>::loaded(request_id id, error status,
     for (progress& each : office->peers) {
         if (!each.loading || each.load != id) continue;
         each.loading = false;
-        if (status.code == errc::compacted && newest_ && !each.is_snapshotting())
+        if (status.code == errc::compacted && has_state_to_ship() && !each.is_snapshotting())
             each.become_snapshotting();
         each.load_paused = bool(status);  // asked again at the next heartbeat
         if (status) return;

@@ -322,6 +322,22 @@ inline void basic_consensus<Unused>::compact_to(index_t keep_from) noexcept {
     index_t to = std::min(keep_from.previous(), newest_->id.at.index);
     to = std::min({to, applied_, stable_.stable()});
     if (to <= log_.base().index) return;
+    move_base(to);
+}
+
+template <class Unused>
+inline void basic_consensus<Unused>::compact_behind_machine(index_t keep_from) noexcept {
+    // What a machine said before its state is replaced does not count any more.
+    if (!running() || stable_.reset_open() || opening_restore_ || flow_.pauses_apply()) return;
+    const index_t to = std::min({keep_from.previous(), applied_, stable_.stable()});
+    // A base names the members. A node that joined knows none before the first membership entry.
+    if (to <= log_.base().index || members_.at(to).members.empty()) return;
+    machine_base_ = to;
+    move_base(to);
+}
+
+template <class Unused>
+inline void basic_consensus<Unused>::move_base(index_t to) noexcept {
     const log_base base{{to, log_.term_at(to)}, members_.at(to)};
     members_.compact(to);
     log_.compact(to);

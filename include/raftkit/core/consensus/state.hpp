@@ -28,7 +28,8 @@ inline basic_consensus<Unused>::basic_consensus(const identity& who, const core:
     for (const auto& [id, incarnation] : book_.incarnations) book_order_.push_back(id);
     for (configuration& each : found.members) members_.append(std::move(each));
     if (members_.latest().members.empty()) book_.newcomer = true;
-    if (newest_) {
+    if (found.machine_has_base) machine_base_ = log_.base().index;
+    if (newest_ && newest_->id.at.index >= machine_base_) {
         // Start plan row 7: persist the reset before anything else is acknowledged.
         const bool keeps = log_.terms().contains(newest_->id.at);
         if (!keeps) reset_log_to(*newest_);

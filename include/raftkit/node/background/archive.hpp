@@ -196,6 +196,9 @@ bool log_archiver<Parts>::wants_copy(const kept_snapshots& kept) noexcept {
     const snapshot_meta& state = newest->manifest.meta;
     const bool wanted = needs_state_ || (behind_state_ >= state.bytes && !closing());
     if (state.id.at.index <= state_at_ || !wanted) return false;
+    // A log that was cut at the machine has left this one behind: it would close no gap.
+    if (detail::cuts_log(parts_.machine) && state.id.at.index.next() < parts_.core->status().first)
+        return false;
     job_->state = state.id;
     needs_state_ = false;
     behind_state_ = 0;

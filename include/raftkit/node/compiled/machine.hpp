@@ -82,7 +82,7 @@ struct machine_calls {
     readable_check readable;
     bool (*reads_schema)(u32 schema) noexcept;
     u32 schema;
-    bool in_place, no_state;
+    bool in_place, no_state, cuts_log;
     // Null: the machine has no such member.
     u64 (*digest)(const void*) noexcept;
     log_id (*durable_index)(const void*) noexcept;
@@ -113,6 +113,7 @@ public:
     }
     bool restores_in_place() const noexcept { return calls_->in_place; }
     bool keeps_no_state() const noexcept { return calls_->no_state; }
+    bool cuts_log() const noexcept { return calls_->cuts_log; }
     u32 schema_written() const noexcept { return calls_->schema; }
     bool reads_schema(u32 schema) const noexcept { return calls_->reads_schema(schema); }
     detail::readable_check readable_check() const noexcept { return calls_->readable; }
@@ -192,6 +193,7 @@ struct machine_table {
                             0,
                             in_place_machine<Machine>,
                             stateless_machine<Machine>,
+                            log_cutting_machine<Machine>,
                             nullptr,
                             nullptr,
                             nullptr};

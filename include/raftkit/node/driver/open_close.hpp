@@ -95,6 +95,7 @@ void driver<Parts>::start_core() noexcept {
     const core::status& now = parts_.core->status();
     serve_at_ = now.commit;
     parts_.queue.starts_at(now.applied);
+    snapshots_->starts_at(now.applied);
     requests_.applied(now.applied, parts_.ender());
     if (restore_first_) {
         restoring_to_ = restore_first_->id.at.index;

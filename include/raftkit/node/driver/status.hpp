@@ -45,7 +45,7 @@ void driver<Parts>::describe(node_status& into) const noexcept {
     }
 }
 
-// Always snapshot <= applied <= commit, and first <= snapshot + 1. Of an install the snapshot is
+// Always snapshot <= applied <= commit, and first <= snapshot + 1 unless a durable machine has what is before the log. Of an install the snapshot is
 // shown when the machine has it, until then the one before. That which is on its way into the
 // machine at open counts as applied: what is below it will not be applied any more.
 template <class Parts>

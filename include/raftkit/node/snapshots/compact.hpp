@@ -35,6 +35,8 @@ void snapshot_manager<Parts>::ask_compaction(snapshot_actions::compaction by) {
         const compaction::trailing asked{by.trailing, compaction::trailing::unlimited};
         wanted = std::max(wanted, asked.keep_from(now));
     }
+    // A durable machine starts from its last command, also if barriers follow it in the snapshot.
+    if (last_command_) wanted = std::min(wanted, last_command_.next());
     if (corrupt_upto_ && corrupt_upto_ <= bounds.newest) {
         // Neither a peer nor an older snapshot gets past them.
         wanted = std::max(wanted, corrupt_upto_.next());
@@ -50,6 +52,7 @@ void snapshot_manager<Parts>::ask_compaction(snapshot_actions::compaction by) {
     }
     if (parts_.archived && !corrupt_upto_) keep = keep_for_archive(keep, *parts_.archived, bounds);
     if (keep > now.first) parts_.core->compact_to(keep);
+    if (cuts_at_machine()) cut_at_machine(wanted, bounds);
 }
 
 template <class Parts>
@@ -57,6 +60,7 @@ log_shape snapshot_manager<Parts>::shape() const noexcept {
     const core::status& now = parts_.core->status();
     log_shape seen;
     coordinator_.describe(seen);
+    if (cuts_at_machine()) marks_.describe(seen);
     seen.first = now.first;
     seen.last = now.last;
     seen.applied = now.applied;
@@ -94,7 +98,8 @@ instant snapshot_manager<Parts>::policies_wake_at() const noexcept {
     auto& rules = parts_.policies;  // a const policy that remembers is none, and would wake nobody
     instant next = never;
     if constexpr (timed_trigger<bare<decltype((rules.trigger))>>) {
-        if (coordinator_.asks_trigger(parts_.now)) next = rules.trigger.wake_at(facts());
+        if (coordinator_.asks_trigger(parts_.now) || cuts_at_machine())
+            next = rules.trigger.wake_at(facts());
     }
     if constexpr (timed_compaction<bare<decltype((rules.compaction))>>) {
         if (compacts()) next = earliest(next, rules.compaction.wake_at(shape()));

@@ -27,6 +27,7 @@ public:
     }
 
     void listed(const std::vector<snapshot_manifest>&) noexcept {}
+    void starts_at(index_t) noexcept {}
     void restore_at_open(const snapshot_meta&) noexcept {}
     void serving(bool) noexcept {}
     void close(instant) noexcept {}

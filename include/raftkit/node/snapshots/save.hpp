@@ -22,6 +22,7 @@ void snapshot_manager<Parts>::cancel_asked() {
 
 template <class Parts>
 void snapshot_manager<Parts>::ask_trigger() {
+    if (cuts_at_machine()) return ask_trigger_for_mark();
     if (!serving_ || !coordinator_.asks_trigger(parts_.now)) return;
     const trigger_verdict verdict = parts_.policies.trigger.due(facts(), parts_.now);
     const kept_snapshots::entry* newest = coordinator_.kept().newest();
@@ -30,13 +31,15 @@ void snapshot_manager<Parts>::ask_trigger() {
     const bool in_log = newest == nullptr || newest->manifest.meta.id.at.index < replaced_;
     if (replaced_ && in_log && cause == nullptr) cause = "replaced";
     if (cause == nullptr && log_is_full() && save_gives_room(newest)) cause = "log full";
+    if (cause == nullptr && state_is_only_in_machine()) cause = "archive";
     if (cause != nullptr) coordinator_.due(cause, parts_.now, actions_);
 }
 
 template <class Parts>
 growth snapshot_manager<Parts>::facts() const noexcept {
     const core::status& now = parts_.core->status();
-    const kept_snapshots::entry* newest = coordinator_.kept().newest();
+    const kept_snapshots::entry* newest =
+        cuts_at_machine() ? nullptr : coordinator_.kept().newest();
     growth seen;
     if (newest != nullptr) {
         seen.snapshot = newest->manifest.meta.id.at;
@@ -45,6 +48,7 @@ growth snapshot_manager<Parts>::facts() const noexcept {
     } else {
         seen.snapshot_at = serving_since_;
     }
+    if (cuts_at_machine()) marks_.describe(seen);
     seen.applied = {now.applied, parts_.core->term_at(now.applied)};
     seen.entries = now.applied.value - std::min(now.applied.value, seen.snapshot.index.value);
     seen.bytes = cost_.replay_bytes(seen.snapshot.index);

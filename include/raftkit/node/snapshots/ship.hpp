@@ -25,8 +25,12 @@ void snapshot_manager<Parts>::ship(const ship_snapshot& what) {
 template <class Parts>
 void snapshot_manager<Parts>::send(const ship_snapshot& what) {
     const term_t term = parts_.core->status().term;
-    if (sender_.ship(what, term, coordinator_.kept(), parts_.now, actions_)) return;
-    coordinator_.wanted_by_peers(what.at_least, parts_.now, actions_);
+    ship_snapshot needed = what;
+    // While the peer was made to wait, the log may have been cut beyond the newest snapshot.
+    if (state_is_only_in_machine())
+        needed.at_least = std::max(what.at_least, parts_.core->status().first.previous());
+    if (sender_.ship(needed, term, coordinator_.kept(), parts_.now, actions_)) return;
+    coordinator_.wanted_by_peers(needed.at_least, parts_.now, actions_);
 }
 
 template <class Parts>

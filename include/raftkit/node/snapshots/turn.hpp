@@ -39,6 +39,15 @@ void snapshot_manager<Parts>::listed(const std::vector<snapshot_manifest>& listi
     watches_stable_ = true;
 }
 
+// A durable machine has a state to save, and to cut the log at, before anything is applied to it.
+template <class Parts>
+void snapshot_manager<Parts>::starts_at(index_t applied) noexcept {
+    if (!is_durable(parts_.machine)) return;
+    coordinator_.applied(applied);
+    last_command_ = applied;
+    (void)marks_.machine_synced(applied);
+}
+
 template <class Parts>
 void snapshot_manager<Parts>::serving(bool on) {
     if (serving_ == on) return;
@@ -46,6 +55,7 @@ void snapshot_manager<Parts>::serving(bool on) {
     serving_since_ = parts_.now;
     coordinator_.serving(on);
     ask_trigger_ = ask_compaction_ = on;
+    if (on && cuts_at_machine()) set_mark();
     if (on) scrubber_.every(parts_.options.snapshot_scrub_interval, parts_.now);
 }
 
@@ -113,6 +123,10 @@ void snapshot_manager<Parts>::machine_moved(progress_t& moved) {
         cost_.applied(moved.first, moved.applied, moved.bytes, moved.took);
         coordinator_.applied(moved.applied);
         ask_trigger_ = true;
+    }
+    if (is_durable(parts_.machine)) {
+        last_command_ = moved.last_command;
+        ask_compaction_ |= marks_.machine_synced(moved.synced);
     }
     note_replacement(moved);
     keep_state(moved);

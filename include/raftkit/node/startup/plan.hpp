@@ -77,13 +77,12 @@ result<bool> set_aside_first(Store& store, std::vector<snapshot_manifest>& listi
 // `listing` loses what is set aside. An error: the disk can't be read, or can't be changed.
 template <class Store>
 result<chosen_start> choose_start(const recovered_log& log, std::vector<snapshot_manifest>& listing,
-                                  std::optional<log_id> durable, Store& store, u32 chunk_bytes) {
+                                  const found_machine& machine, Store& store, u32 chunk_bytes) {
     chosen_start made;
     std::vector<snapshot_manifest> left = listing;
     for (;;) {
-        made.seen = gather(log, left, durable);
-        made.plan =
-            judge_machine(made.seen, core::reconcile(made.seen), durable.value_or(log_id{}));
+        made.seen = gather(log, left, machine.at);
+        made.plan = plan_start(made.seen, machine);
         const bool resets = made.plan.action == core::start_action::reset_to_snapshot;
         if (!resets || made.seen.restore_skipped) break;
         auto broken = corruption_in(store, made.seen.snapshot->id, chunk_bytes);
@@ -99,7 +98,7 @@ result<chosen_start> choose_start(const recovered_log& log, std::vector<snapshot
     const result<bool> another = set_aside_first(store, listing, made.corrupt.size());
     if (!another) return another.why();
     if (!*another) return made;
-    result<chosen_start> again = choose_start(log, listing, durable, store, chunk_bytes);
+    result<chosen_start> again = choose_start(log, listing, machine, store, chunk_bytes);
     if (again) again->gone.insert(again->gone.begin(), made.corrupt.begin(), made.corrupt.end());
     return again;
 }

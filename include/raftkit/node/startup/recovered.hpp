@@ -9,6 +9,7 @@
 // reset_to_snapshot needs nothing here: the core issues the reset as its first batch, and holds
 // back what must wait for it.
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -87,6 +88,40 @@ inline core::start_plan judge_machine(const core::recovered& seen, const core::s
     }
     return plan;
 }
+
+namespace detail {
+
+// What a start knows of the machine.
+struct found_machine {
+    std::optional<log_id> at;  // none: it is not durable, or its state does not count
+    bool cuts_log = false;
+};
+
+// The whole table of core/README.md. `seen` comes from gather(), and learns where a durable machine
+// goes on from the log without a snapshot.
+inline core::start_plan plan_start(core::recovered& seen, const found_machine& machine) noexcept {
+    const log_id durable = machine.at.value_or(log_id{});
+    const bool log_goes_on = durable.index && durable.index >= seen.base.at.index;
+    seen.machine_has_base = machine.cuts_log && log_goes_on;
+    core::start_plan plan = judge_machine(seen, core::reconcile(seen), durable);
+    if (plan.row == 4 && machine.cuts_log) {
+        plan.first = std::max(plan.first, durable.index.next());
+        plan.why =
+            "the log was cut at durable_index(), and the state machine now lacks entries before "
+            "it: put its newest files back, or start with corruption::repair to get the state "
+            "from the leader";
+    }
+    // A machine knows only its commands, so it is behind every snapshot that ends with a barrier.
+    // A snapshot from elsewhere is restored all the same: a crash may have interrupted that.
+    if (plan.action == core::start_action::keep_log && log_goes_on &&
+        seen.snapshot->origin == snapshot_origin::captured) {
+        seen.restore_skipped = true;
+        seen.machine_applied = durable.index;
+    }
+    return plan;
+}
+
+}  // namespace detail
 
 // A log that has never been used: only then the bootstrap list counts.
 template <class Log>

@@ -32,7 +32,10 @@ error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& du
             corrupt.push_back(std::move(**broken));
         }
         log_base sound;
-        const bool saved = corrupt.size() < listing.size();
+        bool saved = corrupt.size() < listing.size();
+        // A snapshot that such a log has left behind may be of any age, and so may its members.
+        if (saved && cuts_log(parts_.machine))
+            saved = listing[corrupt.size()].meta.id.at.index >= log.base.at.index;
         if (saved) {
             const snapshot_meta& newest = listing[corrupt.size()].meta;
             sound = {newest.id.at, newest.members};

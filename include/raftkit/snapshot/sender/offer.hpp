@@ -23,6 +23,14 @@ u32 sender<Store>::sending() const noexcept {
 }
 
 template <class Store>
+bool sender<Store>::prepares() const noexcept {
+    for (const auto& each : transfers_) {
+        if (each->live() && !each->ships()) return true;
+    }
+    return false;
+}
+
+template <class Store>
 bool sender<Store>::ship(const ship_snapshot& asked, term_t term, const kept_snapshots& kept,
                          instant now, snapshot_actions& out) {
     if (transfer* runs = find(asked.to)) {

@@ -8,7 +8,11 @@
 //       u64 fingerprint(const machine&);          // optional: two machines are equal if it is;
 //                                                 // else digest() is asked, else the image read
 //       void a_second_passes();                   // optional: for a machine with a clock of yours;
-//   };                                            // else the suite waits for the real one
+//                                                 // else the suite waits for the real one
+//       void reopen(machine&);                    // optional, if it is durable: closes its files
+//                                                 // and opens them again, as a restart does
+//       void crash(machine&);                     // optional: the same after a power cut
+//   };
 //   places mine;
 //   conform::check_state_machine(mine, [](const char* name, bool ok, const char* why) { ... });
 //
@@ -17,6 +21,7 @@
 
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/thread.hpp>
+#include <raftkit/testing/conform/state_machine/restarts.hpp>
 #include <raftkit/testing/conform/state_machine/user.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -45,6 +50,8 @@ public:
         an_image_may_be_read_in_another_thread();
         a_writer_may_be_filled_in_another_thread();
         what_a_machine_says_of_itself();
+        if constexpr (durable_machine<machine>)
+            detail::restart_checks<machine, Places, Report>(places_, report_).run_all();
         commands_decide_everything(first, then);
     }
 

@@ -120,6 +120,7 @@ public:
     explicit machine_user(Places& places) : places_(&places), machine_(places.fresh()) {}
     machine_user(machine_user&&) = delete;
 
+    static log_id place_of(u64 index) noexcept { return {{index}, {1 + index / 50}}; }
     void apply_upto(u64 last, range_cut how, u64 seed = 1) {
         prng random(seed);
         while (applied_ < last) {
@@ -127,14 +128,15 @@ public:
             u64 end = std::min(last, (first / 50 + 1) * 50 - 1);
             if (how == range_cut::one_by_one) end = first;
             if (how == range_cut::anywhere) end = std::min(end, first + random.below(9));
-            apply(detail::run_of(first, end, {1 + first / 50},
+            apply(detail::run_of(first, end, place_of(first).term,
                                  [this](u64 index) { return entry_of(index); }));
         }
     }
     result<image_of<Machine>> capture() { return machine_.capture(); }
-    result<restore_writer_of<Machine>> restore() {
+    result<restore_writer_of<Machine>> restore() { return restore({{applied_ + 1}, {9}}); }
+    result<restore_writer_of<Machine>> restore(log_id at) {
         snapshot_meta of;
-        of.id = {{{applied_ + 1}, {9}}, 1};
+        of.id = {at, 1};
         return machine_.restore(of);
     }
     // What commit() makes of the log's place.

@@ -1,0 +1,133 @@
+#pragma once
+// The checks that open a durable machine again. A node believes durable_index() at every start: it
+// applies the entries after it, and no others.
+
+#include <raftkit/concepts/refinements.hpp>
+#include <raftkit/testing/conform/report.hpp>
+#include <raftkit/testing/conform/state_machine/user.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace conform::detail {
+
+template <class Machine, class Places, class Report>
+class restart_checks {
+public:
+    restart_checks(Places& places, Report& report) : places_(places), report_(report) {}
+
+    void run_all() {
+        if constexpr (requires(Machine& machine) { places_.reopen(machine); }) {
+            restarts();
+            a_restart_after_a_restore();
+            a_restart_during_a_restore();
+        } else {
+            RAFTKIT_NOT_CHECKED(report_, "restarts of a durable machine", "no reopen(machine&)");
+        }
+        if constexpr (requires(Machine& machine) { places_.crash(machine); }) {
+            power_cuts();
+        } else {
+            RAFTKIT_NOT_CHECKED(report_, "power cuts of a durable machine", "no crash(machine&)");
+        }
+    }
+
+private:
+    using user = machine_user<Machine, Places>;
+    static constexpr u64 early = 41, barrier = 122, all = 260;  // entries of the suite's log
+
+    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+
+    bool equals_state_at(user& opened, u64 index) {
+        user twin(places_);
+        twin.apply_upto(index, range_cut::whole);
+        return opened.fingerprint() == twin.fingerprint();
+    }
+    // Whether it holds what it says. If so, its log goes on from there.
+    bool resumes(user& opened) {
+        const log_id at = opened.machine().durable_index();
+        if (at.index.value > opened.applied()) return false;
+        if (at.index && at != user::place_of(at.index.value)) return false;
+        opened.now_at(at.index.value);
+        return equals_state_at(opened, at.index.value);
+    }
+    static constexpr const char* not_atomic =
+        "it has another state or term: store command.at in the transaction of the command";
+
+    void restarts() {
+        user of(places_);
+        bool holds = true;
+        for (const u64 upto : {early, barrier, all}) {
+            of.apply_upto(upto, range_cut::anywhere);
+            places_.reopen(of.machine());
+            holds = resumes(of) && holds;
+        }
+        say("after a restart the state is that of durable_index()", holds, not_atomic);
+        say("a durable machine keeps its state over a restart",
+            bool(of.machine().durable_index().index),
+            "durable_index() is 0, so every start restores the whole state");
+    }
+
+    struct snapshot {
+        image_bytes bytes;
+        log_id at = user::place_of(barrier);
+    };
+    snapshot snapshot_at_barrier() {
+        user of(places_);
+        of.apply_upto(barrier, range_cut::whole);
+        snapshot made;
+        auto image = of.capture();
+        if (!image) return made;
+        made.at = raftkit::detail::position_of(*image).value_or(made.at);
+        if (auto bytes = read_image(*image, 4096)) made.bytes = std::move(*bytes);
+        return made;
+    }
+
+    void a_restart_after_a_restore() {
+        const snapshot from = snapshot_at_barrier();
+        user of(places_);
+        of.apply_upto(early, range_cut::whole);
+        if (auto writer = of.restore(from.at); writer && fill_writer(*writer, from.bytes, 64))
+            writer->commit();
+        places_.reopen(of.machine());
+        say("after a restore and a restart durable_index() is the snapshot's",
+            of.machine().durable_index() == from.at,
+            "it is not, so every start restores again: store snapshot_meta::id.at in commit()");
+        of.now_at(std::min(from.at.index.value, all));
+        of.apply_upto(all, range_cut::whole);
+        say("a restored state outlives a restart", equals_state_at(of, all),
+            "the machine goes on to another state");
+    }
+
+    void a_restart_during_a_restore() {
+        const snapshot from = snapshot_at_barrier();
+        user of(places_);
+        of.apply_upto(early, range_cut::whole);
+        if (auto writer = of.restore(from.at)) (void)fill_writer(*writer, from.bytes, 64);
+        places_.reopen(of.machine());
+        say("a restore without commit() leaves the old state, or an empty one", resumes(of),
+            "after a restart the state is not that of durable_index()");
+    }
+
+    void power_cuts() {
+        user of(places_);
+        bool holds = true, synced = true;
+        for (u64 upto = 1; upto <= all; upto += 37) {
+            of.apply_upto(upto, range_cut::anywhere);
+            const index_t promised = of.machine().durable_index().index;
+            places_.crash(of.machine());
+            synced = synced && of.machine().durable_index().index >= promised;
+            holds = resumes(of) && holds;
+        }
+        say("after a power cut the state is that of durable_index()", holds, not_atomic);
+        if constexpr (raftkit::detail::log_cutting_machine<Machine>) {
+            say("a power cut takes nothing that durable_index() has reported", synced,
+                "it does, and the log is cut there: report only what is synced");
+        }
+    }
+
+    Places& places_;
+    Report& report_;
+};
+
+}  // namespace conform::detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,78 @@
+#pragma once
+// A machine that keeps its registers in one file of a simulated disk and has the log cut there. It
+// syncs only every few commands, and a restore counts as one.
+
+#include <doctest/doctest.h>
+
+#include <raftkit/snapshot/capture/copy.hpp>
+#include <raftkit/testing/machine/register_map.hpp>
+#include <raftkit/testing/sim/disk.hpp>
+
+namespace durable_tests {
+
+using namespace raftkit;
+
+// By index, the chain that the first machine had there. All others must agree, in all their lives.
+using history = std::map<u64, u64>;
+
+class filed_registers {
+public:
+    static constexpr bool cuts_log_at_durable_index = true;
+    using bytes = std::vector<std::byte>;
+
+    filed_registers(testing::sim_disk& disk, u64 sync_every, history& all)
+        : files_(disk.files()), sync_every_(sync_every), all_(&all) {
+        if (!disk.exists("machine/state")) return;
+        state = *testing::decode_registers(disk.content("machine/state"));
+        (void)files_.sync_directory("machine");  // the last process may have died before it did
+        synced_ = state.at;
+    }
+
+    log_id durable_index() const noexcept { return synced_; }
+    void apply(const command& next, reply_sink&) {
+        testing::apply_register(state, next.at, next.body);
+        if (all_->emplace(next.at.index.value, state.chain).first->second != state.chain)
+            FAIL_CHECK("another state at index " << next.at.index.value);
+        changed();
+    }
+    result<copy_image<bytes>> capture() const { return copy_image(encode_registers(state)); }
+
+    struct writer {
+        filed_registers* into;
+        log_id at;
+        bytes read{};
+
+        result<void> write(const chunk& part) {
+            read.insert(read.end(), part.bytes.bytes().begin(), part.bytes.bytes().end());
+            return {};
+        }
+        void commit() noexcept {
+            into->state = *testing::decode_registers(read);
+            into->state.at = at;
+            into->changed();
+        }
+    };
+    result<writer> restore(const snapshot_meta& of) { return writer{this, of.id.at}; }
+
+    testing::register_state state;
+
+private:
+    void changed() {
+        if (++changes_ % sync_every_ == 0 && store()) synced_ = state.at;
+    }
+    bool store() {
+        const bytes all = encode_registers(state);
+        const byte_span piece(all);
+        auto file = files_.open("machine/next", {.write = true, .create = true});
+        return file && files_.truncate(*file, 0) && files_.write_at(*file, 0, {&piece, 1}) &&
+               files_.sync_data(*file) && files_.rename("machine/next", "machine/state") &&
+               files_.sync_directory("machine");
+    }
+
+    testing::sim_files files_;
+    u64 sync_every_, changes_ = 0;
+    history* all_;
+    log_id synced_;
+};
+
+}  // namespace durable_tests
