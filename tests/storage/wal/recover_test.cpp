@@ -264,3 +264,34 @@ TEST_CASE(
     refuses({}, gap, far);
     refuses({}, gap, one);
 }
+
+TEST_CASE(
+    "a vote that reached only the header of a segment is no damage when the log begins there") {
+    for (const step& later : {append(5, 1), vote(2, 8)}) {  // an older term, another vote
+        u64 without_frames = 0;
+        for (u64 call = 1;; ++call) {
+            sim_disk disk(1);
+            play(disk, {append(1, 1, 4, 2000)});
+            {
+                process node(disk);
+                REQUIRE(node.open());
+                disk.crash_at(call);
+                node.ask(vote(2, 9));
+                (void)node.run(append(5, 2, 4, 2000));
+            }
+            if (!disk.crashed()) break;
+            disk.process_crash();
+            if (!disk.exists(wal_path(2)) || !frames_of(disk, 2).empty()) continue;
+            ++without_frames;
+            play(disk, {later, compact(4, 1)});
+            REQUIRE_FALSE(disk.exists(wal_path(1)));
+            process node(disk);
+            const auto found = node.open();
+            REQUIRE(found);
+            CHECK_MESSAGE(!found->found, std::string(found->found.value_or(damage{}).where));
+            CHECK(found->hard.term.value == later.term);
+            CHECK(found->hard.voted_for.value == later.node);
+        }
+        CHECK(without_frames != 0);
+    }
+}

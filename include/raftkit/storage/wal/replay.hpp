@@ -4,6 +4,7 @@
 // have come from this code is damage, even if every checksum is right.
 
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include <raftkit/core/configuration.hpp>
@@ -65,7 +66,7 @@ private:
     hard_state hard_;
     log_base base_;
     log_id last_;
-    bool from_start_ = false, base_seen_ = false;
+    bool from_start_ = false, base_seen_ = false, frame_seen_ = false;
     index_t present_;  // the lowest entry that was seen; 0: none
     index_t frame_first_, frame_last_;
     std::optional<fence_mark> fence_;
@@ -75,6 +76,9 @@ private:
 };
 
 inline error log_replay::take_hard(const frame_header& header) noexcept {
+    // A rotation gives the header the term and vote of the frame that is to come. If a crash took
+    // that frame they were never promised, and the next life went on without them.
+    if (!std::exchange(frame_seen_, true) && !from_start_) hard_ = {{}, {}, hard_.commit_hint};
     if (header.term < hard_.term) return gap("wal/replay: the term fell", header.number);
     const bool revoted =
         header.term == hard_.term && hard_.voted_for && header.voted_for != hard_.voted_for;
