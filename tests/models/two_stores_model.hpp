@@ -220,6 +220,12 @@ private:
                     return;
                 }
                 shelve(to, {from.installs_at, truth[from.installs_at], 1});
+                // The core's gate: what the machine has passed meanwhile is only kept.
+                if (how_.cuts_log && from.installs_at <= from.applied) {
+                    to.installing = install::none;
+                    to.installs_at = 0;
+                    return tell(to, "keeps what it received");
+                }
                 to.installing = install::published;
                 to.restored = 0;
                 if (is(order::reset_before_publish)) to.installing = install::resetting;

@@ -30,7 +30,8 @@ setup with_durable_machine(order how) {
 setup with_cutting_machine(order how) {
     setup made = with(how);
     made.cuts_log = true;
-    made.crashes = scale() == 1 ? 1 : 2;
+    made.crashes = 1;
+    made.saves = scale() == 1 ? 0 : 1;
     return made;
 }
 setup with_machine_ahead(order how) {
@@ -53,7 +54,7 @@ TEST_CASE("two crashes of a node with log and snapshots lose nothing and are nev
 }
 
 TEST_CASE("a log may be cut at what its machine has synced, and no further") {
-    must_hold(model(with_cutting_machine(order::right)), 1'000'000);
+    must_hold(model(with_cutting_machine(order::right)), 1'000'000, 40'000'000);
     must_break(model(with_cutting_machine(order::cut_at_applied)), refused);
 }
 

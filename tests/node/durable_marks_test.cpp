@@ -116,7 +116,6 @@ TEST_CASE("a machine that comes back behind its log is refused, or repaired by t
         if (!empty) c.at(2).disk.plant("machine/state", old);
         const error why = c.start(2);
         CHECK(why.code == errc::corrupt);
-        MESSAGE(to_string(why));
         CHECK(to_string(why).find("the log was cut at durable_index()") != std::string::npos);
         CHECK(to_string(why).find("corruption::repair") != std::string::npos);
         c.at(2).rules.corruption.on = true;
@@ -187,7 +186,6 @@ TEST_CASE("recover_offline takes a log without a snapshot only when told where t
     order.log = c.log_in("");
     order.dry_run = false;
     const error why = recover_offline(disk.files(), order).why();
-    MESSAGE(to_string(why));
     CHECK(to_string(why).find("state_in_machine") != std::string::npos);
     CHECK(to_string(why).find("damaged") == std::string::npos);
     order.state_in_machine = true;
@@ -221,7 +219,6 @@ TEST_CASE("power may fail at any call of a node that cuts its log, installs and 
         if (c.at(victim).up != nullptr) {
             CHECK(c.at(victim).heard.published == 2);
             CHECK(c.status(victim).first > c.status(victim).snapshot.next());
-            MESSAGE(call);
             break;
         }
         c.crash(leader);
@@ -305,7 +302,6 @@ TEST_CASE("seeded faults lose nothing of nodes that cut their logs at their mach
         for (const auto& each : c.seats) installs += each.heard.shipped;
         for (const set_command& each : c.writes) acknowledged += each.ok();
     }
-    MESSAGE(installs, " ", repairs, " ", starts_from_machine, " ", acknowledged);
     CHECK(installs > seeds);
     CHECK(repairs > 0);
     CHECK(starts_from_machine > seeds);

@@ -55,8 +55,8 @@ public:
         bool replacing = false;
         index_t replaced;
         std::vector<restore_writer> gone;
-        // Of a durable machine: the last command or snapshot that it was given. Of one that cuts the
-        // log: what it has synced.
+        // Of a durable machine: the last command or snapshot that it was given. Of one that cuts
+        // the log: what it has synced.
         index_t last_command, synced;
     };
 

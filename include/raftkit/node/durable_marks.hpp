@@ -1,5 +1,5 @@
 #pragma once
-// What stands in for snapshots when the log is cut at a machine's durable_index(). Where the trigger
+// What stands in for snapshots when the log is cut at durable_index(). Where the trigger
 // would cause a save, the node only sets a mark. The trigger and the compaction policy see marks as
 // snapshots of no size, so they work unchanged. Marks decide when the log is cut; only synced()
 // decides what is safe to cut.

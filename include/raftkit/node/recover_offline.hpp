@@ -14,7 +14,8 @@
 // refused, and two clusters never write into one another.
 //
 // For nodes with a basic_wal and basic_file_snapshots, whatever their machine; of one that is
-// durable by itself, its files are copied by whoever knows them. If it cuts the log at its durable_index(), those files may be the only state: see `state_in_machine`.
+// durable by itself, its files are copied by whoever knows them. If it cuts the log at its
+// durable_index(), those files may be the only state: see `state_in_machine`.
 
 #include <algorithm>
 #include <optional>
@@ -128,9 +129,10 @@ private:
 }  // namespace detail
 
 // Blocks. `goes_on(const recovery_progress&)` is asked after each chunk; false: `cancelled`.
-// Refuses a directory that is in use (`busy`), holds no state (`not_found`), no snapshot that reaches its log (`no_snapshot`) or a damaged log
-// (`corrupt`; `detail` is the offset), and an `into` that exists (`invalid_option`). After any
-// error, and after a crash, `into` is not there, and the next attempt begins anew.
+// Refuses a directory that is in use (`busy`), holds no state (`not_found`), no snapshot that
+// reaches its log (`no_snapshot`) or a damaged log (`corrupt`; `detail` is the offset), and an
+// `into` that exists (`invalid_option`). After any error, and after a crash, `into` is not there,
+// and the next attempt begins anew.
 template <files Files, class GoesOn>
 result<offline_findings> recover_offline(Files files, const offline_recovery& asked,
                                          GoesOn&& goes_on) {

@@ -10,8 +10,8 @@
 //                                    offers and pieces: the transport
 //
 // What happens is told in the files of snapshots/: save, ship, install, compact, durable; turn
-// carries it out. The calling conventions are those of snapshot/{coordinator,sender,receiver}.hpp. Raft
-// context only.
+// carries it out. The calling conventions are those of snapshot/{coordinator,sender,receiver}.hpp.
+// Raft context only.
 
 #include <memory>
 #include <optional>

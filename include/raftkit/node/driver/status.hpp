@@ -45,9 +45,10 @@ void driver<Parts>::describe(node_status& into) const noexcept {
     }
 }
 
-// Always snapshot <= applied <= commit, and first <= snapshot + 1 unless a durable machine has what is before the log. Of an install the snapshot is
-// shown when the machine has it, until then the one before. That which is on its way into the
-// machine at open counts as applied: what is below it will not be applied any more.
+// Always snapshot <= applied <= commit, and first <= snapshot + 1 unless a durable machine has what
+// is before the log. Of an install the snapshot is shown when the machine has it, until then the
+// one before. That which is on its way into the machine at open counts as applied: what is below it
+// will not be applied any more.
 template <class Parts>
 void driver<Parts>::describe_snapshots(node_status& into) const noexcept {
     if (restoring_to_) into.applied = std::max(into.applied, into.snapshot);
