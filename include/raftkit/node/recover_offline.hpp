@@ -236,7 +236,7 @@ error offline_salvage<Files>::begin_with(std::optional<snapshot_manifest> state)
                 "none that reaches its log. If the state machine cuts the log at its "
                 "durable_index(), recover with state_in_machine and copy its files; otherwise "
                 "the snapshots are lost, so recover another member",
-                plan.first.value};
+                plan.last.value};
     }
     if (seen.machine_has_base) found.only_in_machine = log_.base.at.index;
     if (plan.action == core::start_action::damaged)
