@@ -170,7 +170,9 @@ namespace detail {
 // Promises that no power cut takes it back behind a durable_index() that it has reported. The log
 // is cut there without a snapshot (state_machine.md, "Cutting the log without snapshots").
 template <class M>
-concept log_cutting_machine = requires { requires M::cuts_log_at_durable_index; };
+concept log_cutting_machine =
+    std::is_same_v<decltype(&M::cuts_log_at_durable_index), const bool*> &&
+    M::cuts_log_at_durable_index;
 }  // namespace detail
 template <class M>
 concept membership_machine = requires(M& m, log_id at, const configuration& now) {

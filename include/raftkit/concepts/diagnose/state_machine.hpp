@@ -22,7 +22,8 @@ concept durable_index = requires(M& m) { m.durable_index(); };
 template <class M>
 concept cuts_log = requires { &M::cuts_log_at_durable_index; };
 template <class M>
-concept cuts_no_log = requires { requires !M::cuts_log_at_durable_index; };
+concept cuts_no_log = std::is_same_v<decltype(&M::cuts_log_at_durable_index), const bool*> &&
+                      !M::cuts_log_at_durable_index;
 template <class M>
 concept capture_delta = requires { &M::capture_delta; };
 template <class M>
