@@ -73,6 +73,8 @@ public:
     // snapshot_done{installed}: others may fetch it there.
     void holds(node_id peer, snapshot_id id) { holders_.insert_or_assign(peer, id); }
     void peer_changed(node_id peer, bool reachable, instant now, snapshot_actions& out);
+    // Whether a transfer waits for its snapshot or its slot: no lease holds the log for it yet.
+    bool prepares() const noexcept;
     bool owns(const operation* job) const noexcept;
     void stepped(const operation* job, instant now, snapshot_actions& out);
     void advance(instant now, snapshot_actions& out);
@@ -80,8 +82,6 @@ public:
 
     bool idle() const noexcept { return transfers_.empty(); }
     u32 sending() const noexcept;  // transfers that hold a slot
-    // Whether a transfer waits for its snapshot or its slot: no lease holds the log for it yet.
-    bool prepares() const noexcept;
 
 private:
     enum class phase_t : u8 { waiting, queued, opening, shipping, ending };
