@@ -7,6 +7,7 @@
 #include <fstream>
 #include <iterator>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -164,4 +165,31 @@ TEST_CASE("every option is in the table, with its default and what it is for") {
     CHECK(count > 80);
     if (std::getenv("RAFTKIT_REWRITE") != nullptr) std::ofstream(path, std::ios::binary) << made;
     CHECK(made == table);
+}
+
+TEST_CASE("the tuning guide names options that exist, ten of them with their defaults") {
+    const std::string guide = read(root + "tuning.md");
+    const std::string flags = read(RAFTKIT_SOURCE_DIRECTORY "/examples/serving/options.cpp") +
+                              read(RAFTKIT_SOURCE_DIRECTORY "/examples/kvd/options.cpp");
+    std::string known = "`open()` `open_options::node` `open_options::storage`";
+    std::set<std::string> with_default;
+    for (const place& each : places) {
+        known += each.title;
+        for (const field& one : fields_of(each)) {
+            const std::string name = "`" + (each.prefix + one.name) + "`";
+            known += name;
+            if (guide.find("\n| " + name + " | " + one.value + " | ") != guide.npos) with_default.insert(name);
+        }
+    }
+    CHECK(with_default.size() == 10);
+    for (std::size_t at = guide.find('`'); at != guide.npos;) {
+        const std::size_t end = guide.find('`', at + 1);
+        REQUIRE(end != guide.npos);
+        const std::string name = guide.substr(at + 1, end - at - 1);
+        const bool exists = name.starts_with("--")
+                                ? flags.find("{\"" + name.substr(2) + '"') != flags.npos
+                                : known.find('`' + name + '`') != known.npos;
+        CHECK_MESSAGE(exists, name);
+        at = guide.find('`', end + 1);
+    }
 }

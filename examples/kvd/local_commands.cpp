@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <serving/member_changes.hpp>
+
 #include "info.hpp"
 #include "members.hpp"
 #include "server.hpp"
@@ -58,25 +60,10 @@ void change_members(session& self, words args) {
     }
     const raftkit::node_id id{static_cast<raftkit::u64>(number)};
     raftkit::configuration next = *host.membership();
-    const auto known = std::find_if(next.members.begin(), next.members.end(),
-                                    [&](const raftkit::member& each) { return each.id == id; });
-    const bool there = known != next.members.end();
-    if (adds == there) {
-        return self.answer().error("ERR node " + std::to_string(number) +
-                                   (adds ? " is a member already" : " is no member") +
-                                   ": the members are " + host.member_ids());
-    }
-    if (adds) {
-        const std::string address(args[3]);
-        if (!raftkit::detail::may_be_address(address) || address.ends_with(":0"))
-            return self.answer().error("ERR give its peer address as HOST:PORT");
-        using raftkit::member_role;
-        next.members.push_back({id, member_role::learner, member_role::none, 0, address});
-    } else if (same_text(args[1], "promote")) {
-        known->role = raftkit::member_role::voter;
-    } else {
-        next.members.erase(known);
-    }
+    using enum serving::member_change;
+    const auto how = adds ? add : same_text(args[1], "promote") ? promote : remove;
+    const std::string why = serving::edit_members(next, how, id, std::string(adds ? args[3] : ""));
+    if (!why.empty()) return self.answer().error("ERR " + why);
     self.begin_change(std::move(next), force);
 }
 

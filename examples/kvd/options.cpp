@@ -1,25 +1,13 @@
 #include "options.hpp"
 
-#include <charconv>
-
 namespace kvd {
 
 namespace {
 
 options& of(serving::options& common) { return static_cast<options&>(common); }
 
-// As INFO and `inspect` print it.
-std::string take_cluster(const std::string& text, raftkit::u64& into) {
-    const char* const end = text.data() + text.size();
-    const auto [read, why] = std::from_chars(text.data(), end, into, 16);
-    if (why == std::errc{} && read == end && into != 0) return {};
-    return "give the cluster_id that INFO shows, " + serving::not_this(text);
-}
-
 // The widest row of help says what the default is.
 constexpr serving::option_row rows[] = {
-    {"join", "ID", "first start: wait until the cluster of this id adds the node (RAFT ADD)",
-     [](serving::options& o, const std::string& t) { return take_cluster(t, o.join); }},
     {"max-memory", "BYTES", "keys and values beyond it are refused; 0: no limit (0)",
      [](serving::options& o, const std::string& t) {
          return serving::take_number(t, 0, serving::no_limit, of(o).max_memory);

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include <raftkit/core/configuration_change.hpp>
+#include <serving/member_changes.hpp>
 
 #include "session.hpp"
 
@@ -21,15 +22,6 @@ struct transfer_request : raftkit::leadership_transfer {
 struct change_request : raftkit::membership_change {
     request* of = nullptr;
 };
-
-// Whoever removes a living member while another one is dead means the dead one, as a rule.
-std::string no_majority_text(raftkit::u64 missing) {
-    return "ERR refused: " + std::to_string(missing) +
-           " more of the voters that would be left must answer first, or nothing could be written "
-           "and no member be changed any more. RAFT STATUS names the silent members: bring one "
-           "back, or "
-           "remove that one. With FORCE at its end the command is carried out all the same";
-}
 
 void answer_by(request& one, raftkit::error why, const std::string& reply) {
     one.finish(one, why, raftkit::as_bytes(reply));
@@ -71,7 +63,9 @@ void session::begin_change(raftkit::configuration next, bool force) {
         const std::unique_ptr<change_request> done(static_cast<change_request*>(&self));
         if (why.where == raftkit::core::no_majority_answers) {
             std::string refusal;
-            reply_writer(refusal, done->of->protocol).error(no_majority_text(why.detail));
+            reply_writer(refusal, done->of->protocol)
+                .error("ERR " +
+                       serving::no_majority_text(why.detail, "RAFT STATUS", "FORCE at its end"));
             return answer_by(*done->of, {}, refusal);
         }
         answer_by(*done->of, why, "+OK\r\n");

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <serving/host.hpp>
+#include <serving/member_changes.hpp>
 
 #include "session.hpp"
 
@@ -51,9 +52,7 @@ void server::leader_changed(raftkit::node_id from, raftkit::node_id to) {
 }
 std::string server::way_back_of(raftkit::node_id lost) const {
     const std::string id = std::to_string(lost.value);
-    char cluster[20];
-    std::snprintf(cluster, sizeof cluster, "%llx",
-                  static_cast<unsigned long long>(status().cluster));
+    const std::string cluster = serving::cluster_id_text(status().cluster);
     return "to bring node " + id + " back without its data, send the leader RAFT REMOVE " + id +
            ", start node " + id + " with an empty --data and --join " + cluster +
            ", then send RAFT ADD " + id + " " + host_->peer_address(lost) + ", and RAFT PROMOTE " +
@@ -118,10 +117,7 @@ std::vector<std::pair<raftkit::node_id, std::string>> server::members() const {
 }
 
 std::string server::member_ids() const {
-    std::string ids;
-    for (const auto& [id, role] : members())
-        ids += (ids.empty() ? "" : ",") + std::to_string(id.value);
-    return ids;
+    return membership() != nullptr ? serving::member_ids(*membership()) : "";
 }
 
 std::size_t server::voters() const {
@@ -151,10 +147,7 @@ std::string server::client_address(raftkit::node_id of, const raftkit::tcp_socke
     return host_->client_address(of, asks);
 }
 std::string server::change_client_peers(const std::string& list) {
-    serving::options changed = options_;
-    std::string why = serving::change_option(program, changed, "client-peers", list);
-    if (why.empty()) options_.client_peers = std::move(changed.client_peers);
-    return why;
+    return serving::change_client_peers(options_, list);
 }
 
 bool server::crowded() const { return host_->memory().crowded(); }

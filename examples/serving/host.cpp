@@ -23,8 +23,13 @@ void say(const char* format, ...) noexcept {
 
 int say_damaged(const char* program, const std::string& file, raftkit::u64 offset,
                 const char* what) {
-    say("%s: data directory damaged: %s at offset %llu: %s\n", program, file.c_str(),
-        static_cast<unsigned long long>(offset), raftkit::detail::damage_words(what).c_str());
+    std::error_code ignored;
+    const bool has_offset = offset != 0 || std::filesystem::is_regular_file(file, ignored);
+    const std::string place = has_offset ? file + " at offset " + std::to_string(offset) : file;
+    say("%s: data directory damaged: %s: %s. Check the disk. If a majority of the members is well, "
+        "remove this one and add it again with an empty --data and --join; if not, restore a "
+        "backup with --begin-with\n",
+        program, place.c_str(), raftkit::detail::damage_words(what).c_str());
     return 3;
 }
 
@@ -51,19 +56,7 @@ int say_not_opened(const char* program, const options& of, const error& why) {
 }
 
 int say_not_begun(const char* program, const std::string& begin_with, const error& why) {
-    std::string text = to_string(why);
-    const std::string manifest = raftkit::snapshot_disk::manifest_name;
-    std::error_code ignored;
-    if (why.code == errc::corrupt &&
-        !std::filesystem::exists(begin_with + "/" + manifest, ignored)) {
-        text = "this is no snapshot. Name the directory of one, which has a file " + manifest;
-        for (const std::string& store : {begin_with + "/snap", begin_with}) {
-            const auto there = raftkit::published_in(raftkit::posix_files{}, store);
-            if (there && !there->empty())
-                text = "this is no snapshot, but " + there->front() + " is";
-        }
-    }
-    say("%s: can't begin with %s: %s\n", program, begin_with.c_str(), text.c_str());
+    say("%s: can't begin with %s: %s\n", program, begin_with.c_str(), to_string(why).c_str());
     return 3;
 }
 

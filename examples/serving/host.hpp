@@ -248,7 +248,10 @@ int host<Node, Server, Session>::open() {
     stops_.ready = [](raftkit::watcher& self, raftkit::u32) noexcept {
         static_cast<hearing&>(self).of->stop_now();
     };
-    if (!loop.watch(stops_, raftkit::poll_in)) return 1;
+    if (const auto done = loop.watch(stops_, raftkit::poll_in); !done) {
+        say("%s: can't start: %s\n", program_, to_string(done.why()).c_str());
+        return 1;
+    }
     watch_listener();
     if (const auto done = snapshots_.open(node, loop, options_->data, options_->request); !done) {
         lines().line(
@@ -499,11 +502,13 @@ void host<Node, Server, Session>::turn_end() {
     if constexpr (requires(raftkit::node_id who) { server_->way_back_of(who); }) {
         const raftkit::node_id lost = view().take_lost_member(options_->id);
         if (lost) lines().line("%s", server_->way_back_of(lost).c_str());
-        const raftkit::node_id small = view().take_small_limit();
-        if (small) lines().line("%s", server_->way_on_of(small).c_str());
         const bool member = !view().is_removed(node.members(), now, raftkit::monotonic_now());
         if (std::exchange(removed, !member) == member && !member)
             lines().line("%s", server_->removal_text().c_str());
+    }
+    if constexpr (requires(raftkit::node_id who) { server_->way_on_of(who); }) {
+        const raftkit::node_id small = view().take_small_limit();
+        if (small) lines().line("%s", server_->way_on_of(small).c_str());
     }
     serving = now.phase == raftkit::node_phase::serving;
     leading = now.role == raftkit::role_kind::leader;

@@ -10,6 +10,7 @@
 
 #include <raftkit/config.hpp>
 
+#include "data_place.hpp"
 #include "options.hpp"
 #include "signals.hpp"
 
@@ -21,7 +22,10 @@ int main_of(const program& of, const parsed& asked, const Options& values) {
     static const char* name = of.name;
     static std::atomic<Server*> running{nullptr};
     std::set_new_handler([] {
-        std::fprintf(stderr, "%s: stopped: out of memory\n", name);
+        std::fprintf(stderr,
+                     "%s: stopped: out of memory. Give it more (MemoryMax=, ulimit -v) or lower "
+                     "--max-client-memory, and start it again\n",
+                     name);
         std::_Exit(1);
     });
     switch (asked.want) {
@@ -29,6 +33,10 @@ int main_of(const program& of, const parsed& asked, const Options& values) {
         case wish::version: std::printf("%s %s\n", name, RAFTKIT_VERSION_STRING); return 0;
         case wish::wrong: std::fprintf(stderr, "%s: %s\n", name, asked.message.c_str()); return 2;
         case wish::run: break;
+    }
+    if (const std::string why = why_no_data_directory(values.data); !why.empty()) {
+        std::fprintf(stderr, "%s: --data %s: %s\n", name, values.data.c_str(), why.c_str());
+        return 3;
     }
     // Where stdin, stdout or stderr was closed, no file of the log may take its number.
     for (const int standard : {0, 1, 2}) {

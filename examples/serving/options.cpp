@@ -174,6 +174,13 @@ std::string take_names(const std::string& text, std::vector<std::string>& into) 
     return {};
 }
 
+std::string take_cluster(const std::string& text, u64& into) {
+    const char* const end = text.data() + text.size();
+    const auto [read, why] = std::from_chars(text.data(), end, into, 16);
+    if (why == std::errc{} && read == end && into != 0) return {};
+    return "give the cluster id that a member's status page (/overview) shows, " + not_this(text);
+}
+
 // The widest row of help says what the default is.
 constexpr option_row common[] = {
     {"id", "N", "this node's id in --cluster (required)",
@@ -190,6 +197,8 @@ constexpr option_row common[] = {
      [](options& o, const std::string& t) { return take_text(t, o.cluster_name); }},
     {"begin-with", "DIR", "first start: a snapshot of another cluster, the same for every member",
      [](options& o, const std::string& t) { return take_text(t, o.begin_with); }},
+    {"join", "ID", "first start: wait until the cluster of this id adds the node",
+     [](options& o, const std::string& t) { return take_cluster(t, o.join); }},
     {"listen", "ADDR", "peer address to bind, where it differs from the one in --cluster",
      [](options& o, const std::string& t) { return take_address(t, o.listen); }},
     {"snapshot-entries", "N", "save after N applied entries, or much log; 0: by hand only (100000)",
@@ -449,9 +458,11 @@ parsed parse_options(const program& of, options& into, int count, char** words) 
     return made;
 }
 
-std::string change_option(const program& of, options& into, const std::string& name,
-                          const std::string& value) {
-    return take(*find(of, name), into, value);
+std::string change_client_peers(options& into, const std::string& list) {
+    options changed;
+    std::string why = take(*find({}, "client-peers"), changed, list);
+    if (why.empty()) into.client_peers = std::move(changed.client_peers);
+    return why;
 }
 
 std::string usage(const program& of) {

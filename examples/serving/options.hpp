@@ -59,9 +59,8 @@ struct parsed {
 
 parsed parse_options(const program& of, options& into, int count, char** words);
 std::string usage(const program& of);
-// For an option that may change while the server runs: why not, or empty.
-std::string change_option(const program& of, options& into, const std::string& name,
-                          const std::string& value);
+// While the server runs: why not, or empty. A list that is refused changes nothing.
+std::string change_client_peers(options& into, const std::string& list);
 
 // For rows.
 inline constexpr raftkit::u64 no_limit = std::numeric_limits<raftkit::u64>::max();

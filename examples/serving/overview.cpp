@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include <raftkit/base/error_text.hpp>
 #include <raftkit/config.hpp>
 #include <raftkit/io/error_output.hpp>
 
@@ -112,8 +113,8 @@ void overview::add_progress(const snapshot_sends& sends) {
         }
         if (peer.mode != raftkit::core::peer_mode::snapshotting) continue;
         if (const raftkit::snapshot_progress* so_far = sends.find(peer.id)) {
-            transfers.push_back(
-                {"send", peer.id, so_far->id.at.index.value, so_far->bytes, so_far->bytes_total});
+            transfers.push_back({"send", peer.id, so_far->id.at.index.value, so_far->bytes,
+                                 so_far->bytes_total, so_far->waits});
         } else {  // it is the newest one, unless that was saved a moment ago
             transfers.push_back(
                 {"send", peer.id, now.newest_snapshot.at.index.value, 0, now.snapshot_bytes});
@@ -130,6 +131,7 @@ verdict judge(const overview& of) {
     const raftkit::node_status& now = of.now;
     const bool leads = now.role == raftkit::role_kind::leader;
     std::vector<u64> silent, late;
+    std::string waiting;
     bool installs = false;
     for (const overview::member& each : of.members) {
         if (each.silent) silent.push_back(each.id.value);
@@ -137,7 +139,12 @@ verdict judge(const overview& of) {
     for (const overview::transfer& each : of.transfers) {
         const std::string_view what = each.what;
         const overview::member* const peer = of.find(each.peer);
-        if (what == "send" && peer != nullptr && !peer->silent) late.push_back(each.peer.value);
+        if (each.waits) {
+            waiting += list_of({each.peer.value}) +
+                       " waits for a snapshot: " + to_string(each.waits) + ". ";
+        } else if (what == "send" && peer != nullptr && !peer->silent) {
+            late.push_back(each.peer.value);
+        }
         installs |= what == "receive" || what == "restore";
     }
     if (now.waits_for_count != 0) {
@@ -172,6 +179,7 @@ verdict judge(const overview& of) {
                                                    : " are getting a snapshot, and store") +
                                  " no new entries before it is there. ");
     }
+    if (!waiting.empty()) add(health::warning, waiting);
     if (installs) {
         add(health::warning,
             "This node is getting its state from a snapshot: until then it has old data. ");
@@ -252,6 +260,7 @@ std::string overview_json(const overview& of) {
         out.open().say("what", each.what);
         out.add("peer", each.peer ? number(each.peer.value) : "null");
         out.add("index", number(each.index)).add("bytes", number(each.bytes));
+        if (each.waits) out.say("waits", to_string(each.waits));
         out.add("bytes_total", each.bytes_total != 0 ? number(each.bytes_total) : "null").close();
     }
     out.close(']').close();

@@ -28,6 +28,7 @@ struct overview {
         raftkit::node_id peer;  // send and receive: the other side
         raftkit::u64 index = 0, bytes = 0;
         raftkit::u64 bytes_total = 0;  // 0: not known yet
+        raftkit::error waits{};        // not ok: why it has not started
     };
 
     std::string program, cluster_name, directory;

@@ -5,6 +5,7 @@
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/error_output.hpp>
 
+#include "member_changes.hpp"
 #include "size_text.hpp"
 #include "typed_text.hpp"
 
@@ -179,13 +180,13 @@ std::string node_part(const overview& of) {
            fact("Applied up to", number(now.applied.value)) +
            fact("Log", number(now.first.value) + " to " + number(now.last.value)) +
            fact("Running for", time_text(static_cast<u64>(of.uptime.ns) / 1'000'000'000)) +
-           "</dl>\n";
+           fact("Cluster id", cluster_id_text(now.cluster)) + "</dl>\n";
 }
 
 std::string words_of(const overview::transfer& of) {
     const std::string_view what = of.what;
     const std::string peer = "node " + number(of.peer.value);
-    if (what == "send") return "sent to " + peer;
+    if (what == "send") return (of.waits ? "waits to be sent to " : "sent to ") + peer;
     if (what == "receive") return "received from " + peer;
     if (what == "restore") return "loaded into this node";
     return what == "wait" ? "waits to be saved" : "saved here";

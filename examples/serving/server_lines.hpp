@@ -13,6 +13,7 @@ class server_lines : public raftkit::presets::log_lines {
 public:
     using log_lines::on;
     void on(const raftkit::snapshot_progress& now) noexcept {
+        if (now.waits) return log_lines::on(now);  // such lines back off by themselves
         const auto same = [&](const raftkit::snapshot_progress& each) {
             return each.use == now.use && each.peer == now.peer;
         };

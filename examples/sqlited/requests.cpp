@@ -6,9 +6,12 @@
 
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
+#include <serving/member_changes.hpp>
 #include <serving/overview_page.hpp>
 
 #include "inexact_functions.hpp"
+#include "membership.hpp"
+#include "refusals.hpp"
 #include "sent_text.hpp"
 #include "statements.hpp"
 
@@ -23,36 +26,6 @@ namespace {
 constexpr u64 steps_max = 100'000'000;  // of SQLite's machine: some seconds
 constexpr std::size_t result_bytes_max = 16u << 20;
 constexpr raftkit::duration load_patience = raftkit::seconds(600);
-
-void redirect(session& to, const request& asked, raftkit::node_id leader) {
-    if (!leader) return to.answer(503, error_json("no leader is known"));
-    const std::string address = to.address_of(leader);
-    if (address.empty()) {
-        const std::string id = std::to_string(leader.value);
-        return to.answer(503, error_json("node " + id +
-                                         " leads: ask it (--client-peers does not "
-                                         "say where its clients are)"));
-    }
-    const std::string where = "Location: http://" + address + asked.target;
-    to.answer(307, error_json("another node leads"), "application/json", where + "\r\n");
-}
-
-// 307, 413, 503: certainly not done. 504: done or not; ask before you repeat it.
-void answer_error(session& to, const request& asked, error why) {
-    const auto named = [&](const char* what, errc code) {
-        return error_json(what + std::string(raftkit::name_of(code)));
-    };
-    switch (raftkit::outcome_of(why.code)) {
-        case raftkit::outcome::unknown:
-            return to.answer(504, named("unknown outcome: ", static_cast<errc>(why.detail)));
-        case raftkit::outcome::done: return to.answer(504, named("executed, but: ", why.code));
-        case raftkit::outcome::not_done: break;
-    }
-    if (why.code == errc::not_leader) return redirect(to, asked, {why.detail});
-    if (why.code == errc::leader_changed) return redirect(to, asked, to.host().status().leader);
-    to.answer(why.code == errc::too_large ? 413 : 503,
-              error_json("not executed: " + to_string(why)));
-}
 
 void answer_machine(session& to, std::string_view reply) {
     if (!reply.starts_with("{\"error\"")) return to.answer(200, reply);
@@ -130,6 +103,7 @@ found look_up(const database& in, const std::string& statements, raftkit::instan
 
 void query_now(session& from, const std::string& statements) {
     server& host = from.host();
+    if (host.removed()) return from.answer(503, error_json(host.removal_text()));
     auto made = std::make_shared<found>();
     const raftkit::instant deadline = raftkit::monotonic_now() + host.values().request;
     host.read_apart([=, &host] { *made = look_up(host.data(), statements, deadline); },
@@ -275,6 +249,7 @@ void status(session& from, request&) {
     const machine_results& here = from.host().results();
     const json results{{"math", here.math}, {"text", here.text}, {"build", here.build}};
     from.answer(200, json{{"id", now.self.value},
+                          {"cluster_id", serving::cluster_id_text(now.cluster)},
                           {"role", raftkit::name_of(now.role)},
                           {"phase", raftkit::name_of(now.phase)},
                           {"term", now.term.value},
@@ -303,6 +278,7 @@ void nodes(session& from, request&) {
         const raftkit::member& each = members->members[k];
         all.push_back({{"id", each.id.value},
                        {"address", from.address_of(each.id)},
+                       {"peer_address", from.host().peer_address(each.id)},
                        {"voter", each.role == raftkit::member_role::voter},
                        {"leader", each.id == leader},
                        {"silent", from.host().is_silent(each.id)}});
@@ -312,7 +288,8 @@ void nodes(session& from, request&) {
 
 void ready(session& from, request&) {
     const raftkit::node_status now = from.host().status();
-    const bool good = now.phase == raftkit::node_phase::serving && now.leader;
+    const bool good =
+        now.phase == raftkit::node_phase::serving && now.leader && !from.host().removed();
     from.answer(good ? 200 : 503, json{{"ready", good}, {"leader", now.leader.value}}.dump());
 }
 
@@ -345,6 +322,11 @@ constexpr route routes[] = {{"POST", "/db/execute", execute},
                             {"POST", "/db/snapshot", snapshot},
                             {"GET", "/status", status},
                             {"GET", "/nodes", nodes},
+                            {"POST", "/nodes/add", add_member},
+                            {"POST", "/nodes/promote", promote_member},
+                            {"POST", "/nodes/remove", remove_member},
+                            {"POST", "/nodes/transfer", transfer_lead},
+                            {"POST", "/nodes/client-peers", set_client_peers},
                             {"GET", "/readyz", ready},
                             {"GET", "/metrics", metrics},
                             {"GET", serving::overview_path, overview},

@@ -7,6 +7,7 @@
 
 #include <serving/browser_rules.hpp>
 #include <serving/host.hpp>
+#include <serving/member_changes.hpp>
 
 #include "session.hpp"
 
@@ -38,6 +39,11 @@ std::string full_name_of_this_machine() {
     const std::string full = found->ai_canonname != nullptr ? found->ai_canonname : name;
     ::freeaddrinfo(found);
     return serving::known_name(full);
+}
+
+std::string add_and_promote(const std::string& id, const std::string& address) {
+    return "POST /nodes/add?id=" + id + "&address=" + address +
+           ", and POST /nodes/promote?id=" + id + " when it has caught up";
 }
 
 }  // namespace
@@ -132,6 +138,34 @@ void server::confirm_leader(answered then) {
     asked->late = {errc::timed_out, 0, ""};
     wait_for(*asked, options_.request);
     host_->node.read(*asked);
+}
+
+// Answered through a `proposed`, so that a long statement does not hold up the answer for ever.
+template <class Operation>
+struct server::ordered : Operation {
+    ordered(server& of, answered then) : asked(new proposed(of, 0, std::move(then))) {
+        asked->late = {errc::outcome_unknown, 0, "", static_cast<u64>(errc::timed_out)};
+        of.wait_for(*asked, of.options_.request);
+        this->deadline = asked->deadline;
+        this->finish = [](raftkit::operation& self, error why, raftkit::byte_span) noexcept {
+            const std::unique_ptr<ordered> mine(static_cast<ordered*>(&self));
+            mine->asked->finish(*mine->asked, why, {});
+        };
+    }
+    proposed* asked;
+};
+
+void server::change_members(raftkit::configuration next, bool force, answered then) {
+    auto* order = new ordered<raftkit::membership_change>(*this, std::move(then));
+    order->next = std::move(next);
+    order->force = force;
+    host_->node.change_members(*order);
+}
+
+void server::transfer(raftkit::node_id to, answered then) {
+    auto* order = new ordered<raftkit::leadership_transfer>(*this, std::move(then));
+    order->to = to;
+    host_->node.transfer(*order);
 }
 
 // ---- what is late ----
@@ -235,6 +269,24 @@ const raftkit::configuration* server::members() const { return host_->node.membe
 std::string server::client_address(raftkit::node_id of, const raftkit::tcp_socket& asks) const {
     return host_->client_address(of, asks);
 }
+std::string server::peer_address(raftkit::node_id of) const { return host_->peer_address(of); }
+std::string server::change_client_peers(const std::string& list) {
+    return serving::change_client_peers(options_, list);
+}
+std::string server::way_back_of(raftkit::node_id lost) const {
+    const std::string id = std::to_string(lost.value);
+    return "to bring node " + id +
+           " back without its data, send the leader POST /nodes/remove?id=" + id + ", start node " +
+           id + " with an empty --data and --join " + serving::cluster_id_text(status().cluster) +
+           ", then send " + add_and_promote(id, peer_address(lost));
+}
+std::string server::removal_text() const {
+    const std::string id = std::to_string(options_.id.value);
+    return "node " + id + " was removed from the cluster, whose members are " +
+           serving::member_ids(*members()) + ": stop it, or to take it back send the leader " +
+           add_and_promote(id, peer_address(options_.id));
+}
+bool server::removed() const { return host_->removed; }
 bool server::is_silent(raftkit::node_id member) const {
     return host_->view().is_silent(member, status());
 }

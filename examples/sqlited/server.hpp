@@ -42,6 +42,8 @@ public:
     // What is not answered in time is answered as unknown, and still under way.
     void propose(const std::string& entry, raftkit::duration patience, answered then);
     void confirm_leader(answered then);  // a round with the majority
+    void change_members(raftkit::configuration next, bool force, answered then);
+    void transfer(raftkit::node_id to, answered then);  // {}: to the follower that has most
     using opened = raftkit::opened_snapshot<raftkit::file_snapshots>;
     void snapshot(raftkit::u64 trailing, std::function<void(raftkit::error, opened&)> then);
 
@@ -60,6 +62,13 @@ public:
     const raftkit::configuration* members() const;
     // For one of its clients; empty: not known.
     std::string client_address(raftkit::node_id of, const raftkit::tcp_socket& asks) const;
+    std::string peer_address(raftkit::node_id of) const;
+    // --client-peers from now on; why not, or empty.
+    std::string change_client_peers(const std::string& list);
+    // Advice for the log: a member has lost its data directory; this node is no member any more.
+    std::string way_back_of(raftkit::node_id lost) const;
+    std::string removal_text() const;
+    bool removed() const;
     bool leading() const;
     bool is_silent(raftkit::node_id member) const;  // as far as this node can tell
 
@@ -76,6 +85,8 @@ private:
     struct host;
     struct back_on_loop;
     struct proposed;
+    template <class Operation>
+    struct ordered;
     struct asked_snapshot;
     struct alarm;
     void on_loop(std::function<void()> what);

@@ -178,6 +178,32 @@ def test_foreign_directories():  # scenario K145
         assert node.ask("GET", "k") == b"v"
 
 
+def test_data_directory_inside_another():
+    """no new node is made in another one's directory or among snapshots; one that is there keeps starting"""
+    with Cluster(1, ["--segment-bytes", 16384]) as old, Cluster(1, old.options, start=False) as new:
+        old.write(3)
+        old.leader().ask("SNAPSHOT")
+        assert old.leader().stop() == 0
+        other, node = os.path.realpath(old.nodes[0].data), new.nodes[0]
+        name = next(each for each in os.listdir(other + "/snap") if each.startswith("snap-"))
+        store = shutil.copytree(other + "/snap", old.folder + "/store")
+        os.symlink(other + "/snap", old.folder + "/link")
+        before = sorted(os.walk(old.folder))
+        inside = "Give --data %s to start that node" % other
+        for node.data, said in ((other + "/snap", inside), (other + "/snap/", inside), (old.folder + "/link", inside),
+                                (other + "/snap/a/b", inside), (other + "/new", "make the directory first"),
+                                (other + "/snap/" + name, "--begin-with " + other), (store, "store of snapshots"),
+                                (store + "/" + name, "this is a snapshot")):
+            assert node.start(wait=False).process.wait(20 * SLOW) == 3, node.data
+            assert said in node.log_text().splitlines()[-1], node.data
+        assert sorted(os.walk(old.folder)) == before
+        os.mkdir(other + "/mounted")
+        for node.data in (other + "/../beside", store + "/data", other + "/mounted"):
+            assert node.start().stop() == 0
+        node.data = shutil.move(node.data, other + "/snap/moved")
+        assert node.start().stop() == 0
+
+
 def test_data_directory_that_is_none():
     """a data directory that can't be made or written is refused with 3 and its name"""
     cwd = folder()
@@ -400,7 +426,7 @@ def test_flipped_bytes():  # scenario I120
                     last = node.log_text().rstrip("\n").split("\n")[-1]
                     assert node.process.returncode == 3, (where, node.process.returncode, said)
                     assert node.data in last and ("wal-" in last or "snap" in last or "node." in last), last
-                    assert "offset" in last, (where, last)
+                    assert ("offset" in last or "wal-" not in name) and "--join" in last, (where, last)
                     refused += 1
                     continue
                 wait_until(lambda: serves(node), what="a leader after " + where)

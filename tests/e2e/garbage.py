@@ -87,7 +87,7 @@ def test_out_of_memory():
             pass
         assert 5 < done < 500, done
         assert node.process.wait(10) == 1, node.process.returncode
-        assert node.log_text().endswith("kvd: stopped: out of memory\n"), node.log_text()[-300:]
+        assert "kvd: stopped: out of memory. Give it more" in node.log_text().splitlines()[-1], node.log_text()[-300:]
         node.start()
         cluster.leader()
         assert node.ask("EXISTS", *["k%d" % k for k in range(done)]) == done

@@ -3,7 +3,9 @@
 import http.client
 import json
 import os
+import re
 import resource
+import shutil
 import signal
 import socket
 import sqlite3
@@ -11,7 +13,7 @@ import subprocess
 import threading
 import time
 
-from support import Cluster, Node, NotRun, SLOW, folder, run, spawn, tests_of, wait_until
+from support import Cluster, HERE, Node, NotRun, SLOW, folder, run, spawn, tests_of, wait_until
 
 
 class SqlNode(Node):
@@ -30,6 +32,13 @@ class SqlNode(Node):
     def post(self, path, asked):
         status, _, body = self.http("POST", path, json.dumps(asked))
         return status, json.loads(body)
+
+    def order(self, path, form=None):
+        """Status and error of a change of members, once it is not "try again"."""
+        def settled():
+            status, _, body = self.http("POST", path, form)
+            return status != 503 and (status, json.loads(body).get("error", ""))
+        return wait_until(settled, what=path)
 
     def execute(self, *statements):
         """The results; an error is an error."""
@@ -570,6 +579,94 @@ def test_inexact_functions():
             each.join()
         assert leader.rows("SELECT exp(0), a FROM log") == [[1.0, 0.1]]
         assert cluster.same_everywhere("SELECT a FROM log") == [[0.1]]
+
+
+def test_emptied_volume():
+    """a member that lost its data comes back by the requests that the log names, and can lead"""
+    with SqlCluster(options=["--segment-bytes", 16384]) as cluster:
+        leader, lost = cluster.leader(), cluster.followers()[0]
+        leader.execute("CREATE TABLE t(id INTEGER PRIMARY KEY, a)")
+        fill(leader, 100)
+        assert leader.post("/db/snapshot?trailing=0", [])[0] == 200
+        lost.kill()
+        shutil.rmtree(lost.data)
+        lost.start()
+        advice = wait_until(lambda: re.search("to bring node .*", leader.log_text()), what="advice")[0]
+        wait_until(lambda: advice in lost.log_text(), what="the same advice on the other side")
+        remove, add, promote = re.findall("POST ([^ ,]+)", advice)
+        lost.kill()
+        assert leader.order(remove)[0] == 200
+        shutil.rmtree(lost.data)
+        assert "--join " + leader.raft()["cluster_id"] in advice
+        lost.start("--join", leader.raft()["cluster_id"])
+        for path in (add, promote, "/nodes/transfer?id=%d" % lost.id):
+            assert leader.order(path) == (200, ""), path
+        assert cluster.leader() is lost and cluster.same_everywhere("SELECT count(*) FROM t") == [[100]]
+
+        assert lost.order("/nodes/remove", "id=%d" % leader.id)[0] == 200
+        advice = wait_until(lambda: re.search("was removed from .*", leader.log_text()), what="it to know")[0]
+        assert advice in leader.post("/db/query?level=none", ["SELECT 1"])[1]["error"]
+        assert leader.http("GET", "/readyz")[0] == 503 and leader.http("GET", "/db/backup")[0] == 200
+        for path in re.findall("POST ([^ ,]+)", advice):
+            assert lost.order(path) == (200, ""), path
+        assert cluster.same_everywhere("SELECT count(*) FROM t") == [[100]]
+
+
+def test_refused_changes_of_members():
+    """mistakes and other sites' pages change no member; a change that would stop the cluster needs force"""
+    with SqlCluster(options=["--segment-bytes", 16384]) as cluster:
+        leader, (dead, alive) = cluster.leader(), cluster.followers()
+        members = lambda: [(one["id"], one["address"]) for one in json.loads(leader.http("GET", "/nodes")[2])]
+        before = members()
+        for path, form, wanted, words in (
+                ("add", "id=4", 400, "HOST:PORT"), ("remove", "", 400, "id: give"), ("remove", "id=0", 400, "id: give"),
+                ("add", "id=1&address=127.0.0.1:%d" % dead.peer, 409, "a member already"),
+                ("remove?id=1", "id=2", 400, "each once"), ("remove", "id=1&force=no", 400, "true or false"),
+                ("remove", "id=9", 409, "the members are 1,2,3"), ("promote", "id=1", 409, "already"),
+                ("transfer", '{"id": 2}', 400, "takes id="), ("transfer", "id=", 400, "takes id="),
+                ("transfer", "id=%ff", 400, "id: give"), ("transfer", "&" * 40000, 400, "at most"),
+                ("transfer", "id=9", 409, "no voter"), ("transfer", "id=%d" % leader.id, 409, "leads already"),
+                ("client-peers", "list=1=nowhere", 400, "HOST:PORT")):
+            status, said = leader.order("/nodes/" + path, form)
+            assert status == wanted and words in said, (path, form[:50], status, said)
+        with open(os.path.join(HERE, "../../examples/kvd/operating.md")) as guide:
+            paths = set(re.findall("/nodes/[a-z-]+", guide.read()))
+        assert len(paths) == 5, paths
+        for path in paths:
+            assert leader.http("POST", path, "id=%d" % alive.id, headers={"Origin": "http://other.example"})[0] == 403
+            assert leader.http("GET", path + "?id=%d" % alive.id)[0] == 405
+        assert members() == before
+        assert alive.order("/nodes/client-peers", "list=%d=localhost:%d" % (leader.id, leader.client))[0] == 200
+        status, headers, _ = alive.http("POST", "/nodes/remove?id=1")
+        assert (status, headers["Location"]) == (307, "http://localhost:%d/nodes/remove?id=1" % leader.client)
+
+        dead.kill()
+        wait_until(lambda: b'"silent":true' in leader.http("GET", "/nodes")[2], what="the leader to miss it")
+        status, said = leader.order("/nodes/remove", "id=%d" % alive.id)
+        assert status == 409 and "force=true" in said, (status, said)
+        assert leader.order("/nodes/remove", "id=%d&force=true" % alive.id)[0] == 504  # it needs the dead one
+
+
+def test_lost_majority():
+    """what one member has becomes a new cluster, which others can join"""
+    with SqlCluster(2, ["--segment-bytes", 16384]) as cluster:
+        left, other = cluster.leader(), cluster.followers()[0]
+        left.execute("CREATE TABLE t(id INTEGER PRIMARY KEY, a)")
+        assert left.post("/db/snapshot", [])[0] == 200
+        fill(left, 10)
+        other.kill()
+        left.kill()
+        other.data = left.data + "/sqlite"
+        assert other.start(wait=False).process.wait(20 * SLOW) == 3 and "inside the data" in other.log_text()
+        subprocess.run([os.environ["KVD_INSPECT"], "recover", left.data, left.data + "-new", "--yes"],
+                       check=True, capture_output=True)
+        left.data, other.data = left.data + "-new", left.data + "-other"
+        left.start()
+        assert "no other voter" in cluster.leader().order("/nodes/transfer")[1]
+        other.start("--join", left.raft()["cluster_id"])
+        assert left.order("/nodes/add", "id=%d&address=127.0.0.1:%d" % (other.id, other.peer))[0] == 200
+        assert left.order("/nodes/promote", "id=%d" % other.id)[0] == 200
+        assert cluster.same_everywhere("SELECT count(*) FROM t") == [[10]]
 
 
 def test_options():

@@ -109,6 +109,9 @@ TEST_CASE("a new cluster begins with the snapshot that another one left") {
     REQUIRE(second.why().code == errc::ok);
     CHECK(*second->call("more", seconds(20)) == "word more ");
     next = alone(more.path + "/other");
+    next.begin_with = files.path;
+    CHECK(to_string(open<words>(next).why()) ==
+          "that directory is no snapshot, but " + saved->front() + " is. Name that one");
     next.begin_with = "/nowhere";
     CHECK(open<words>(next).why().code == errc::not_found);
 }

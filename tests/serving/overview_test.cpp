@@ -117,6 +117,14 @@ TEST_CASE("a snapshot on its way says to whom, and how far it is") {
             overview_json(now),
             R"("under_way":[{"what":"send","peer":3,"index":50,"bytes":0,"bytes_total":4096}])"));
     }
+    SUBCASE("one that waits for its turn says why") {
+        const raftkit::error why{raftkit::errc::busy, 0, "sender: the peer is busy"};
+        sends.on(raftkit::snapshot_progress{raftkit::bulk_use::send, {}, {3}, 0, 2000, {}, why});
+        now.add_progress(sends);
+        CHECK(has(judge(now).text, "Node 3 waits for a snapshot: the other node can't take"));
+        CHECK(has(overview_json(now), R"("waits":"the other node)"));
+        CHECK(has(overview_page(now, "n"), "waits to be sent to node 3"));
+    }
     SUBCASE("after that it is what was reported") {
         sends.on(raftkit::snapshot_progress{
             raftkit::bulk_use::send, {{{40}, {7}}, 1}, {3}, 500, 2000, {}});

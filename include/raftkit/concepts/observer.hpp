@@ -75,6 +75,7 @@ struct snapshot_progress {
     u64 bytes = 0;        // so far
     u64 bytes_total = 0;  // 0: not known yet
     duration took{};      // so far
+    error waits{};  // not ok: why this send or install has not started, after waiting for `took`
 };
 struct snapshot_published {  // durable and listed: saved here, or received and not yet restored
     snapshot_id id{};

@@ -80,6 +80,13 @@ public:
 
     bool idle() const noexcept { return transfers_.empty(); }
     u32 sending() const noexcept;  // transfers that hold a slot
+    // visit(node_id, const snapshot_meta&) for each transfer that waits for a slot.
+    template <class Visit>
+    void each_queued(Visit visit) const {
+        for (const auto& each : transfers_) {
+            if (each->phase == phase_t::queued) visit(each->to, each->manifest.meta);
+        }
+    }
 
 private:
     enum class phase_t : u8 { waiting, queued, opening, shipping, ending };

@@ -140,3 +140,16 @@ TEST_CASE("a log that nobody reads stops nobody, and says what it left out") {
     errors.close();
     tell(log, compacted{{2}});  // a pipe without a reader, too
 }
+
+TEST_CASE("a snapshot that has waited long for its turn is a problem, and the line says why") {
+    const errors_read errors;
+    log_lines log = of_node(1, log_lines::level::problems);
+    const error why{errc::busy, 0, "sender: snapshot_sends_max", 4};
+    for (const i64 waited : {9, 10})
+        tell(log,
+             snapshot_progress{bulk_use::send, {{{51}, {2}}, 7}, {6}, 0, 50, seconds(waited), why});
+    CHECK(said(errors) ==
+          "words[1] snapshot waits for its turn index=51 to=6 seconds=10: this node is already "
+          "sending as many snapshots as it may (snapshot_sends_max is 4). This one starts when "
+          "another ends\n");
+}

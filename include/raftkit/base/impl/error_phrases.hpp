@@ -12,7 +12,13 @@ namespace detail {
 struct placed_phrase {
     std::string_view place;  // what `where` begins with; all of it, if this is a single word
     phrase text;
+    bool (*only_if)(const error&) noexcept = nullptr;  // where one place has several causes
 };
+
+constexpr bool is_invalid_change(const error& why) noexcept {
+    return why.code == errc::invalid_change;
+}
+constexpr bool names_no_node(const error& why) noexcept { return why.detail == 0; }
 
 // The first that fits counts. Without words, `where` has them.
 inline constexpr placed_phrase placed_phrases[] = {
@@ -165,6 +171,17 @@ inline constexpr placed_phrase placed_phrases[] = {
     {"sender: the peer asks for nothing",
      {"the other node took nothing of the snapshot for a while",
       "Its log says why. It is offered again"}},
+    {"sender: snapshot_sends_max",
+     {"this node is already sending as many snapshots as it may (snapshot_sends_max is #)",
+      "This one starts when another ends"}},
+    {"sender: the peer is busy",
+     {"the other node can't take a snapshot now", "Its log says why. It is offered again"}},
+    {"receiver: installs_max",
+     {"other groups of this process are installing as many snapshots as their quota allows",
+      "This one starts when another ends; raise installs_max if the disk can take more"}},
+    {"receiver: the conflict policy",
+     {"this node is saving a snapshot, and its conflict policy lets that finish first",
+      "The install starts after it"}},
     {"receiver: the leader sends nothing",
      {"nothing of the snapshot came for a while",
       "Check the network between the two nodes. It is asked for again"}},
@@ -265,6 +282,10 @@ inline constexpr placed_phrase placed_phrases[] = {
      {"a new node can't vote at once",
       "Add it as a learner, and promote it when it has caught up"}},
     {"change_members: nothing", {"the cluster has these members already"}},
+    {"core.transfer_to: no such voter", {"node # leads already"}, is_invalid_change},
+    {"core.transfer_to: no such voter",
+     {"nobody can take the lead: no other voter answers", "Start one, or add one"},
+     names_no_node},
     {"core.transfer_to: no such voter",
      {"node # can't lead: it is no voter", "Name one of the voters"}},
     {"core.transfer_to: one is", {"the lead is being handed over already"}},
@@ -277,6 +298,14 @@ inline constexpr placed_phrase placed_phrases[] = {
     {"recover_offline: the members lack", {"the new members lack node #, whose data this is"}},
     {"recover_offline: this node must",
      {"node # can't vote in the new cluster yet", "Let it begin as a learner"}},
+    {"open_published: a file",
+     {"[@|that path] is a file, but a snapshot is a directory",
+      "Name that directory. If the file is an exported snapshot, unpack it with inspect import"}},
+    {"open_published: it contains",
+     {"that directory is no snapshot, but [@|one inside it] is", "Name that one"}},
+    {"open_published: no snapshot",
+     {"[@|that directory] is no snapshot",
+      "Name the directory of one, which has a file manifest.snap"}},
     {"snapshot.create: that id is stored", {"the same snapshot, of index #, is there already"}},
     {"snapshot_now: installing",
      {"the node is receiving a snapshot and can't make one", "Try again when it serves"}},

@@ -33,6 +33,7 @@ public:
         const std::string_view where(why_.where);
         const phrase* known = nullptr;
         for (const placed_phrase& each : placed_phrases) {
+            if (each.only_if != nullptr && !each.only_if(why_)) continue;
             const bool word = each.place.find_first_of(":./ ") == where.npos;
             if (known == nullptr && (word ? where == each.place : where.starts_with(each.place)))
                 known = &each.text;

@@ -55,6 +55,12 @@ RAFTKIT_INLINE void log_lines::on(const snapshot_progress& now) noexcept {
         std::snprintf(with, sizeof with, now.use == bulk_use::send ? " to=%llu" : " from=%llu",
                       log_text::n(now.peer.value));
     }
+    if (now.waits) {
+        return say(level::problems, log_text::key_of('q', now.peer.value, now.waits.where),
+                   "snapshot waits for its turn index=%llu%s seconds=%.0f: %s",
+                   log_text::n(now.id.at.index.value), with, log_text::in_seconds(now.took),
+                   to_string(now.waits).c_str());
+    }
     say(level::all, 0, "snapshot under way use=%s index=%llu%s bytes=%llu of=%llu seconds=%.0f",
         name_of(now.use), log_text::n(now.id.at.index.value), with, log_text::n(now.bytes),
         log_text::n(now.bytes_total), log_text::in_seconds(now.took));

@@ -69,6 +69,7 @@ struct counters {
         capture.add(now.pause);
     }
     void on(const snapshot_progress& now) noexcept {
+        if (now.waits) return;
         const auto use = static_cast<std::size_t>(now.use);
         if (use >= bytes_per_second.size() || now.took.ns <= 0) return;
         const double rate = static_cast<double>(now.bytes) * 1e9 / static_cast<double>(now.took.ns);

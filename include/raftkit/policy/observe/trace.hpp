@@ -72,6 +72,7 @@ struct tracer {
     }
     void on(const snapshot_begun& what) noexcept { step("begun", what.at); }
     void on(const snapshot_progress& what) noexcept {
+        if (what.waits) return;
         if (what.use == bulk_use::receive) receiving = what.took;
     }
     void on(const snapshot_published& what) noexcept {

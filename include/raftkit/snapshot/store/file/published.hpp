@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/error_subject.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/snapshot/store/file/impl/reader.hpp>
 
@@ -54,14 +55,47 @@ result<snapshot_manifest> load_published(Files& files, const std::string& direct
     return manifest;
 }
 
+// Tells a wrong path from damage. No error: `path` has the name or some files of a snapshot.
+template <class Files>
+error why_no_snapshot(Files& files, const std::string& path) noexcept {
+    const auto wrong = [](const char* why, std::string_view subject) {
+        return detail::about({errc::not_found, 0, why}, subject);
+    };
+    if (published_id(path.substr(path.rfind('/') + 1))) return {};
+    const result<std::vector<std::string>> names = files.list(path);
+    if (!names) return names.why().os == ENOTDIR ? wrong("open_published: a file", path) : error{};
+    for (const std::string& each : *names) {
+        if (each == manifest_name || each == section_file_name(0)) return {};
+    }
+    for (const std::string& store : {path + "/snap", path}) {
+        const result<std::vector<std::string>> inside = files.list(store);
+        if (!inside) continue;
+        const std::string* newest = nullptr;
+        snapshot_id newest_id;
+        for (const std::string& each : *inside) {
+            const auto id = published_id(each);
+            if (!id || older(*id, newest_id)) continue;
+            newest = &each;
+            newest_id = *id;
+        }
+        if (newest != nullptr)
+            return wrong("open_published: it contains snapshots", store + "/" + *newest);
+    }
+    return wrong("open_published: no snapshot", path);
+}
+
 }  // namespace snapshot_disk
 
-// A reader of the snapshot in `directory`, as a store's open() gives it.
+// A reader of the snapshot in `directory`, as a store's open() gives it. `not_found` if something
+// else is there.
 template <files Files>
 result<snapshot_disk::file_snapshot_reader<Files>> open_published(Files files,
                                                                   std::string directory) noexcept {
     while (directory.size() > 1 && directory.ends_with('/')) directory.pop_back();  // shells add it
     result<snapshot_manifest> manifest = snapshot_disk::load_published(files, directory);
+    if (manifest.why().code == errc::corrupt) {
+        if (const error wrong = snapshot_disk::why_no_snapshot(files, directory)) return wrong;
+    }
     if (!manifest) return manifest.why();
     return snapshot_disk::reader_of(
         std::move(files), std::make_shared<snapshot_disk::stored_place>(std::move(directory)),

@@ -1,0 +1,47 @@
+#pragma once
+// Where a new node must not be created. It would start empty, although whoever named that place
+// most likely wanted the data that is there.
+
+#include <filesystem>
+#include <string>
+
+#include <raftkit/snapshot/store/file/layout.hpp>
+
+namespace serving {
+
+// Why not, and what to give instead; empty: go ahead. A directory that has a node is never refused.
+inline std::string why_no_data_directory(const std::string& data) {
+    namespace fs = std::filesystem;
+    namespace layout = raftkit::snapshot_disk;
+    std::error_code unreadable;  // the node reports that when it opens the directory
+    const auto has_node = [&](const fs::path& at) {
+        return fs::exists(at / "node.identity", unreadable);
+    };
+    const fs::path place = fs::weakly_canonical(fs::absolute(data, unreadable), unreadable);
+    if (unreadable || has_node(place)) return {};
+
+    const std::string restore =
+        ", not a data directory. To start a new cluster from a snapshot, give an empty directory "
+        "as --data, and --begin-with ";
+    if (fs::exists(place / layout::manifest_name, unreadable))
+        return "this is a snapshot" + restore + place.string();
+
+    for (fs::path inner = place; inner.has_relative_path(); inner = inner.parent_path()) {
+        const fs::path outer = inner.parent_path();
+        // Any other folder that exists there was made or mounted on purpose.
+        const bool its_own = inner.filename() == "snap" || inner.filename() == "sqlite";
+        if (!has_node(outer) || (!its_own && fs::exists(inner, unreadable))) continue;
+        return "this is inside the data directory of a node. Give --data " + outer.string() +
+               " to start that node, or a directory outside it for a new one" +
+               (its_own ? "" : " (or make the directory first, if it is meant to be there)");
+    }
+
+    for (fs::directory_iterator each(place, unreadable), end; each != end;
+         each.increment(unreadable)) {
+        if (layout::published_id(each->path().filename().string()))
+            return "this is a store of snapshots" + restore + "one of the snap-* directories in it";
+    }
+    return {};
+}
+
+}  // namespace serving

@@ -1,0 +1,67 @@
+#pragma once
+// Adding, promoting and removing one member, whatever protocol the operator uses for it.
+
+#include <algorithm>
+#include <cstdio>
+#include <string>
+
+#include <raftkit/core/configuration.hpp>
+#include <raftkit/io/socket.hpp>
+
+namespace serving {
+
+enum class member_change : raftkit::u8 { add, promote, remove };
+
+// As --join takes it.
+inline std::string cluster_id_text(raftkit::u64 cluster) {
+    char text[20];
+    std::snprintf(text, sizeof text, "%llx", static_cast<unsigned long long>(cluster));
+    return text;
+}
+
+inline std::string member_ids(const raftkit::configuration& of) {  // 1,2,3
+    std::string ids;
+    for (const raftkit::member& each : of.members)
+        ids += (ids.empty() ? "" : ",") + std::to_string(each.id.value);
+    return ids;
+}
+
+inline bool is_peer_address(const std::string& text) {
+    return raftkit::detail::may_be_address(text) && !text.ends_with(":0") &&
+           text.size() <= raftkit::address_bytes_max;
+}
+
+// Changes `list`, or says why not. Only `add` needs the address.
+inline std::string edit_members(raftkit::configuration& list, member_change how,
+                                raftkit::node_id id, const std::string& address) {
+    using raftkit::member_role;
+    const auto known = std::find_if(list.members.begin(), list.members.end(),
+                                    [&](const raftkit::member& each) { return each.id == id; });
+    const bool adds = how == member_change::add;
+    if (adds == (known != list.members.end())) {
+        return "node " + std::to_string(id.value) +
+               (adds ? " is a member already" : " is no member") + ": the members are " +
+               member_ids(list);
+    }
+    if (adds) {
+        if (!is_peer_address(address)) return "give its peer address as HOST:PORT";
+        list.members.push_back({id, member_role::learner, member_role::none, 0, address});
+    } else if (how == member_change::promote) {
+        known->role = member_role::voter;
+    } else {
+        list.members.erase(known);
+    }
+    return {};
+}
+
+// Whoever removes a living member while another one is dead means the dead one, as a rule.
+// `status` and `force`: how this server is asked for them.
+inline std::string no_majority_text(raftkit::u64 missing, const char* status, const char* force) {
+    return "refused: " + std::to_string(missing) +
+           " more of the voters that would be left must answer first, or nothing could be written "
+           "and no member be changed any more. " +
+           status + " names the silent members: bring one back, or remove that one. With " + force +
+           " the command is carried out all the same";
+}
+
+}  // namespace serving

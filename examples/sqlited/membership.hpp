@@ -1,0 +1,15 @@
+#pragma once
+// The paths below /nodes, which change the members and the leader. Their parameters come in the
+// URL, or as a form in the body (curl -d id=4).
+
+#include "session.hpp"
+
+namespace sqlited {
+
+void add_member(session& from, request& asked);
+void promote_member(session& from, request& asked);
+void remove_member(session& from, request& asked);
+void transfer_lead(session& from, request& asked);
+void set_client_peers(session& from, request& asked);
+
+}  // namespace sqlited
