@@ -178,7 +178,8 @@ TEST_CASE("the tuning guide names options that exist, ten of them with their def
         for (const field& one : fields_of(each)) {
             const std::string name = "`" + (each.prefix + one.name) + "`";
             known += name;
-            if (guide.find("\n| " + name + " | " + one.value + " | ") != guide.npos) with_default.insert(name);
+            if (guide.find("\n| " + name + " | " + one.value + " | ") != guide.npos)
+                with_default.insert(name);
         }
     }
     CHECK(with_default.size() == 10);

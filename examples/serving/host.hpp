@@ -498,10 +498,21 @@ void host<Node, Server, Session>::note_leader(raftkit::node_id now) {
 template <class Node, class Server, class Session>
 void host<Node, Server, Session>::turn_end() {
     const raftkit::node_status now = status();
-    if (now.waits_for_count != 0 || waits_) waits_ = first_start_.look(now);
+    // Members that start together wait for a moment, and one that joins passes through old lists of
+    // members: neither is worth a warning.
+    const bool held_up = now.waits_for_count != 0 && options_->join == 0 &&
+                         raftkit::monotonic_now() - begun_ > raftkit::seconds(1);
+    if (held_up || waits_) waits_ = first_start_.look(now);
     if constexpr (requires(raftkit::node_id who) { server_->way_back_of(who); }) {
         const raftkit::node_id lost = view().take_lost_member(options_->id);
-        if (lost) lines().line("%s", server_->way_back_of(lost).c_str());
+        if (lost == now.self && now.role == raftkit::role_kind::leader) {
+            lines().line(
+                "this node leads, so its data is good: do not empty it. The member that refuses it "
+                "has not yet seen that it was replaced. Transfer the lead to another member until "
+                "that one has caught up");
+        } else if (lost) {
+            lines().line("%s", server_->way_back_of(lost).c_str());
+        }
         const bool member = !view().is_removed(node.members(), now, raftkit::monotonic_now());
         if (std::exchange(removed, !member) == member && !member)
             lines().line("%s", server_->removal_text().c_str());

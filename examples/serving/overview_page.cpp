@@ -58,7 +58,15 @@ li { padding: 3px 0; border-bottom: 1px solid var(--line); overflow-wrap: anywhe
   font: 12.5px/1.45 ui-monospace, monospace; }
 footer { display: flex; flex-wrap: wrap; gap: 4px 20px; margin-top: 20px;
   color: var(--quiet); }
-@media (max-width: 600px) { th, td { padding-right: 14px; } progress { width: 70px; } }
+@media (max-width: 600px) {
+  table { width: 100%; }
+  tr { display: grid; grid-template-columns: 9fr 6fr 6fr 4fr; gap: 0 8px; padding: 4px 0;
+    border-bottom: 1px solid var(--line); }
+  th, td { padding: 0; border: 0; white-space: normal; overflow-wrap: anywhere; }
+  th:nth-child(n+5), #snapshots + div thead { display: none; }
+  td[data-name], #snapshots + div td { grid-column: 1 / -1; text-align: left; }
+  td[data-name] { color: var(--quiet); }
+  td[data-name]::before { content: attr(data-name) ": "; } }
 )css";
 
 // Only what changed is touched, so that focus, selection and screen readers stay where they are.
@@ -157,8 +165,10 @@ std::string members_part(const overview& of) {
     for (const overview::member& each : of.members) {
         text += "<tr><td>" + link_to(of, each) + "</td><td>" +
                 (each.silent ? "<b>silent</b>" : "answers") + "</td><td>" + role_of(of, each) +
-                "</td><td class=\"number\">" + or_dash(each.lag) + "</td><td class=\"number\">" +
-                or_dash(each.match) + "</td><td>" + html_text(each.address) + "</td><td>" +
+                "</td><td class=\"number\">" + or_dash(each.lag) +
+                "</td><td class=\"number\" data-name=\"Has up to\">" + or_dash(each.match) +
+                "</td><td data-name=\"Peer address\">" + html_text(each.address) +
+                "</td><td data-name=\"Clients\">" +
                 (each.client_address.empty() ? "–" : html_text(each.client_address)) +
                 "</td></tr>\n";
     }
@@ -210,8 +220,9 @@ std::string snapshots_part(const overview& of) {
             done = "<progress max=\"100\" value=\"" + number(percent) + "\" aria-label=\"" + words +
                    "\"></progress> " + number(percent) + " % of " + size_text(each.bytes_total);
         }
-        text += "<tr><td>" + words + "</td><td>" + done + "</td><td class=\"number\">" +
-                number(each.index) + "</td></tr>\n";
+        text += "<tr><td>" + words + "</td><td>" + done +
+                "</td><td class=\"number\" data-name=\"Index\">" + number(each.index) +
+                "</td></tr>\n";
     }
     return text + "</tbody></table></div>\n";
 }

@@ -205,6 +205,12 @@ void snapshot(session& from, request& asked) {
     });
 }
 
+std::string odd_length_text(u64 bytes) {
+    return "that is no SQLite database: its " + std::to_string(bytes) +
+           " bytes are no whole number of pages. It was cut off or copied as text: copy it again, "
+           "and send it with curl --data-binary";
+}
+
 // A database of any size, a log entry a piece: it takes the place of the state with its last one.
 void load(session& from, request& asked) {
     server& host = from.host();
@@ -237,6 +243,11 @@ void load(session& from, request& asked) {
                          return;
                      }
                      if (!asked.whole) return (*who)->take_more();
+                     // SQLite would ignore odd bytes, and may miss what they displaced.
+                     if (asked.taken > 4096 && asked.taken % 512 != 0) {
+                         give_up_load(host, asked);
+                         return (*who)->answer(400, error_json(odd_length_text(asked.taken)));
+                     }
                      host.propose(entry_of_end(asked.load, asked.taken), load_patience, loaded);
                  });
     if (asked.whole) asked.load = 0;  // the session has no part in it any more

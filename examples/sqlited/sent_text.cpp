@@ -35,9 +35,13 @@ std::string with_plain_spaces(std::string_view body) {
 
 std::string cause_of(const letter& of) {
     if (of.kind == letter_kind::not_utf8) return "a byte that is no UTF-8: save the text as UTF-8";
+    if (of.bytes == "`") return "a backtick: leave out the ``` lines around pasted code";
     if (of.is_quote() && of.bytes != "\"") return serving::shown(of.bytes) + ": JSON's quote is \"";
     if (of.bytes == "\n" || of.bytes == "\r")
         return "the end of a line within quotes: write \\n, or a space";
+    if (of.bytes == "/" || of.bytes == "#") return "the start of a comment: JSON has none";
+    if (static_cast<unsigned char>(of.bytes[0]) < ' ')
+        return "a tab or another control character: leave it out, or write it as an escape (\\t)";
     return of.bytes.size() > 1 ? serving::misleading(of.bytes) : "";
 }
 
@@ -126,6 +130,12 @@ std::string why_no_database(std::string_view body) {
     if (body.starts_with("\x1f\x8b")) return "this is compressed: send what gunzip makes of it";
     if (body.starts_with("--") && body.substr(0, 4096).find("form-data") != body.npos)
         return "this is a form: send the file itself, with curl --data-binary @FILE";
+    if (body.starts_with("PK\x03\x04"))
+        return "this is a ZIP archive or a spreadsheet, and no SQLite database: unpack it, or save "
+               "the table as CSV and make a database of that with sqlite3's .import";
+    if (body.starts_with("\xff\xfe") || body.starts_with("\xfe\xff"))
+        return "this is text in UTF-16, and no SQLite database: save it as UTF-8, and make a "
+               "database of that with sqlite3's .read or .import";
     const std::string_view first = body.substr(0, 4096);
     const bool text = std::none_of(first.begin(), first.end(), [](char each) {
         return static_cast<unsigned char>(each) < ' ' && each != '\n' && each != '\r' &&

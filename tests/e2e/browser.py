@@ -13,7 +13,7 @@ from support import SLOW, folder, free_port, spawn, wait_until
 
 # Without these it looks for updates and for hosts of its makers as soon as it is started.
 QUIET = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
-         "--disable-component-update", "--disable-sync"]
+         "--disable-component-update", "--disable-sync", "--hide-scrollbars"]
 DRIVER, PROGRAM = shutil.which("chromedriver"), shutil.which("chromium")
 
 

@@ -196,6 +196,21 @@ def test_machine_replaced():
         cluster.caught_up(new)
 
 
+def test_member_that_missed_a_replacement():
+    """a replaced member that leads is not told to give up its data when a straggler refuses it; its advice helps"""
+    with Cluster(4, ["--segment-bytes", 16384]) as cluster:
+        leader, (away, replaced, _) = cluster.leader(), cluster.followers()
+        away.kill()
+        wait_until(lambda: leader.ask("RAFT", "REMOVE", replaced.id) == "OK", what="the removal")
+        replaced.kill()
+        take_in(replaced, leader)
+        assert leader.ask("RAFT", "TRANSFER", replaced.id) == "OK" and cluster.leader() is replaced
+        away.start()
+        wait_until(lambda: "Transfer the lead" in replaced.log_text(), what="advice")
+        assert replaced.ask("RAFT", "TRANSFER", leader.id) == "OK"
+        cluster.caught_up(away)
+
+
 def test_removed_member():
     """a node that was removed says so to its log and its clients, gives no old data, and can be taken back"""
     with Cluster() as cluster:

@@ -29,6 +29,8 @@ def pictures(browser, name):
         for dark in (False, True):
             browser.look(width, dark)
             assert browser.run("return document.documentElement.scrollWidth") <= width, (name, width)
+            assert browser.run("return [...document.querySelectorAll('.wide')]"
+                               ".every(one => one.scrollWidth <= one.clientWidth)"), "a table is cut off"
             if "KVD_PICTURES" in os.environ:
                 browser.picture(os.path.join(os.environ["KVD_PICTURES"], "%s-%d-%s.png" % (
                     name, width, "dark" if dark else "light")))

@@ -614,7 +614,7 @@ def test_emptied_volume():
 
 def test_refused_changes_of_members():
     """mistakes and other sites' pages change no member; a change that would stop the cluster needs force"""
-    with SqlCluster(options=["--segment-bytes", 16384]) as cluster:
+    with SqlCluster(options=["--segment-bytes", 16384, "--request-ms", int(1500 * SLOW)]) as cluster:
         leader, (dead, alive) = cluster.leader(), cluster.followers()
         members = lambda: [(one["id"], one["address"]) for one in json.loads(leader.http("GET", "/nodes")[2])]
         before = members()
@@ -667,6 +667,21 @@ def test_lost_majority():
         assert left.order("/nodes/add", "id=%d&address=127.0.0.1:%d" % (other.id, other.peer))[0] == 200
         assert left.order("/nodes/promote", "id=%d" % other.id)[0] == 200
         assert cluster.same_everywhere("SELECT count(*) FROM t") == [[10]]
+
+
+def test_files_of_other_programs():
+    """spreadsheets, pasted statements and a database that was copied as text are refused with the cause"""
+    with SqlCluster(1, ["--segment-bytes", 16384]) as cluster:
+        node = cluster.leader()
+        node.execute("CREATE TABLE t(a)", "INSERT INTO t VALUES (10)")
+        whole = node.http("GET", "/db/backup")[2]
+        for path, body, cause in (("load", whole.replace(b"\n", b"\r\n"), b"copied as text"),
+                                  ("load", "a,b\n".encode("utf-16"), b"UTF-16"), ("load", b"PK\3\4\0", b"spreadsheet"),
+                                  ("execute", '// one\n["SELECT 1"]', b"comment"), ("execute", '["SELECT\t1"]', b"a tab"),
+                                  ("execute", '```\n["SELECT 1"]\n```', b"backtick")):
+            status, _, said = node.http("POST", "/db/" + path, body)
+            assert status == 400 and cause in said, said
+        assert node.rows("SELECT a FROM t") == [[10]]
 
 
 def test_options():

@@ -152,7 +152,7 @@ TEST_CASE("names, addresses, paths and lines of the log stay text in JSON and in
         CHECK(has(json, name + in_json));
     CHECK(json.find('\x1b') == json.npos);
     for (const std::string& around :
-         {"cluster " + in_html + "</title>", "<li>" + in_html + "</li>", "<td>" + in_html + "</td>",
+         {"cluster " + in_html + "</title>", "<li>" + in_html + "</li>", "\">" + in_html + "</td>",
           "<dd>" + in_html + "</dd>", "<a href=\"http://" + in_html + "/overview\">"})
         CHECK(has(page, around));
     CHECK(page.find("alert(1)</script>") == page.npos);
