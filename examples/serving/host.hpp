@@ -248,7 +248,10 @@ int host<Node, Server, Session>::open() {
     stops_.ready = [](raftkit::watcher& self, raftkit::u32) noexcept {
         static_cast<hearing&>(self).of->stop_now();
     };
-    if (!loop.watch(stops_, raftkit::poll_in)) return 1;
+    if (const auto done = loop.watch(stops_, raftkit::poll_in); !done) {
+        say("%s: can't start: %s\n", program_, to_string(done.why()).c_str());
+        return 1;
+    }
     watch_listener();
     if (const auto done = snapshots_.open(node, loop, options_->data, options_->request); !done) {
         lines().line(
@@ -495,15 +498,28 @@ void host<Node, Server, Session>::note_leader(raftkit::node_id now) {
 template <class Node, class Server, class Session>
 void host<Node, Server, Session>::turn_end() {
     const raftkit::node_status now = status();
-    if (now.waits_for_count != 0 || waits_) waits_ = first_start_.look(now);
+    // Members that start together wait for a moment, and one that joins passes through old lists of
+    // members: neither is worth a warning.
+    const bool held_up = now.waits_for_count != 0 && options_->join == 0 &&
+                         raftkit::monotonic_now() - begun_ > raftkit::seconds(1);
+    if (held_up || waits_) waits_ = first_start_.look(now);
     if constexpr (requires(raftkit::node_id who) { server_->way_back_of(who); }) {
         const raftkit::node_id lost = view().take_lost_member(options_->id);
-        if (lost) lines().line("%s", server_->way_back_of(lost).c_str());
-        const raftkit::node_id small = view().take_small_limit();
-        if (small) lines().line("%s", server_->way_on_of(small).c_str());
+        if (lost == now.self && now.role == raftkit::role_kind::leader) {
+            lines().line(
+                "this node leads, so its data is good: do not empty it. The member that refuses it "
+                "has not yet seen that it was replaced. Transfer the lead to another member until "
+                "that one has caught up");
+        } else if (lost) {
+            lines().line("%s", server_->way_back_of(lost).c_str());
+        }
         const bool member = !view().is_removed(node.members(), now, raftkit::monotonic_now());
         if (std::exchange(removed, !member) == member && !member)
             lines().line("%s", server_->removal_text().c_str());
+    }
+    if constexpr (requires(raftkit::node_id who) { server_->way_on_of(who); }) {
+        const raftkit::node_id small = view().take_small_limit();
+        if (small) lines().line("%s", server_->way_on_of(small).c_str());
     }
     serving = now.phase == raftkit::node_phase::serving;
     leading = now.role == raftkit::role_kind::leader;

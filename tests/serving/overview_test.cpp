@@ -117,6 +117,14 @@ TEST_CASE("a snapshot on its way says to whom, and how far it is") {
             overview_json(now),
             R"("under_way":[{"what":"send","peer":3,"index":50,"bytes":0,"bytes_total":4096}])"));
     }
+    SUBCASE("one that waits for its turn says why") {
+        const raftkit::error why{raftkit::errc::busy, 0, "sender: the peer is busy"};
+        sends.on(raftkit::snapshot_progress{raftkit::bulk_use::send, {}, {3}, 0, 2000, {}, why});
+        now.add_progress(sends);
+        CHECK(has(judge(now).text, "Node 3 waits for a snapshot: the other node can't take"));
+        CHECK(has(overview_json(now), R"("waits":"the other node)"));
+        CHECK(has(overview_page(now, "n"), "waits to be sent to node 3"));
+    }
     SUBCASE("after that it is what was reported") {
         sends.on(raftkit::snapshot_progress{
             raftkit::bulk_use::send, {{{40}, {7}}, 1}, {3}, 500, 2000, {}});
@@ -144,7 +152,7 @@ TEST_CASE("names, addresses, paths and lines of the log stay text in JSON and in
         CHECK(has(json, name + in_json));
     CHECK(json.find('\x1b') == json.npos);
     for (const std::string& around :
-         {"cluster " + in_html + "</title>", "<li>" + in_html + "</li>", "<td>" + in_html + "</td>",
+         {"cluster " + in_html + "</title>", "<li>" + in_html + "</li>", "\">" + in_html + "</td>",
           "<dd>" + in_html + "</dd>", "<a href=\"http://" + in_html + "/overview\">"})
         CHECK(has(page, around));
     CHECK(page.find("alert(1)</script>") == page.npos);
