@@ -15,6 +15,7 @@ struct request {
     bool entries = false;               // --entries
     bool yes = false;                   // --yes
     std::vector<std::string> learners;  // --learner ID=ADDRESS
+    bool durable_machine = false;       // --durable-machine
 };
 
 using snapshot_reader_t = snapshot_disk::file_snapshot_reader<posix_files>;

@@ -1,5 +1,7 @@
 #include "log_state.hpp"
 
+#include <cstdio>
+
 #include <raftkit/node/startup/recovered.hpp>
 #include <raftkit/snapshot/chain.hpp>
 #include <raftkit/storage/identity.hpp>
@@ -78,6 +80,22 @@ result<log_state> look_at_log(posix_files& files, const std::string& directory,
     for (int looks = 1; looks < 3 && (!seen || seen->refused); ++looks)
         seen = judge(files, directory, names);
     return seen;
+}
+
+bool report_start(const log_state& seen, const request& asked) {
+    if (!seen.refused) return true;
+    const damage& found = *seen.refused;
+    if (found.part != damaged_part::no_snapshot) {
+        complain(found.file, found.offset, found.where);
+        return false;
+    }
+    if (!asked.durable_machine) {
+        complain_of_no_state(found.file, found.last);
+        return false;
+    }
+    std::printf("  not checked: the state machine's own files, which must reach index %llu\n",
+                n(found.last.value));
+    return true;
 }
 
 }  // namespace inspect

@@ -27,6 +27,8 @@ struct log_state {
 // `names`: of the files there.
 result<log_state> look_at_log(posix_files& files, const std::string& directory,
                               const places& names);
+// Says why a start would be refused, or what it needs of a durable machine. False: it is refused.
+bool report_start(const log_state& seen, const request& asked);
 // Of a segment; none if it is not valid.
 std::optional<wal_disk::segment_header> head_of(posix_files& files, const std::string& segment);
 // Newest first; none if there is no such directory.

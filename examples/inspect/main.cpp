@@ -45,6 +45,10 @@ int usage() {
     std::fputs("  DIR                         what a node's data directory knows, on one screen\n",
                stderr);
     for (const command_row& each : commands) std::fprintf(stderr, "  %s\n", each.usage);
+    std::fputs(
+        "  --durable-machine           after DIR: the state machine's own files have what is "
+        "before the log\n",
+        stderr);
     return 2;
 }
 
@@ -54,6 +58,8 @@ bool take_word(request& into, int count, char** words, int& at) {
         into.entries = true;
     } else if (std::strcmp(word, "--yes") == 0) {
         into.yes = true;
+    } else if (std::strcmp(word, "--durable-machine") == 0) {
+        into.durable_machine = true;
     } else if (std::strcmp(word, "--learner") == 0 && at + 1 < count) {
         into.learners.push_back(words[++at]);
     } else if (word[0] != '-' || word[1] == '\0') {
@@ -85,7 +91,9 @@ int main(int count, char** words) {
         return asked.words.size() == each.words ? exit_code_of(each.run, asked) : usage();
     }
     std::error_code ignored;
-    if (count != 2 || !std::filesystem::is_directory(words[1], ignored)) return usage();
+    if (count != (asked.durable_machine ? 3 : 2) ||
+        !std::filesystem::is_directory(words[1], ignored))
+        return usage();
     asked.words.push_back(words[1]);
     return exit_code_of(summary, asked);
 }

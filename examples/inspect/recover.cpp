@@ -38,6 +38,12 @@ void print(const offline_findings& seen) {
         "known to be committed: up to index %llu. Of the %llu entries behind it some may\n"
         "  not have been: they will be. What only the lost members had is lost.\n",
         n(seen.committed.value), n(seen.last.index.value - seen.committed.value));
+    if (seen.only_in_machine) {
+        std::printf(
+            "only the state machine's own files have the state up to index %llu: copy them "
+            "yourself\n",
+            n(seen.only_in_machine.value));
+    }
     if (seen.fenced) std::printf("this member had lost entries before, and has not got all back\n");
 }
 
@@ -48,8 +54,13 @@ error recover(const request& asked) {
     order.directory = asked.words[0];
     order.into = asked.words[1];
     order.dry_run = true;
+    order.state_in_machine = asked.durable_machine;
     posix_files files;
     result<offline_findings> seen = recover_offline(files, order);
+    if (seen.why().code == errc::no_snapshot) {
+        complain_of_no_state(order.directory, {seen.why().detail});
+        return {};
+    }
     if (!seen) return seen.why();
     print(*seen);
     order.members = seen->members_become;

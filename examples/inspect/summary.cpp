@@ -96,8 +96,7 @@ error summary(const request& asked) {
         print_log(files, place, *names, seen->log);
     }
     print_snapshots(files, place);
-    if (seen && seen->refused)
-        complain(seen->refused->file, seen->refused->offset, seen->refused->where);
+    if (seen) (void)report_start(*seen, asked);
     if (!has_complained())
         line("damage", "none in the log. inspect verify reads every byte of the snapshots, too");
     return {};

@@ -19,7 +19,8 @@ bool is_snapshot(const std::string& place, const places& names) {
            std::find(names.begin(), names.end(), snapshot_disk::manifest_name) != names.end();
 }
 
-void verify_log(posix_files& files, const std::string& directory, const places& names) {
+void verify_log(posix_files& files, const std::string& directory, const places& names,
+                const request& asked) {
     const auto seen = look_at_log(files, directory, names);
     if (!seen) return complain(directory, seen.why());
     // A start removes them. One that can't be read may have been more than a remainder.
@@ -28,8 +29,7 @@ void verify_log(posix_files& files, const std::string& directory, const places& 
         if (!head_of(files, path) && files.open(path, {}))
             complain(path, 0, "no valid segment header");
     }
-    if (const auto& found = seen->refused)
-        return complain(found->file, found->offset, found->where);
+    if (!report_start(*seen, asked)) return;
     std::printf("  %s: the log of node %llu is sound, entries %llu to %llu\n", directory.c_str(),
                 n(seen->owner.self.value), n(seen->log.base.at.index.next().value),
                 n(seen->log.last.index.value));
@@ -90,7 +90,7 @@ error verify(const request& asked) {
     const bool of_node = has_log(*names) || (!none && store != place);
     if (!of_node && none)
         return refuse(place + " is neither a node's data directory nor one of snapshots");
-    if (of_node) verify_log(files, place, *names);
+    if (of_node) verify_log(files, place, *names, asked);
     for (std::size_t k = 0; snapshots && k < snapshots->size(); ++k)
         verify_snapshot(files, (*snapshots)[k]);
     return {};

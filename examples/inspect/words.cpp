@@ -23,6 +23,13 @@ void complain(const std::string& path, u64 offset, const char* what) {
                 detail::damage_words(what).c_str());
     damaged = true;
 }
+void complain_of_no_state(const std::string& directory, index_t upto) {
+    std::printf(
+        "  NO SNAPSHOT in %s has the state up to index %llu. If the state machine cuts the log at "
+        "its durable_index(), add --durable-machine; otherwise the snapshots are lost\n",
+        directory.c_str(), n(upto.value));
+    damaged = true;
+}
 bool has_complained() { return damaged; }
 void complain(const std::string& path, const error& why) {
     const bool in_words = why.os == 0 || std::strstr(why.where, ": ") != nullptr;

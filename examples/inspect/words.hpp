@@ -16,6 +16,8 @@ inline unsigned long long n(u64 value) { return value; }
 
 // Something is damaged; the program ends with 1.
 void complain(const std::string& path, u64 offset, const char* what);
+// Damage, unless a durable machine has the state: the directory does not tell.
+void complain_of_no_state(const std::string& directory, index_t upto);
 bool has_complained();
 // The same for what a look at `path` ended with. If it is not damaged, but may not be read, or is
 // another version's, the program ends with 3.
