@@ -458,5 +458,21 @@ def test_transfer():  # scenario A16
         assert cluster.leader() is not target
 
 
+def test_replaced_member_leads():
+    """a leader that was replaced since its newest snapshot can still take a new member in"""
+    with Cluster(3, ["--segment-bytes", 16384, "--trailing", 0]) as cluster:
+        def replace(node):
+            node.kill()
+            wait_until(lambda: cluster.leader().ask("RAFT", "REMOVE", node.id) == "OK", what="the removal")
+            take_in(node, cluster.leader())
+        first, second = cluster.followers()
+        replace(second)  # from the first change on, configurations name the members' directories
+        cluster.write(5)
+        cluster.leader().ask("SNAPSHOT")
+        replace(first)
+        assert cluster.leader().ask("RAFT", "TRANSFER", first.id) == "OK"
+        replace(second)
+
+
 if __name__ == "__main__":
     run(tests_of(globals()))

@@ -96,6 +96,7 @@ def test_install():
         wait_until(lambda: "Node %d is getting a snapshot" % away.id in text(browser), what="it to count as alive")
         wait_until(lambda: browser.run(BAR), what="the first report of how far it is")
         pictures(browser, "sends")
+        assert browser.run(BAR) < 100, "pieces that were sent twice count twice"
         only_here(browser, leader)
         browser.open(place(away))
         wait_until(lambda: (browser.run(BAR) or 0) > 5, what="some of the snapshot to arrive")

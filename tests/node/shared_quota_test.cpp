@@ -9,6 +9,7 @@
 
 #include <node/support/shelf_trio.hpp>
 
+#include <raftkit/base/error_text.hpp>
 #include <raftkit/policy/snapshot_quota.hpp>
 
 using namespace node_tests;
@@ -62,6 +63,12 @@ struct group : basic_cluster<sharing_policies> {
     void ask() { node(1).snapshot_now(*(ticket = std::make_unique<asked<snapshot_ticket>>())); }
     snapshot_phase phase() { return status(1).snapshot_work.phase; }
     u64 under_way() { return at(1).heard.begun - at(1).heard.published - at(1).heard.failed; }
+    auto waits_told(u64 id, std::string_view reason) {
+        const auto& all = at(id).heard.progress;
+        return std::count_if(all.begin(), all.end(), [&](const snapshot_progress& each) {
+            return each.waits && to_string(each.waits).find(reason) != std::string::npos;
+        });
+    }
 
     work_gate work;
     u64 written = 0;
@@ -234,4 +241,45 @@ TEST_CASE("a node that closes while the log of its install is on its way makes r
     closes->node(first).close(closes->now);
     REQUIRE(closes->run_until([&] { return closes->node(first).closed(); }));
     CHECK(waits->run_until([&] { return waits->at(second).heard.restored == 1; }));
+}
+
+TEST_CASE("an install that waits for its turn says why on both sides, once a progress_interval") {
+    const snapshot_quota apart, disk({.installs_max = 1});
+    u64 first = 0, second = 0;
+    work_gate work, other;
+    const auto holds = group::without(first, apart), waits = group::without(second, apart);
+    work.closed = true;
+    holds->start_with(disk, work, first);
+    REQUIRE(holds->run_until([&] { return holds->status(first).installing; }));
+    waits->start_with(disk, other, second);
+    waits->run(seconds(5));
+    CHECK(waits->waits_told(second, "") == 0);
+    waits->run(seconds(20));
+    CHECK(waits->waits_told(second, "raise installs_max") == 2);
+    CHECK(waits->waits_told(waits->leader(), "can't take a snapshot now") == 2);
+    work.open();
+    CHECK(holds->run_until([&] { return holds->at(first).heard.restored == 1; }));
+    CHECK(waits->run_until([&] { return waits->at(second).heard.restored == 1; }));
+}
+
+TEST_CASE("a leader says which snapshot waits for snapshot_sends_max") {
+    const snapshot_quota disk;
+    work_gate work;
+    group five(5, disk);
+    for (u64 id = 1; id <= 5; ++id) five.at(id).options.snapshot_sends_max = 1;
+    five.start_all();
+    five.elect();
+    const u64 leader = five.leader(), away[] = {leader % 5 + 1, (leader + 1) % 5 + 1};
+    for (const u64 id : away) five.crash(id);
+    for (u32 k = 0; k < 30; ++k) five.write();
+    asked<snapshot_ticket> saved;
+    five.node(leader).snapshot_now(saved);
+    REQUIRE(five.run_until([&] { return saved.ok(); }));
+    work.closed = true;
+    for (const u64 id : away) five.start_with(disk, work, id);
+    five.run(seconds(15));
+    CHECK(five.waits_told(leader, "snapshot_sends_max is 1") == 1);
+    work.open();
+    for (const u64 id : away)
+        CHECK(five.run_until([&] { return five.at(id).heard.restored == 1; }));
 }

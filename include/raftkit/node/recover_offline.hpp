@@ -282,8 +282,9 @@ error offline_salvage<Files>::choose_members() {
     found.members_become.index = found.last.index.next();
     // As if it had led a term of its own. The upper half of a cluster's id is that of its name.
     hard_ = {std::max(log_.hard.term, found.last.term).next(), self, found.committed};
+    // The incarnation stays: old configurations name it, and a node that replays them would refuse
+    // a leader with another one.
     found.becomes = found.was;
-    found.becomes.incarnation = 0;
     constexpr u64 low_half = 0xffff'ffff;
     const u64 step = 1 + os_random() % low_half;  // never 0: another id
     found.becomes.cluster =

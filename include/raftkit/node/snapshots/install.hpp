@@ -30,20 +30,26 @@ void snapshot_manager<Parts>::accept(const accept_snapshot& offered) {
 
 template <class Parts>
 void snapshot_manager<Parts>::ask_conflict() {
+    const snapshot_meta& offered = receiver_.offered();
+    const snapshot_move install{bulk_use::receive, receiver_.from(), offered.id, 0, offered.bytes};
+    const auto refuse = [&](const char* why) {
+        progress_.waits(install, {errc::busy, 0, why});
+        receiver_.refuse(actions_);
+    };
     // Twice the longest pause between two offers: who is refused now comes again by then.
     const duration patience = parts_.options.heartbeat_interval * 20;
-    if (!install_slot_.take(parts_.now, parts_.now + patience)) return receiver_.refuse(actions_);
+    if (!install_slot_.take(parts_.now, parts_.now + patience))
+        return refuse("receiver: installs_max");
     const install_clash clash{coordinator_.saving(), receiver_.id().at};
     // A save that waits for its turn has nothing to lose.
     const clash_verdict verdict =
         save_slot_.waits() ? clash_verdict::cancel_save : parts_.policies.conflict.decide(clash);
     if (coordinator_.install_began(verdict, actions_)) {
-        const snapshot_meta& offered = receiver_.offered();
-        progress_.begin({bulk_use::receive, receiver_.from(), offered.id, 0, offered.bytes});
+        progress_.begin(install);
         receiver_.go(parts_.now, actions_);
     } else {
         install_slot_.give();
-        receiver_.refuse(actions_);
+        refuse("receiver: the conflict policy");
     }
 }
 

@@ -34,6 +34,22 @@ public:
         what.began = parts_.now;
         what.report_at = parts_.now + parts_.options.progress_interval;
         *known = what;
+        waiting_.erase_if([&](const auto& each) { return same_way(each, what); });
+    }
+    // Called again and again while it can't start; a short wait is not reported.
+    void waits(snapshot_move what, error why) {
+        auto known = std::find_if(waiting_.begin(), waiting_.end(),
+                                  [&](const auto& each) { return same_way(each, what); });
+        what.began = parts_.now;
+        what.report_at = parts_.now + parts_.options.progress_interval;
+        if (known == waiting_.end()) {
+            waiting_.emplace_back(what);
+        } else if (known->id != what.id) {
+            *known = what;
+        } else if (parts_.now >= known->report_at) {
+            known->report_at = what.report_at;
+            report(*known, why);
+        }
     }
     void note(bulk_use use, u64 bytes, node_id peer = {}) {
         snapshot_move* one = moving(use, peer);
@@ -62,6 +78,7 @@ public:
     }
     void end_all(bulk_use use) noexcept {
         moving_.erase_if([use](const auto& each) { return each.use == use; });
+        waiting_.erase_if([use](const auto& each) { return each.use == use; });
     }
 
     const snapshot_move* find(bulk_use use, node_id peer = {}) const noexcept {
@@ -75,13 +92,16 @@ private:
     snapshot_move* moving(bulk_use use, node_id peer) noexcept {
         return const_cast<snapshot_move*>(std::as_const(*this).find(use, peer));
     }
-    void report(const snapshot_move& one) {
+    static bool same_way(const snapshot_move& one, const snapshot_move& other) noexcept {
+        return one.use == other.use && one.peer == other.peer;
+    }
+    void report(const snapshot_move& one, error why_it_waits = {}) {
         parts_.tell(snapshot_progress{one.use, one.id, one.peer, one.bytes, one.bytes_total,
-                                      parts_.now - one.began});
+                                      parts_.now - one.began, why_it_waits});
     }
 
     Parts& parts_;
-    detail::lean_vector<snapshot_move> moving_;
+    detail::lean_vector<snapshot_move> moving_, waiting_;
 };
 
 }  // namespace detail

@@ -29,6 +29,16 @@ void snapshot_manager<Parts>::send(const ship_snapshot& what) {
     // While the peer was made to wait, the log may have been cut beyond the newest snapshot.
     if (state_is_only_in_machine())
         needed.at_least = std::max(what.at_least, parts_.core->status().first.previous());
+    // A snapshot from before this node was replaced names its old directory. Whoever installed that
+    // one would refuse this node from then on.
+    if (const kept_snapshots::entry* newest = coordinator_.kept().newest()) {
+        const snapshot_meta& meta = newest->manifest.meta;
+        const member* named = meta.members.find(parts_.self.self);
+        if (named != nullptr && named->incarnation != 0 &&
+            !same_directory(named->incarnation, parts_.self.incarnation)) {
+            needed.at_least = std::max(needed.at_least, meta.id.at.index.next());
+        }
+    }
     if (sender_.ship(needed, term, coordinator_.kept(), parts_.now, actions_)) return;
     coordinator_.wanted_by_peers(needed.at_least, parts_.now, actions_);
 }
@@ -63,10 +73,14 @@ void snapshot_manager<Parts>::want(node_id from, const snapshot_want& asked) {
 
 template <class Parts>
 void snapshot_manager<Parts>::heard_done(node_id from, const snapshot_done& done) {
+    const snapshot_move* sent = progress_.find(bulk_use::send, from);
+    if (done.status == install_status::busy && sent != nullptr && sent->id == done.id) {
+        progress_.waits({bulk_use::send, from, done.id, 0, sent->bytes_total},
+                        {errc::busy, 0, "sender: the peer is busy"});
+    }
     // Neither is a peer's last word: the core goes on shipping, and another offer follows.
     if (done.status == install_status::installing || done.status == install_status::busy)
         return sender_.heard(from, done.steps, parts_.now);
-    const snapshot_move* sent = progress_.find(bulk_use::send, from);
     if (sent == nullptr || sent->id != done.id) return;  // said before, or of another offer
     const u64 bytes = sent->bytes_total;
     const duration took = done.status == install_status::installed

@@ -183,6 +183,11 @@ void snapshot_manager<Parts>::advance() {
     coordinator_.advance(parts_.now, actions_);
     watch_followers();
     sender_.advance(parts_.now, actions_);
+    sender_.each_queued([this](node_id to, const snapshot_meta& meta) {
+        progress_.waits(
+            {bulk_use::send, to, meta.id, 0, meta.bytes},
+            {errc::busy, 0, "sender: snapshot_sends_max", parts_.options.snapshot_sends_max});
+    });
     receiver_.advance(parts_.now, actions_);
     if (coordinator_.kept().holds_some()) ask_retention(true);
     measure();
@@ -247,7 +252,12 @@ void snapshot_manager<Parts>::note_leaving() {
         if (piece == nullptr) continue;
         const snapshot_move* one = progress_.find(bulk_use::send, each.mail.peer);
         if (one == nullptr || one->id != piece->id) continue;
-        progress_.note(bulk_use::send, one->bytes + piece->bytes.size, each.mail.peer);
+        const kept_snapshots::entry* known = coordinator_.kept().find(piece->id);
+        if (known == nullptr || piece->digests || piece->status != errc::ok) continue;
+        // The furthest place, not the sum: on a slow link many pieces leave twice.
+        u64 reached = piece->offset + piece->bytes.size;
+        for (u32 k = 0; k < piece->section; ++k) reached += known->manifest.sections[k].bytes;
+        progress_.note(bulk_use::send, std::max(one->bytes, reached), each.mail.peer);
     }
 }
 
