@@ -1,4 +1,4 @@
-// The handle of open(): typed replies, waiting for a leader, callbacks and coroutines. On the compiled
+// The handle of open(): typed replies, waiting for a leader, callbacks, coroutines. On the compiled
 // part, where a machine more is not a whole node more to compile.
 
 #include <doctest/doctest.h>

@@ -5,30 +5,53 @@
 #include <iostream>
 #include <string>
 
+#include <raftkit/concepts/archetypes.hpp>
+#include <raftkit/io/child.hpp>
+#include <raftkit/node/witness.hpp>
 #include <raftkit/open.hpp>
+#include <raftkit/parts.hpp>
+#include <raftkit/policy/codec/chain.hpp>
 #include <raftkit/policy/codec/sealed.hpp>
 #include <raftkit/policy/codec/zero_runs.hpp>
 #include <raftkit/policy/observe/lent.hpp>
 #include <raftkit/policy/observe/log_lines.hpp>
 #include <raftkit/policy/observe/prometheus.hpp>
 #include <raftkit/policy/observe/trace.hpp>
+#include <raftkit/policy/presets.hpp>
 #include <raftkit/policy/snapshot_quota.hpp>
 #include <raftkit/policy/thread_executor.hpp>
 #include <raftkit/policy/trigger/log.hpp>
 #include <raftkit/raftkit.hpp>
 #include <raftkit/snapshot/capture/copy.hpp>
 #include <raftkit/snapshot/capture/fork.hpp>
+#include <raftkit/snapshot/capture/merge_log.hpp>
+#include <raftkit/snapshot/store/coded.hpp>
 #include <raftkit/snapshot/store/discard.hpp>
 #include <raftkit/snapshot/store/file.hpp>
+#include <raftkit/snapshot/store/metered.hpp>
+#include <raftkit/snapshot/store/object.hpp>
 #include <raftkit/snapshot/store/throttled.hpp>
 #include <raftkit/storage/wal/wal.hpp>
 #include <raftkit/testing/conform/codec.hpp>
 #include <raftkit/testing/conform/executor.hpp>
+#include <raftkit/testing/conform/object_client.hpp>
 #include <raftkit/testing/conform/policies.hpp>
+#include <raftkit/testing/conform/snapshot_store.hpp>
+#include <raftkit/testing/conform/state_machine.hpp>
+#include <raftkit/testing/conform/storage.hpp>
+#include <raftkit/testing/conform/transport.hpp>
 #include <raftkit/testing/sim/cluster.hpp>
+#include <raftkit/testing/trace/checker.hpp>
 #include <raftkit/testing/trace/witness.hpp>
 #include <raftkit/transport/tcp_transport.hpp>
 #include <support/paper_cipher.hpp>
+
+#if __has_include(<curl/curl.h>)
+#include <raftkit/adapters/s3_client.hpp>
+#endif
+#if __has_include(<zstd.h>)
+#include <raftkit/adapters/zstd_codec.hpp>
+#endif
 
 using namespace raftkit;
 using raftkit::conform::codec_promise;
@@ -40,8 +63,6 @@ struct kv_machine {
 #include <example/include/raftkit/snapshot/capture/copy.hpp>
 };
 static_assert(state_machine<kv_machine>);
-
-#include <example/README.md>
 
 void referenced() {
 #include <example/include/raftkit/snapshot/store/README.md>
@@ -122,4 +143,101 @@ void conforms_trigger() {
 void traces_a_run(testing::trace_writer& writer, u64 seed) {
     using namespace testing;
 #include <example/include/raftkit/testing/trace/witness.hpp>
+}
+
+#include <example/include/raftkit/node/instantiate.hpp>
+
+void waits(kv_node& node) {
+#include <example/include/raftkit/node/waited.hpp>
+}
+
+void witnesses(const open_options& options) {
+#include <example/include/raftkit/node/witness.hpp>
+}
+
+void takes_a_preset() {
+#include <example/include/raftkit/policy/presets.hpp>
+}
+
+void forks(byte_span bytes, mutable_byte_span room) {
+#include <example/include/raftkit/io/child.hpp>
+}
+
+void merges(file_snapshots& store, snapshot_id id, run_view entries) {
+    using my_machine = kv_machine;
+#include <example/include/raftkit/snapshot/capture/merge_log.hpp>
+}
+
+void meters() {
+#include <example/include/raftkit/snapshot/store/metered.hpp>
+}
+
+struct model {
+    using state = int;
+    using input = int;
+    using output = int;
+#include <example/include/raftkit/testing/check/linearizable.hpp>
+};
+
+void judges(std::istream& file, std::string line, void (*report)(std::string)) {
+    using testing::trace_checker;
+#include <example/include/raftkit/testing/trace/checker.hpp>
+}
+
+template <class Store>
+void conforms_snapshot_store() {
+    using store = Store;
+#include <example/include/raftkit/testing/conform/snapshot_store.hpp>
+}
+
+template <class Machine>
+void conforms_state_machine() {
+    using machine = Machine;
+#include <example/include/raftkit/testing/conform/state_machine.hpp>
+}
+
+template <class Storage>
+void conforms_storage() {
+    using storage = Storage;
+#include <example/include/raftkit/testing/conform/storage.hpp>
+}
+
+template <class Transport>
+void conforms_transport() {
+    using transport = Transport;
+#include <example/include/raftkit/testing/conform/transport.hpp>
+}
+
+#if __has_include(<curl/curl.h>)
+void stores_in_s3(const std::string& key, const std::string& secret) {
+#include <example/include/raftkit/adapters/s3_client.hpp>
+}
+
+void conforms_client(s3_client& client) {
+#include <example/include/raftkit/testing/conform/object_client.hpp>
+}
+#endif
+
+#if __has_include(<zstd.h>)
+void compresses() {
+    using my_cipher = paper_cipher;
+#include <example/include/raftkit/adapters/zstd_codec.hpp>
+}
+
+void codes() {
+#include <example/include/raftkit/snapshot/store/coded.hpp>
+}
+#endif
+
+void takes_chrono(drive::loop<kv_node>& loop, testing::sim_seat& seat, testing::scheduler& time,
+                  std::chrono::seconds span) {
+    loop.stop(span);
+    seat.kill({}, span);
+    seat.close(span);
+    seat.kill_at(1, {}, {}, span);
+    seat.pause(span);
+    seat.sleep(span);
+    seat.disturb({}, span);
+    seat.slow_disk(span, span);
+    time.after(span, 0, [] {});
 }

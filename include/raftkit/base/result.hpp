@@ -193,7 +193,7 @@ public:
         return held_ ? detail::result_of_call(std::forward<F>(f), std::move(value_)) : why_;
     }
 #if defined(__cpp_lib_expected)
-    // Convert a result<bool> with `=` or `return`: in parentheses std::expected<bool, error> prefers
+    // Convert a result<bool> with `=` or `return`: in parentheses std::expected prefers
     // its own constructor, which takes operator bool for the value.
     operator std::expected<T, error_type>() const&
         requires std::is_copy_constructible_v<T>

@@ -36,6 +36,17 @@ concept stands_for_another = std::is_base_of_v<stand_in, T>;
 
 // ---- machines ----
 
+// Its commands carry the leader's time, whatever node_options::stamp_time says.
+template <class Machine>
+concept timed_machine = requires { requires Machine::needs_time; };
+template <class Machine>
+constexpr bool needs_time(const Machine& machine) noexcept {
+    if constexpr (stands_for_another<Machine>) {
+        return machine.needs_time();
+    } else {
+        return timed_machine<Machine>;
+    }
+}
 template <class Machine>
 constexpr bool can_digest(const Machine& machine) noexcept {
     if constexpr (stands_for_another<Machine>) {

@@ -1,5 +1,5 @@
 #pragma once
-// What open() is told: who this node is, where its data and the other members are, and its policies.
+// What open() is told: who this node is, where its data and the members are, and its policies.
 //
 //   auto options = open_options().self(1).data_in("data-1");
 //   options.member(1, "db1:7001").member(2, "db2:7001").member(3, "db3:7001");

@@ -136,7 +136,7 @@ public:
     // What `apply` returns; std::string for all text, and for the replies of a state_machine.
     using reply = detail::reply_of<Machine>;
 
-    // Replicates the command and waits until it is applied here; first, if need be, for an election.
+    // Replicates the command and waits until it is applied here; if need be, for an election.
     // A follower answers `not_leader`, with the leader's id in `detail`. Whether the command was
     // executed in spite of an error: outcome_of(why.code).
     auto execute(std::string_view command, detail::any_duration patience) {
@@ -147,7 +147,7 @@ public:
             return detail::decode_reply<reply>(bytes.why(), bytes ? as_bytes(*bytes) : byte_span());
         }
     }
-    // The same without waiting: done(result<reply>) runs once, on the loop, or on this thread if the
+    // The same without a wait: done(result<reply>) runs once, on the loop, or on this thread if the
     // node has stopped. Commands of one thread enter the log in the order of their calls.
     template <class Done>
     void execute(std::string_view command, detail::any_duration patience, Done done);

@@ -1,5 +1,5 @@
 #pragma once
-// Policies override by declaring a member again, so one with a misspelt name would compile and never
+// Policies override by declaring a member again, so a misspelt one would compile and never
 // be asked. C++20 can't list the names of members, but aggregate initialization shows their types:
 // a struct that has a trigger and does not declare `trigger` has misspelt it.
 

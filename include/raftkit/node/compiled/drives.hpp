@@ -28,6 +28,9 @@ public:
     void on_turn_end(hook what, void* with) noexcept;
     void run(operation& job) noexcept;
     void stop(duration patience) noexcept;
+    void stop(raftkit::detail::chrono_duration auto patience) noexcept {
+        stop(duration::from(patience));
+    }
     void join() noexcept;
     bool here() const noexcept;
     bool ended() const noexcept;

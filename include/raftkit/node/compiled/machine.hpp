@@ -87,6 +87,7 @@ struct machine_calls {
     u64 (*digest)(const void*) noexcept;
     log_id (*durable_index)(const void*) noexcept;
     void (*on_membership)(void*, log_id, const configuration&);
+    bool needs_time = false;
 };
 
 // The machine itself stays where it is.
@@ -113,6 +114,7 @@ public:
     }
     bool restores_in_place() const noexcept { return calls_->in_place; }
     bool keeps_no_state() const noexcept { return calls_->no_state; }
+    bool needs_time() const noexcept { return calls_->needs_time; }
     bool cuts_log() const noexcept { return calls_->cuts_log; }
     u32 schema_written() const noexcept { return calls_->schema; }
     bool reads_schema(u32 schema) const noexcept { return calls_->reads_schema(schema); }
@@ -197,6 +199,7 @@ struct machine_table {
                             nullptr,
                             nullptr,
                             nullptr};
+        calls.needs_time = timed_machine<Machine>;
         if constexpr (versioned_machine<Machine>) calls.schema = Machine::schema;
         if constexpr (digesting_machine<Machine>)
             calls.digest = [](const void* self) noexcept { return of(self).digest(); };

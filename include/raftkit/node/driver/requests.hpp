@@ -185,8 +185,8 @@ result<log_id> driver<Parts>::propose_part(byte_span of_a_state) noexcept {
 
 template <class Parts>
 i64 driver<Parts>::stamp() const noexcept {
-    return parts_.options.stamp_time && parts_.clocks.unix_ns != nullptr ? parts_.clocks.unix_ns()
-                                                                         : 0;
+    const bool wanted = parts_.options.stamp_time || detail::needs_time(parts_.machine);
+    return wanted && parts_.clocks.unix_ns != nullptr ? parts_.clocks.unix_ns() : 0;
 }
 
 template <class Parts>

@@ -12,7 +12,7 @@
 //       u64 bytes_moved();  // optional: what has been read from it and written to it
 //   };
 //   places mine;
-//   conform::check_snapshot_store(mine, [](const char* name, bool ok, const char* why) { ... });
+//   conform::check_snapshot_store(mine, [](const char* name, bool ok, const char* why) {});
 //
 // One check, one sentence, one reason to fail; `why` says what was seen. What an absent optional
 // member leaves unchecked is reported too: report.hpp.

@@ -14,7 +14,7 @@
 //       void crash(machine&);                     // optional: the same after a power cut
 //   };
 //   places mine;
-//   conform::check_state_machine(mine, [](const char* name, bool ok, const char* why) { ... });
+//   conform::check_state_machine(mine, [](const char* name, bool ok, const char* why) {});
 //
 // One check, one sentence, one reason to fail; `why` says what was seen. Under ThreadSanitizer the
 // two checks with a second thread find what machine and image share.

@@ -15,7 +15,7 @@
 //       u32 command_bytes_max();        // optional: as in the options of your nodes
 //   };
 //   places mine;
-//   conform::check_transport(mine, [](const char* name, bool ok, const char* why) { ... });
+//   conform::check_transport(mine, [](const char* name, bool ok, const char* why) {});
 //
 // One check, one sentence, one reason to fail; `why` says what was seen. A transport may lose,
 // repeat and reorder, so what must arrive is sent again until it does, and given up after 2,000

@@ -48,6 +48,9 @@ public:
     bool connected(node_id from, node_id to) const noexcept { return !cuts_.contains({from, to}); }
     // What this link carries from now on takes so much longer.
     void slow(node_id from, node_id to, duration by) { slow_[{from, to}] = by; }
+    void slow(node_id from, node_id to, raftkit::detail::chrono_duration auto by) {
+        slow(from, to, duration::from(by));
+    }
     // Every link whole and as fast as `faults` says.
     void join_all() noexcept {
         cuts_.clear();

@@ -74,6 +74,10 @@ public:
     void after(duration delay, u64 group, Run run) {
         at(now_ + delay, group, std::move(run));
     }
+    template <class Run>
+    void after(raftkit::detail::chrono_duration auto delay, u64 group, Run run) {
+        after(duration::from(delay), group, std::move(run));
+    }
 
     // Forgets every waiting task of the group. O(waiting).
     void drop(u64 group) noexcept {

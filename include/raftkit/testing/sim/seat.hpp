@@ -85,6 +85,25 @@ public:
     bool disturb(const disk_action& what, duration down_for);
     bool damage(const disk_action& what);
     void slow_disk(duration by, duration how_long);
+
+    void kill(death how, raftkit::detail::chrono_duration auto time) {
+        kill(how, duration::from(time));
+    }
+    void close(raftkit::detail::chrono_duration auto time) { close(duration::from(time)); }
+    void kill_at(u64 nth, crash_moment moment, death how,
+                 raftkit::detail::chrono_duration auto time) {
+        kill_at(nth, moment, how, duration::from(time));
+    }
+    void pause(raftkit::detail::chrono_duration auto time) { pause(duration::from(time)); }
+    void sleep(raftkit::detail::chrono_duration auto time) { sleep(duration::from(time)); }
+    bool disturb(const disk_action& what, raftkit::detail::chrono_duration auto time) {
+        return disturb(what, duration::from(time));
+    }
+    void slow_disk(raftkit::detail::chrono_duration auto by,
+                   raftkit::detail::chrono_duration auto time) {
+        slow_disk(duration::from(by), duration::from(time));
+    }
+
     void mend();
     void work_fast();
     // Its disk is gone, and with it who it was; then somebody else may begin on an empty one.

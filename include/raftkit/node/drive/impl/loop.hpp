@@ -55,6 +55,9 @@ public:
     void run(operation& job) noexcept { node_.run(job); }
     // Begins to close; at most `patience` for hand-over and a last snapshot. Returns at once.
     void stop(duration patience) noexcept;
+    void stop(raftkit::detail::chrono_duration auto patience) noexcept {
+        stop(duration::from(patience));
+    }
     // Returns when the loop has ended; on the loop itself, which can't wait for its end, at once.
     // Not for callbacks on another thread that applies: the loop's end waits for them.
     void join() noexcept {
