@@ -69,7 +69,7 @@ TEST_CASE("no policy has a virtual function") {
     CHECK(none_polymorphic<conflict::install_cancels_save, conflict::save_blocks_install>);
     CHECK(none_polymorphic<conflict::side_by_side, throttle::none, throttle::adaptive>);
     CHECK(none_polymorphic<inline_executor, on_loop, thread_executor, detail::worker>);
-    CHECK(none_polymorphic<counters, tee<counters>>);
+    CHECK(none_polymorphic<counters, raftkit::tee<counters>>);
 }
 
 TEST_CASE("the policies of the box leave nothing for diagnose to say") {

@@ -25,14 +25,14 @@ struct mourner {
 
 TEST_CASE("tee tells its observers in the order of writing") {
     std::string heard;
-    tee<scribe, scribe> both{{scribe{&heard, 'a'}, scribe{&heard, 'b'}}};
+    raftkit::tee<scribe, scribe> both{{scribe{&heard, 'a'}, scribe{&heard, 'b'}}};
     tell(both, committed{index_t{1}});
     tell(both, committed{index_t{2}});
     CHECK(heard == "abab");
 }
 
 TEST_CASE("tee hears what any of its observers hears, and nothing else") {
-    using pair = tee<scribe, mourner>;
+    using pair = raftkit::tee<scribe, mourner>;
     CHECK(hears<pair, committed>);
     CHECK(hears<pair, stopped>);
     CHECK_FALSE(hears<pair, compacted>);
@@ -42,14 +42,14 @@ TEST_CASE("tee hears what any of its observers hears, and nothing else") {
 
 TEST_CASE("tee tells only those who hear the event") {
     std::string heard;
-    tee<scribe, mourner> pair{{scribe{&heard, 'a'}, mourner{}}};
+    raftkit::tee<scribe, mourner> pair{{scribe{&heard, 'a'}, mourner{}}};
     tell(pair, stopped{});
     CHECK(heard.empty());
     CHECK(std::get<1>(pair.observers).heard == 1);
 }
 
 TEST_CASE("a tee of tees reaches everybody") {
-    tee<tee<mourner, null_observer>, counters> deep;
+    raftkit::tee<raftkit::tee<mourner, null_observer>, counters> deep;
     tell(deep, stopped{});
     CHECK(std::get<0>(std::get<0>(deep.observers).observers).heard == 1);
     tell(deep, rejected{});
