@@ -8,6 +8,8 @@ set(threaded_layers base io port policy transport node)
 add_custom_target(raftkit_threaded_tests)
 # Most tests take far longer to compile than to run. Those with simulations and searches don't.
 set(long_running core testing models)
+# At -Og g++ 12 warns of the inactive alternatives of a std::variant as maybe uninitialized; the preset
+# leaves that warning to the examples and to the other tests.
 set(RAFTKIT_SHORT_TESTS_OPTIONS "" CACHE STRING "Compiler options of the tests that run briefly")
 
 # ctest on zero tests says success: whatever is missing below, there must be something that fails.
