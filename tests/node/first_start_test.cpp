@@ -39,6 +39,8 @@ TEST_CASE("the first start says for whom it waits, in the log and in the error o
     open_options one = alone(files.path + "/one"), two = alone(files.path + "/two");
     two.node.who.self = {2};
     two.log = false;
+    two.node.election_timeout_min = seconds(10);  // node 1 wins
+    two.node.election_timeout_max = seconds(15);
     one.addresses = {{{1}, free_address()}, {{2}, free_address()}};
     two.addresses = one.addresses;
     const std::string waits = "first start: waits for node 2: every member must be started once";
