@@ -64,8 +64,8 @@ result<replicated<Machine>> open(open_options options, Machine machine = {},
     return replicated<Machine>(made->host, *made->calls);
 }
 
-// Takes what open_options::with() returns.
-template <class Machine, class Policies>
+// Takes what open_options::with() returns. The `int` keeps `&open<Machine, Policies>` unambiguous.
+template <class Machine, int = 0, class Policies>
 result<replicated<Machine>> open(detail::options_with<Policies> chosen, Machine machine = {}) {
     return raftkit::open<Machine, Policies>(std::move(chosen.options), std::move(machine),
                                             std::move(chosen.policies));

@@ -110,7 +110,8 @@ TEST_CASE("execute() gives what apply returns") {
     CHECK(text.value() == "word");
     const sized number = open<gives_size>(b.options(1))->execute("word", seconds(20));
     CHECK(number.value() == 4);
-    auto node = open<gives_nothing>(c.options(1)).value();
+    const auto opens = &open<gives_nothing>;  // programs may take its address
+    auto node = opens(c.options(1), {}, {}).value();
     const result<void> nothing = node.execute("word", std::chrono::hours::max());
     CHECK(nothing.has_value());
     CHECK(node.read([](const text_state& now) { return now.all; }, 20s).value() == "word");

@@ -60,9 +60,8 @@ logged_policies add_log(node_id self, bool log, default_policies& rules);
 // The log that open() added; null where the program has an observer of its own.
 template <class Policies>
 presets::log_lines* added_log(Policies& rules) noexcept {
-    if constexpr (requires(presets::log_lines logged_policies::*log) {
-                      log = &Policies::observer;
-                  }) {
+    using added = decltype(&logged_policies::observer);
+    if constexpr (requires { requires std::is_same_v<decltype(&Policies::observer), added>; }) {
         return &rules.observer;
     } else {
         return nullptr;
