@@ -25,8 +25,8 @@ void complain(const std::string& path, u64 offset, const char* what) {
 }
 void complain_of_no_state(const std::string& directory, index_t upto) {
     std::printf(
-        "  NO SNAPSHOT in %s has the state up to index %llu. If the state machine cuts the log at "
-        "its durable_index(), add --durable-machine; otherwise the snapshots are lost\n",
+        "  DAMAGED %s: no snapshot has the state up to index %llu. If the state machine cuts "
+        "the log at its durable_index(), add --durable-machine; otherwise the snapshots are lost\n",
         directory.c_str(), n(upto.value));
     damaged = true;
 }
