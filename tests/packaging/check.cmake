@@ -68,6 +68,7 @@ endfunction()
 # A program of two units that both include every header there is.
 function(write_units)
     file(GLOB_RECURSE headers RELATIVE "${SOURCE}/include" "${SOURCE}/include/raftkit/*.hpp")
+    list(FILTER headers EXCLUDE REGEX "/asio_drive")  # Asio itself needs exceptions and RTTI
     set(all "")
     foreach(header IN LISTS headers)
         string(APPEND all "#include <${header}>\n")
