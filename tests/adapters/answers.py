@@ -1,4 +1,4 @@
-"""Answers as it is told, whoever asks: each word behind its name is a list in JSON, of what the request
+"""Answers as it is told, whoever asks: each word after its name is a list in JSON, of what the request
 line has to contain, the status, the headers and the text. One answers one request, the last all that
 follow; a request that is none of what was told gets 500. PORT in a header is its own port, which it
 prints."""

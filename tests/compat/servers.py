@@ -42,7 +42,7 @@ KEYS = 434, "7c61ede0a826cc90bc588690f239f016dda9c3490018b908678d6b2c382365d7"
 
 
 def test_kvd():
-    """kvd: snapshot, the log behind it, and a last write that a power cut tore"""
+    """kvd: snapshot, the log after it, and a last write that a power cut tore"""
     with on_kept_data(Cluster(1, start=False), "kvd") as cluster:
         node = cluster.leader()
         assert keys_of(node) == KEYS, keys_of(node)
@@ -70,7 +70,7 @@ TABLES = (
 
 
 def test_sqlited():
-    """sqlited: three nodes, one of which was killed, with snapshots and the log behind them"""
+    """sqlited: three nodes, one of which was killed, with snapshots and the log after them"""
     if not os.environ.get("SQLITED"):
         raise NotRun("sqlited was not built")
     from sqlited import SqlCluster

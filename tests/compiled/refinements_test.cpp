@@ -227,7 +227,7 @@ TEST_CASE("a compiled node cuts its log at the machine, and an archive still get
         lone<cutting_letters, cutting_policies> one(files.path, of);
         REQUIRE(one.start());
         one.call("a");
-        if (life == 2) {  // one that the log leaves behind
+        if (life == 2) {  // the log is cut after this one
             waited<snapshot_ticket> asked;
             one.here.snapshot_now(asked);
             REQUIRE(asked.wait().code == errc::ok);

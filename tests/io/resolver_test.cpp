@@ -36,7 +36,7 @@ TEST_CASE("a name has all of its addresses, with the port, or a reason that name
     auto got = answers_of(names);
     REQUIRE(got.size() == 1);
     CHECK(got[0]->key == 7);
-    CHECK(got[0]->asked == "db1:7001");
+    CHECK(got[0]->address == "db1:7001");
     REQUIRE(got[0]->found.size() == 2);
     CHECK(text_of(got[0]->found[0]) == "10.0.0.1:7001");
     CHECK(text_of(got[0]->found[1]) == "[fd00::1]:7001");

@@ -14,7 +14,7 @@ TICKS = os.sysconf("SC_CLK_TCK")
 
 
 def processes_of(session):
-    """What stands in /proc/PID/stat behind the name, of every process of a session."""
+    """What stands in /proc/PID/stat after the name, of every process of a session."""
     for name in os.listdir("/proc"):
         if not name.isdigit():
             continue

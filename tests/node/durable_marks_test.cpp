@@ -103,7 +103,7 @@ TEST_CASE("a new member gets the state, and the members outlive the entries that
     c.check_level();
 }
 
-TEST_CASE("a machine that comes back behind its log is refused, or repaired by the leader") {
+TEST_CASE("a machine that comes back older than its log is refused, or repaired by the leader") {
     for (const bool empty : {false, true}) {
         durable_cluster c;
         c.start_voters();

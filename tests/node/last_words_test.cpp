@@ -123,7 +123,7 @@ TEST_CASE("of a machine that takes ranges the last reply tells where it threw") 
     const ended seen = apply_all<thrower_of_ranges>({"a", "b", "bad", "c"});
     CAPTURE(seen.said);
     CHECK(seen.aborted);
-    CHECK(has(seen.last_line(), "in entries 1 to 4 (6 bytes), behind the reply to 2: boom. "));
+    CHECK(has(seen.last_line(), "in entries 1 to 4 (6 bytes), after the reply to 2: boom. "));
 }
 
 TEST_CASE("an apply that returns an error names its entry as well, and the process may go on") {

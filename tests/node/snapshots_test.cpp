@@ -8,7 +8,7 @@ using namespace node_tests;
 
 namespace {
 
-// Enough entries for the log to be compacted behind a snapshot.
+// Enough entries for the log to be compacted up to a snapshot.
 void fill(cluster& c, u32 entries) {
     for (u32 i = 0; i < entries; ++i) REQUIRE(c.set(i % 50, i).code == errc::ok);
 }
@@ -43,7 +43,7 @@ bool told_to_the_end(const witness& heard, bulk_use use, node_id peer) {
 
 }  // namespace
 
-TEST_CASE("a snapshot by hand is durable when it ends, and compacts the log behind it") {
+TEST_CASE("a snapshot by hand is durable when it ends, and compacts the log up to it") {
     cluster c(1);
     c.start_all();
     c.elect();
@@ -59,7 +59,7 @@ TEST_CASE("a snapshot by hand is durable when it ends, and compacts the log behi
     CHECK(now.snapshots_saved == 1);
     CHECK(now.snapshot_bytes > 0);
     c.run(milliseconds(10));
-    // With one snapshot there is nothing to fall back to behind it: trailing entries decide.
+    // With one snapshot there is nothing to fall back to before it: trailing entries decide.
     CHECK(c.status(1).first > index_t{50});
     CHECK(c.status(1).first <= ticket.id.at.index.next());
     CHECK(c.at(1).heard.compacted_to == c.status(1).first);

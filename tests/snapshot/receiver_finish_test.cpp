@@ -29,7 +29,7 @@ TEST_CASE("a second offer meets the first by the rules of installs") {
         {"the same again", 20, 1, 1, 3, 21, {install_status::installing}, 20},
         {"older in the same term", 10, 1, 1, 3, 1, {install_status::stale}, 20},
         {"newer, the log goes on from ours", 30, 1, 1, 3, 21, {install_status::installing}, 20},
-        {"newer, the log begins behind ours", 30, 1, 1, 3, 22, {}, 30},
+        {"newer, the log begins after ours", 30, 1, 1, 3, 22, {}, 30},
         {"newer, nothing is known of the log", 30, 1, 1, 3, 0, {}, 30},
         {"another one in a new term replaces", 20, 9, 2, 4, 1, {}, 20},
         {"an older one in a new term replaces", 10, 9, 2, 4, 1, {}, 10},
@@ -251,7 +251,7 @@ TEST_CASE("while our own disk or throttle holds it up a transfer does not give u
     CHECK(of.told<order::report_accept_failed>() == 1);
 }
 
-TEST_CASE("a job that is cancelled while it waits for the throttle is hurried") {
+TEST_CASE("a job that is cancelled while it waits for the throttle is expedited") {
     follower of;
     of.leader_has(20, {text_of(300)});
     of.offer();

@@ -99,9 +99,9 @@ TEST_CASE("beside a busy log a step moves little, and the snapshot is the same")
     job_t job = of.make({text, text_of(70'000)});
     u32 steps = 0;
     while (!job.done) {
-        job.gentle = steps % 7 != 5;  // now and then the log is idle
+        job.low_priority = steps % 7 != 5;  // now and then the log is idle
         REQUIRE(of.work.step(job).code == errc::ok);
-        CHECK((!job.gentle || job.bytes <= gentle_step_bytes));
+        CHECK((!job.low_priority || job.bytes <= gentle_step_bytes));
         ++steps;
     }
     CHECK(steps > 6);

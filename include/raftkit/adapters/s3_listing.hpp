@@ -25,7 +25,7 @@ struct s3_page {
     std::string next;  // the token of the next page, if this is not the last
 };
 
-// What stands between the tags, from `at` on, which then is behind them; none if they don't.
+// What stands between the tags, from `at` on, which then is after them; none if they don't.
 inline std::optional<std::string_view> xml_element(std::string_view text, std::string_view name,
                                                    std::size_t& at) {
     const std::string begin = "<" + std::string(name) + ">", end = "</" + std::string(name) + ">";

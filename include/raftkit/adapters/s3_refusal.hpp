@@ -76,7 +76,7 @@ inline std::string_view s3_code_of(std::string_view text) {
     return word && code.size() <= 64 ? code : std::string_view();
 }
 
-// No error: it is an answer. S3 names its reason, sometimes behind a 200 that came too early;
+// No error: it is an answer. S3 names its reason, sometimes after a 200 that came too early;
 // without one a 404 or 416 says nothing about the object.
 inline s3_refusal s3_refusal_of(long status, std::string_view text) {
     const bool fine = status >= 200 && status < 300;

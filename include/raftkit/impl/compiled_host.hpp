@@ -29,9 +29,9 @@ struct part_host {
           policies_(policies) {}
 
     result<bool> begin_with(const std::string& directory) { return here.begin_with(directory); }
-    void submit(operation& asked, operation::kind what) noexcept {
-        asked.what = what;
-        here.submit(asked);
+    void submit(operation& request, operation::kind what) noexcept {
+        request.what = what;
+        here.submit(request);
     }
     const void* machine() noexcept { return plain_; }
 

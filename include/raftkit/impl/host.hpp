@@ -24,8 +24,8 @@ struct host_table {
         of(self).loop.join();
     }
     static constexpr host_calls calls{
-        [](void* self, operation& asked, operation::kind what) noexcept {
-            of(self).submit(asked, what);
+        [](void* self, operation& request, operation::kind what) noexcept {
+            of(self).submit(request, what);
             if (of(self).loop.ended()) of(self).loop.refuse_late();
         },
         [](void* self) { return of(self).here.status(); },
@@ -105,21 +105,21 @@ struct host {
     result<bool> begin_with(const std::string& directory) {
         return here.bootstrap_if_new([&] { return open_published(posix_files{}, directory); });
     }
-    void submit(operation& asked, operation::kind what) noexcept {
+    void submit(operation& request, operation::kind what) noexcept {
         switch (what) {
-            case operation::kind::propose: here.propose(static_cast<proposal&>(asked)); break;
-            case operation::kind::read: here.read(asked); break;
+            case operation::kind::propose: here.propose(static_cast<proposal&>(request)); break;
+            case operation::kind::read: here.read(request); break;
             case operation::kind::change:
-                here.change_members(static_cast<membership_change&>(asked));
+                here.change_members(static_cast<membership_change&>(request));
                 break;
             case operation::kind::transfer:
-                here.transfer(static_cast<leadership_transfer&>(asked));
+                here.transfer(static_cast<leadership_transfer&>(request));
                 break;
             case operation::kind::snapshot:
-                here.snapshot_now(static_cast<snapshot_ticket&>(asked));
+                here.snapshot_now(static_cast<snapshot_ticket&>(request));
                 break;
-            case operation::kind::serving: here.when_serving(asked); break;
-            default: here.run(asked); break;
+            case operation::kind::serving: here.when_serving(request); break;
+            default: here.run(request); break;
         }
     }
     const void* machine() noexcept {

@@ -29,7 +29,7 @@ class resolver {
 public:
     struct answer {
         u64 key = 0;
-        std::string asked;                  // the address with the name
+        std::string address;                // as it was given, with the name
         std::vector<socket_address> found;  // none: why
         error why;
         answer* next = nullptr;
@@ -79,7 +79,7 @@ inline result<void> resolver::ask(u64 key, const std::string& address) noexcept 
     }
     if (shared_->users.load(std::memory_order_relaxed) > questions_max)
         return error{errc::busy, 0, "io/resolver.ask: earlier names are still looked up"};
-    auto asked = std::make_unique<question>(
+    auto lookup = std::make_unique<question>(
         question{shared_, hosts_, std::make_unique<answer>(answer{key, address, {}, {}, nullptr})});
     shared_->users.fetch_add(1, std::memory_order_relaxed);
     pthread_attr_t alone;
@@ -89,32 +89,32 @@ inline result<void> resolver::ask(u64 key, const std::string& address) noexcept 
     ::sigfillset(&all);
     ::pthread_sigmask(SIG_SETMASK, &all, &before);  // signals are for the host's own threads
     pthread_t id{};
-    const int failure = ::pthread_create(&id, &alone, &resolver::run, asked.get());
+    const int failure = ::pthread_create(&id, &alone, &resolver::run, lookup.get());
     ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
     ::pthread_attr_destroy(&alone);
     if (failure != 0) {
         leave(shared_);
         return error{errc::busy, failure, "io/thread.start"};
     }
-    (void)asked.release();  // the thread's
+    (void)lookup.release();  // the thread's
     return {};
 }
 
 inline void* resolver::run(void* with) noexcept {
-    const std::unique_ptr<question> asked(static_cast<question*>(with));
-    answer& made = *asked->into;
-    auto found = addresses_of(made.asked, asked->hosts);
+    const std::unique_ptr<question> lookup(static_cast<question*>(with));
+    answer& made = *lookup->into;
+    auto found = addresses_of(made.address, lookup->hosts);
     if (found) {
         made.found = *std::move(found);
     } else {
         made.why = found.why();
     }
-    shared_state& to = *asked->to;
+    shared_state& to = *lookup->to;
     made.next = to.answers.load(std::memory_order_relaxed);
     while (!to.answers.compare_exchange_weak(made.next, &made, std::memory_order_release,
                                              std::memory_order_relaxed)) {
     }
-    (void)asked->into.release();  // in the list
+    (void)lookup->into.release();  // in the list
     to.wakes.wake();
     leave(&to);
     return nullptr;

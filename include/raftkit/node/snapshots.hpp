@@ -70,11 +70,11 @@ public:
     void give_back() noexcept;
 
     // ---- requests and effects ----
-    void request(snapshot_ticket& asked);
+    void request(snapshot_ticket& waiter);
     void cancel_asked();
     void give_up(error why) { coordinator_.give_up(why, actions_); }
     void effect(snapshot_effect& what);
-    void want(node_id from, const snapshot_want& asked);
+    void want(node_id from, const snapshot_want& wanted);
     void piece(node_id from, const snapshot_piece& got);
     void heard_done(node_id from, const snapshot_done& done);
     void peer_changed(node_id peer, bool reachable);

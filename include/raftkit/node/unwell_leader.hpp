@@ -57,7 +57,7 @@ private:
 
     index_t others_have_, had_;  // committed and stable `since_`; 0: everything was stored here
     instant since_{};
-    bool asked_ = false;  // somebody was asked to take over, for the disk
+    bool transfer_begun_ = false;  // somebody was asked to take over, for the disk
     patience slow_;
 
     u64 wanted_bytes_ = 0;  // the least that there was no room for; 0: nothing was refused
@@ -74,7 +74,7 @@ template <class HasRoom>
 void unwell_leader<Parts>::advance(HasRoom&& has_room) noexcept {
     if (!parts_.core->leads() || parts_.closing) return;
     const core::status& now = parts_.core->status();
-    if (!now.transfer_target && !asked_) why_ = {};  // nobody took over
+    if (!now.transfer_target && !transfer_begun_) why_ = {};  // nobody took over
     mind_disk(now);
     if (wanted_bytes_ == 0 || parts_.now < look_at_) return;
     look_at_ = parts_.now + parts_.options.heartbeat_interval;
@@ -91,18 +91,18 @@ void unwell_leader<Parts>::mind_disk(const core::status& now) noexcept {
         others_have_ = now.commit > now.stable ? now.commit : index_t{};
         had_ = now.stable;
         since_ = parts_.now;
-        asked_ = false;
+        transfer_begun_ = false;
         return;
     }
     if (parts_.now < since_ + parts_.options.election_timeout_min || now.transfer_target) return;
     const error why{errc::timed_out, 0, "node: the others store faster than this node's log"};
-    if (asked_) {
+    if (transfer_begun_) {
         why_ = why;
         return parts_.core->step_aside();
     }
     // A disk that is merely slow may be slow everywhere soon; one that hangs can't wait.
     if (had_ != now.stable && parts_.now < slow_.until) return;
-    asked_ = true;
+    transfer_begun_ = true;
     if (parts_.now > slow_.until + slow_.last) slow_.end();  // it was well for as long as it waited
     slow_.begin(parts_.now, parts_.options.election_timeout_max * 10, minutes(10));
     hand_over({}, why);
@@ -162,7 +162,7 @@ error unwell_leader<Parts>::role_changed(const role_change& now) {
     }
     if (now.role == role_kind::leader) {
         others_have_ = {};
-        asked_ = false;
+        transfer_begun_ = false;
         wanted_bytes_ = 0;
         why_ = {};
     }

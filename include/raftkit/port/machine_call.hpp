@@ -28,7 +28,7 @@ struct machine_call {
     index_t replied{};        // of several the last one that had its reply; 0: none
 };
 
-// The state behind an entry, and not the entry itself.
+// The state after an entry, and not the entry itself.
 constexpr machine_call call_at(index_t state, const char* name, const char* advice) noexcept {
     return {name, advice, state, state, 0, {}};
 }
@@ -55,7 +55,7 @@ inline constexpr const char* commit = "Make ready before what can fail: this mus
 inline constexpr const char* memory =
     "If memory was short, give this process more and start it again. Otherwise: ";
 inline constexpr const char* machine =
-    "If this computer is to blame, mend that and start it again. Otherwise: ";
+    "If this computer is to blame, repair it and start it again. Otherwise: ";
 
 }  // namespace advice
 
@@ -76,7 +76,7 @@ struct last_words {
                               number(in.first.value), number(in.last.value), number(in.bytes));
             if (in.replied) {
                 std::snprintf(at + size, sizeof at - static_cast<std::size_t>(size),
-                              ", behind the reply to %llu", number(in.replied.value));
+                              ", after the reply to %llu", number(in.replied.value));
             }
         }
         std::snprintf(text, sizeof text, "raftkit: the state machine's %s %s%s: %.200s. %s%s",

@@ -185,9 +185,9 @@ result<void> archive_writer<Store>::begin(const run_view& entries) noexcept {
     piece_.id = {{entries.first, entries.term},
                  archived_log_nonce | directory_ << archived_log::attempt_bits | attempt};
     piece_.last = {entries.first.previous(), entries.term};
-    snapshot_manifest asked;
-    asked.meta.id = piece_.id;
-    result<typename Store::writer> made = into_->create(asked);
+    snapshot_manifest manifest;
+    manifest.meta.id = piece_.id;
+    result<typename Store::writer> made = into_->create(manifest);
     if (!made) return made.why();
     writer_.emplace(std::move(*made));
     section_meta records;

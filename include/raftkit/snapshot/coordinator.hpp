@@ -58,7 +58,7 @@ public:
     void applied(index_t upto) noexcept { applied_ = std::max(applied_, upto); }
     void reconfigure(const snapshot_options& options) noexcept { options_ = options; }
 
-    void request(snapshot_ticket& asked, instant now, snapshot_actions& out);
+    void request(snapshot_ticket& waiter, instant now, snapshot_actions& out);
     // The sender: some peers need a snapshot at or above `at_least`; one save serves all of them.
     void wanted_by_peers(index_t at_least, instant now, snapshot_actions& out);
     bool asks_trigger(instant now) const noexcept;
@@ -95,7 +95,7 @@ public:
             held_alone);
     }
 
-    void cancel(snapshot_ticket& asked, snapshot_actions& out);
+    void cancel(snapshot_ticket& waiter, snapshot_actions& out);
     // What waits for a capture that will never come.
     void give_up(error why, snapshot_actions& out) { finish_all(waiting_, why, out); }
     // Intake stops. A running save goes on, and one may still be begun by due(), until `deadline`.
@@ -133,8 +133,8 @@ private:
     identity who_;
     kept_snapshots kept_;
     index_t applied_;
-    index_t begun_at_;    // what was applied when the last attempt began
-    index_t in_vain_at_;  // the same, of the last one whose image had nothing new
+    index_t begun_at_;        // what was applied when the last attempt began
+    index_t nothing_new_at_;  // the same, of the last one whose image had nothing new
     bool serving_ = false, closing_ = false;
     bool last_begun_ = false;  // the last save, one while closing
     instant close_at_ = never;

@@ -56,16 +56,16 @@ public:
     void reconfigure(const snapshot_options& options) noexcept { options_ = options; }
     // False: no stored snapshot is new enough. The coordinator is to save one, and look_again()
     // tells that it ended.
-    [[nodiscard]] bool ship(const ship_snapshot& asked, term_t term, const kept_snapshots& kept,
+    [[nodiscard]] bool ship(const ship_snapshot& shipment, term_t term, const kept_snapshots& kept,
                             instant now, snapshot_actions& out);
     void cancel(node_id to, snapshot_actions& out);
     void cancel_all(snapshot_actions& out);
     // A save that was wanted here ended, well or not.
     void look_again(const kept_snapshots& kept, instant now, snapshot_actions& out);
-    void want(node_id from, const snapshot_want& asked, const kept_snapshots& kept, instant now,
+    void want(node_id from, const snapshot_want& request, const kept_snapshots& kept, instant now,
               snapshot_actions& out);
     // Not at the leader.
-    void serve(node_id from, const snapshot_want& asked, const kept_snapshots& kept, instant now,
+    void serve(node_id from, const snapshot_want& request, const kept_snapshots& kept, instant now,
                snapshot_actions& out);
     // snapshot_done{installing}: it asks for nothing, but lives. Only steps renew its lease: what
     // hangs must not hold our disk for ever.
@@ -138,7 +138,7 @@ private:
     void start_queued(instant now, snapshot_actions& out);
     void opened(transfer& one, instant now, snapshot_actions& out);
     void offer(transfer& one, u32 credit, instant now, snapshot_actions& out);
-    static std::optional<part> part_of(const transfer& one, const snapshot_want& asked) noexcept;
+    static std::optional<part> part_of(const transfer& one, const snapshot_want& request) noexcept;
     void ask(transfer& one, part what);
     void start_reads(snapshot_actions& out);
     void deliver(transfer& one, snapshot_actions& out);

@@ -25,7 +25,7 @@ log_id at(u64 index) { return {{index}, {2}}; }
 
 }  // namespace
 
-TEST_CASE("a durable machine behind its snapshot or behind its log is restored") {
+TEST_CASE("a durable machine that ends before its snapshot or its log is restored") {
     // Unless plan_start() finds that the log has what it lacks.
     // Known bug 48: it would silently skip what lies between.
     for (const u64 applied : {0U, 10U, 33U, 49U}) {
@@ -51,7 +51,7 @@ TEST_CASE("a durable machine at or above its snapshot goes on from what it appli
 }
 
 TEST_CASE(
-    "a durable machine behind a snapshot of its own goes on from the log, if that reaches it") {
+    "a durable machine older than its own snapshot goes on from the log, if that reaches it") {
     for (const auto origin : {snapshot_origin::captured, snapshot_origin::installed}) {
         snapshot_manifest saved = saved_at(50);
         saved.meta.origin = origin;

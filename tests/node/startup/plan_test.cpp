@@ -70,7 +70,7 @@ TEST_CASE("an interrupted install stays one until the log's reset is durable") {
     CHECK(c.run_until([&] { return !c.at(slow).shelf.exists(marker); }, milliseconds(50)));
 }
 
-TEST_CASE("an interrupted install that rotted is set aside: the log was not given up for it") {
+TEST_CASE("an interrupted install that is corrupt is set aside: the log was not given up for it") {
     for (const bool with_own : {true, false}) {  // an older snapshot, or the whole log
         CAPTURE(with_own);
         shelf_trio c;
@@ -94,7 +94,7 @@ TEST_CASE("an interrupted install that rotted is set aside: the log was not give
     }
 }
 
-TEST_CASE("without another plan a rotten install is refused, named, and nothing is changed") {
+TEST_CASE("without another plan a corrupt install is refused, named, and nothing is changed") {
     shelf_trio c;
     const u64 slow = crashed_in_an_install(c, true);
     // What was told here is committed beyond the log: only the install explains it.
@@ -115,7 +115,7 @@ TEST_CASE("without another plan a rotten install is refused, named, and nothing 
     }
 }
 
-TEST_CASE("a rotten install that nothing can take the place of is told once, and comes again") {
+TEST_CASE("a corrupt install that nothing can replace is reported once, and comes again") {
     // rule R6
     shelf_trio c;
     const u64 slow = crashed_in_an_install(c, true);

@@ -63,7 +63,7 @@ struct durable_bench {
 };
 using lone_durable = durable_bench<plain_storage, memory_snapshots>;
 
-// Its log is damaged behind its last entry; a repair leaves a fence.
+// Its log is damaged after its last entry; a repair leaves a fence.
 class damaged_storage : public plain_storage {
 public:
     explicit damaged_storage(plain_disk& disk) : plain_storage(disk), disk_(&disk) {}
@@ -123,7 +123,7 @@ TEST_CASE("a machine of another term than its log or its snapshot is damage") {
     CHECK(refused(judged(seen, 3, 2), 3, 3));
     CHECK(refused(judged(seen, 3, 3), 3, 3));  // above the hard state's
     CHECK(refused(judged(with_snapshot(log_of(0, 5, 3), 9, 3, true), 9, 2), 9, 9));
-    // What lies behind the base is replaced by the snapshot: nothing to compare.
+    // What lies before the base is replaced by the snapshot: nothing to compare.
     CHECK(judged(with_snapshot(log_of(3, 5, 2), 4, 2, false), 2, 1).action ==
           core::start_action::keep_log);
     CHECK(judged(log_of(0, 5, 2), 0, 0).action == core::start_action::replay);

@@ -22,7 +22,7 @@ using listing = std::map<u64, std::vector<std::byte>>;  // index -> all of its b
 
 using promise = store_crash::promise_of<listing>;
 
-// Puts the sections of a chain one behind the other: what the machine would give, for these tests.
+// Puts the sections of a chain one after the other: what the machine would give, for these tests.
 struct joined {
     template <class Reader>
     class image {

@@ -115,7 +115,7 @@ TEST_CASE("a program with another codec begins again, and starts") {
     CHECK(go_on(plain, 9) == chunks);
 }
 
-TEST_CASE("what is suspended and rotted comes again") {
+TEST_CASE("what is suspended and corrupt comes again") {
     testing::sim_disk disk(1);
     auto store = opened<sealed>(disk);
     (void)go_on(store, 9, 10);

@@ -187,7 +187,7 @@ TEST_CASE("a start removes an install that is not newer than what is stored") {
     }
 }
 
-TEST_CASE("a staged frame that rotted is fetched again, alone") {
+TEST_CASE("a staged frame that is corrupt is fetched again, alone") {
     testing::sim_disk disk(1);
     store made = opened(disk);
     u64 written = 0;
@@ -276,7 +276,7 @@ TEST_CASE("an install that is cut off at any two calls is finished by the third 
 
 // fsyncgate: the pages of a failed sync are read as if all were well, and later syncs skip them.
 // The process dies before it can remove anything.
-TEST_CASE("an install that goes on behind a failed sync is durable when it is published") {
+TEST_CASE("an install that goes on after a failed sync is durable when it is published") {
     const auto life = [](testing::sim_disk& disk, u64& written) {
         store made("snap", disk.files());
         return made.recover(conform::store_owner) && install(made, 9, written);

@@ -257,7 +257,7 @@ inline constexpr placed_phrase placed_phrases[] = {
     {"a peer takes entries more slowly", {"a member takes entries more slowly than they come"}},
     {"apply",
      {"the state machine failed to execute a command",
-      "All members may meet the same: mend the machine before they go on"}},
+      "All members may meet the same: repair the machine before they go on"}},
 
     {"core.change_members: barrier",
      {"the leader is new and can't change the members yet", "Try again in a moment"}},
@@ -315,7 +315,7 @@ inline constexpr placed_phrase placed_phrases[] = {
       "Nothing is lost: make room there, or lower snapshot_free_min"}},
 };
 
-// Parts of the kit: what stands behind one of these and a colon is said in words.
+// Parts of the kit: what stands after one of these and a colon is said in words.
 inline constexpr std::string_view kit_places[] = {"archive",
                                                   "bootstrap_from",
                                                   "capture",

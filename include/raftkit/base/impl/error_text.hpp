@@ -40,20 +40,20 @@ public:
         }
         bool words = false;
         const bool memory = why_.code == errc::busy || why_.code == errc::no_space;
-        phrase said = phrase_of(why_.code, number_in(why_) != 0);
+        phrase wording = phrase_of(why_.code, number_in(why_) != 0);
         if (known != nullptr) {
-            said = *known;
+            wording = *known;
         } else if (memory && where.find(" memory") != where.npos) {
-            said = {"there is no memory left", "Give this program more, or let it hold less"};
+            wording = {"there is no memory left", "Give this program more, or let it hold less"};
         } else {
             words = true;
         }
-        add(said.what);
-        if (*said.what == '\0') text_ = where;
+        add(wording.what);
+        if (*wording.what == '\0') text_ = where;
         if (words) add_words(where);
         // That somebody else has it is said in better words than the system's.
         if (why_.os != 0 && why_.os != EAGAIN) text_.append(": ").append(std::strerror(why_.os));
-        const char* remedy = said.remedy;
+        const char* remedy = wording.remedy;
         if (*remedy == '\0') remedy = remedy_of(why_.os, where.starts_with("io/socket"));
         if (*remedy != '\0') text_ += ". ";
         add(remedy);

@@ -9,7 +9,7 @@
 //
 // Entries are read back from the log, so that a crash leaves no gap: the next life asks the archive
 // where it ends. A node that closes hands over the rest first. What is not there yet stays in the
-// log, up to `snapshot_hold_bytes_max`; beyond that the archive has a gap, and a snapshot behind
+// log, up to `snapshot_hold_bytes_max`; beyond that the archive has a gap, and a snapshot after
 // it. An archive holds the log of one data directory: another one may be the beginning of another
 // history (`foreign`).
 
@@ -104,10 +104,10 @@ public:
         if (stepped()) node.log_archived();
         return true;
     }
-    bool owns(request_id asked) const noexcept { return (asked.value & mine) != 0; }
+    bool owns(request_id request) const noexcept { return (request.value & mine) != 0; }
     void loaded(raftkit::loaded& read) noexcept;
     // What is committed by now is handed over first, and a state if there is none to begin from, as
-    // far as it can be until then: behind a last save, which has the same thread. A call that is
+    // far as it can be until then: after a last save, which has the same thread. A call that is
     // under way is waited for. May be called again.
     void close(instant until) noexcept;
     // Requires: close() was called.
@@ -144,11 +144,11 @@ private:
     instant close_at_ = never;  // not closing
     bool lets_save_ = false;    // closing: a save comes first
     index_t last_;              // closing: up to there
-    request_id asked_{mine};
-    index_t from_, goal_;       // what is being archived
-    index_t state_at_;          // the newest snapshot that is there
-    u64 behind_state_ = 0;      // bytes of log since
-    bool needs_state_ = false;  // there is a gap
+    request_id last_request_{mine};
+    index_t from_, goal_;        // what is being archived
+    index_t state_at_;           // the newest snapshot that is there
+    u64 bytes_after_state_ = 0;  // of log
+    bool needs_state_ = false;   // there is a gap
     bool copying_ = false, copied_last_ = false;
 };
 
@@ -194,14 +194,14 @@ bool log_archiver<Parts>::wants_copy(const kept_snapshots& kept) noexcept {
     const kept_snapshots::entry* newest = kept.newest();
     if (newest == nullptr || newest->leaving || !*parts_.archived) return false;
     const snapshot_meta& state = newest->manifest.meta;
-    const bool wanted = needs_state_ || (behind_state_ >= state.bytes && !closing());
+    const bool wanted = needs_state_ || (bytes_after_state_ >= state.bytes && !closing());
     if (state.id.at.index <= state_at_ || !wanted) return false;
-    // A log that was cut at the machine has left this one behind: it would close no gap.
+    // A log that was cut at the machine begins after this one: it would close no gap.
     if (detail::cuts_log(parts_.machine) && state.id.at.index.next() < parts_.core->status().first)
         return false;
     job_->state = state.id;
     needs_state_ = false;
-    behind_state_ = 0;
+    bytes_after_state_ = 0;
     return true;
 }
 
@@ -232,8 +232,8 @@ bool log_archiver<Parts>::advance(const coordinator& saves) noexcept {
             break;
         case step::load:
             loading_ = true;
-            ++asked_.value;
-            parts_.storage.load({asked_, from_, goal_, load_bytes});
+            ++last_request_.value;
+            parts_.storage.load({last_request_, from_, goal_, load_bytes});
             return true;
         case step::append: run(command::append); break;
         case step::seal: run(command::seal); break;
@@ -301,7 +301,7 @@ bool log_archiver<Parts>::stepped() noexcept {
     switch (job_->command) {
         case command::open:
             state_at_ = job_->state_at;
-            behind_state_ = job_->behind_state;
+            bytes_after_state_ = job_->bytes_after_state;
             needs_state_ = job_->gap;
             from_ = job_->reached.next();
             next_ = step::rest;
@@ -312,7 +312,7 @@ bool log_archiver<Parts>::stepped() noexcept {
             return false;
         }
         case command::seal:
-            behind_state_ += job_->piece_bytes;
+            bytes_after_state_ += job_->piece_bytes;
             next_ = from_ <= goal_ ? step::load : step::rest;
             rest_until_ = parts_.now + numbers().every;
             parts_.tell(log_archived{job_->reached, job_->piece_bytes, {}});

@@ -36,16 +36,16 @@ struct replace_job : work_job {
           machine(&into),
           piece_bytes(piece),
           first_step(&begin_trial) {
-        first_step.home = this;
+        first_step.job = this;
     }
 
     // Apply context: only there the machine may be asked.
     struct machine_step : operation {
         using operation::operation;
-        replace_job* home = nullptr;
+        replace_job* job = nullptr;
     };
     static void begin_trial(operation& self, error, byte_span) noexcept {
-        replace_job& job = *static_cast<machine_step&>(self).home;
+        replace_job& job = *static_cast<machine_step&>(self).job;
         result<restore_writer_of<Machine>> made = job.machine->restore(job.manifest.meta);
         job.status = made.why();
         if (made) job.trial.emplace(std::move(*made));
@@ -129,7 +129,7 @@ public:
 
     // Requires: the operation is counted. Both stay with the caller until it has finished.
     template <class Reader>
-    void begin(Reader& snapshot, operation& asked);
+    void begin(Reader& snapshot, operation& request);
     template <class Node>
     void advance(Node& node) {
         advance([&node](byte_span part) { return node.propose_part(part); }, node.proposals());
@@ -171,8 +171,8 @@ private:
 
     Parts& parts_;
     std::unique_ptr<job_t, void (*)(job_t*) noexcept> job_{nullptr, nullptr};
-    operation* asked_ = nullptr;  // null: it has ended
-    term_t term_;                 // of `begin`; 0: nothing is in the log
+    operation* request_ = nullptr;  // null: it has ended
+    term_t term_;                   // of `begin`; 0: nothing is in the log
     std::array<index_t, window> proposed_{};
     u32 pieces_ = 0;
     bool waits_ = false;  // for the machine
@@ -197,14 +197,14 @@ error state_replacer<Parts>::refuses(const snapshot_manifest& whole) const noexc
 
 template <class Parts>
 template <class Reader>
-void state_replacer<Parts>::begin(Reader& snapshot, operation& asked) {
+void state_replacer<Parts>::begin(Reader& snapshot, operation& request) {
     using job_from = replace_job_from<machine, Reader>;
-    if (const error why = refuses(snapshot.manifest())) return parts_.end(asked, why);
+    if (const error why = refuses(snapshot.manifest())) return parts_.end(request, why);
     const u32 piece = std::min(parts_.options.snapshot_chunk_bytes,
                                parts_.options.command_bytes_max - replacement_header_bytes);
     job_ = {new job_from(snapshot, parts_.machine, piece, parts_.port()),
             [](job_t* gone) noexcept { delete static_cast<job_from*>(gone); }};
-    asked_ = &asked;
+    request_ = &request;
     term_ = {};
     proposed_ = {};
     pieces_ = 0;
@@ -218,9 +218,9 @@ void state_replacer<Parts>::begin(Reader& snapshot, operation& asked) {
 template <class Parts>
 error state_replacer<Parts>::interrupted() const noexcept {
     if (parts_.closing) return {errc::stopped, 0, "replace_state: the node closes"};
-    if (asked_->cancel_asked.load(std::memory_order_relaxed))
+    if (request_->cancel_asked.load(std::memory_order_relaxed))
         return {errc::cancelled, 0, "replace_state"};
-    if (asked_->deadline <= parts_.now) return {errc::timed_out, 0, "replace_state"};
+    if (request_->deadline <= parts_.now) return {errc::timed_out, 0, "replace_state"};
     const core::status& now = parts_.core->status();
     if (parts_.core->leads() && (!term_ || term_ == now.term)) return {};
     return {errc::not_leader, 0, "replace_state: leadership lost", now.leader.value};
@@ -230,7 +230,7 @@ template <class Parts>
 template <class Propose>
 void state_replacer<Parts>::advance(Propose&& propose, pending& waits) {
     if (!job_) return;
-    if (asked_ == nullptr) return end({}, propose);  // the log had no room to say so
+    if (request_ == nullptr) return end({}, propose);  // the log had no room to say so
     if (!why_) why_ = !job_->running && job_->status ? job_->status : interrupted();
     if (why_) job_->cancel();
     if (job_->running) return;
@@ -263,7 +263,7 @@ void state_replacer<Parts>::go_on(Propose&& propose, pending& waits) {
     }
     const result<log_id> at = say(replace_step::commit, propose);
     if (!at) return put_off(at.why(), propose);
-    waits.add(*at, *std::exchange(asked_, nullptr));
+    waits.add(*at, *std::exchange(request_, nullptr));
     job_.reset();
 }
 
@@ -280,7 +280,7 @@ void state_replacer<Parts>::put_off(error why, Propose&& propose) {
 template <class Parts>
 template <class Propose>
 void state_replacer<Parts>::end(error why, Propose&& propose) {
-    if (asked_ != nullptr) parts_.end(*std::exchange(asked_, nullptr), why);
+    if (request_ != nullptr) parts_.end(*std::exchange(request_, nullptr), why);
     const bool leads = parts_.core->leads() && parts_.core->status().term == term_;
     if (leads && !parts_.closing) {
         const result<log_id> at = say(replace_step::abandon, propose);
@@ -309,7 +309,7 @@ result<log_id> state_replacer<Parts>::say(replace_step step, Propose&& propose) 
 template <class Parts>
 instant state_replacer<Parts>::deadline() const noexcept {
     if (!job_) return never;
-    const instant patience = asked_ != nullptr ? asked_->deadline : never;
+    const instant patience = request_ != nullptr ? request_->deadline : never;
     return job_->running || waits_ ? patience : earliest(resume_at_, patience);
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // Has the log read again what it does not write any more, as snapshots are read again: once a
-// `snapshot_scrub_interval`, as a job on the work executor, a bounded part a step, each behind the
-// throttle. For storages with `scrub()` (storage/wal/scrub.hpp); others are left alone.
+// `snapshot_scrub_interval`, as a job on the work executor, a bounded part a step, each admitted by
+// the throttle. For storages with `scrub()` (storage/wal/scrub.hpp); others are left alone.
 //
 //   advance() --interval, or a load that failed--> step, step, ... --> rest
 //                                                    +-> stepped(): what is damaged
@@ -24,8 +24,8 @@ public:
     void every(duration interval) noexcept {
         if (possible) schedule_.every(interval, parts_.now);
     }
-    // Somebody ran into damage: what there is, is looked for now. Once an interval, for he asks
-    // again until the log begins behind it.
+    // Somebody ran into damage: what there is, is looked for now. Once an interval, for it asks
+    // again until the log begins after it.
     void at_once() noexcept {
         const duration interval = parts_.options.snapshot_scrub_interval;
         if (!possible || interval.ns == 0 || parts_.now < at_once_again_) return;
@@ -49,7 +49,7 @@ public:
         if (job != &job_) return false;
         job_.running = false;
         resume_at_ = parts_.admitted(bulk_use::scrub, job_.bytes);
-        // A failing disk is told, and looked at again in the next cycle.
+        // A failing disk is reported, and looked at again in the next cycle.
         if (job_.status) parts_.tell(snapshot_failed{bulk_use::scrub, {}, job_.status});
         if (job_.done) {
             job_.reader.reset();

@@ -32,8 +32,8 @@ void snapshot_manager<Parts>::ask_compaction(snapshot_actions::compaction by) {
     const index_t by_policy = parts_.policies.compaction.keep_from(now);
     index_t wanted = by.policy ? by_policy : index_t{};
     if (by.trailing != snapshot_ticket::by_policy) {
-        const compaction::trailing asked{by.trailing, compaction::trailing::unlimited};
-        wanted = std::max(wanted, asked.keep_from(now));
+        const compaction::trailing trailing{by.trailing, compaction::trailing::unlimited};
+        wanted = std::max(wanted, trailing.keep_from(now));
     }
     // A durable machine starts from its last command, also if barriers follow it in the snapshot.
     if (last_command_) wanted = std::min(wanted, last_command_.next());
@@ -173,7 +173,7 @@ void snapshot_manager<Parts>::note_damage(const store_outcome& seen) {
     save_anew_ |= gone == nullptr || !gone->manifest.meta.installing;
 }
 
-// A failing disk is told, and looked at again in the next cycle.
+// A failing disk is reported, and looked at again in the next cycle.
 template <class Parts>
 void snapshot_manager<Parts>::scrubbed() {
     scrubber_.stepped(actions_);

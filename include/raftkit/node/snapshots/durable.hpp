@@ -30,7 +30,7 @@ void snapshot_manager<Parts>::set_mark() {
     actions_.next.compact.ask();
 }
 
-// `bounds` holds the log for transfers as it does behind a snapshot. Kept snapshots hold none: no
+// `bounds` holds the log for transfers as it does after a snapshot. Kept snapshots hold none: no
 // newer ones may ever come.
 template <class Parts>
 void snapshot_manager<Parts>::cut_at_machine(index_t wanted, log_bounds bounds) {

@@ -85,15 +85,15 @@ void snapshot_manager<Parts>::on(order::report_accept_failed& what) {
     if (damaged || unreadable || what.why) {
         const error why{damaged ? errc::corrupt : errc::restore_failed, 0, "receiver"};
         const snapshot_move* one = progress_.find(bulk_use::receive);
-        snapshot_failed told{.use = unreadable ? bulk_use::restore : bulk_use::receive,
-                             .at = what.id.at,
-                             .why = what.why ? what.why : why,
-                             .peer = receiver_.from()};
+        snapshot_failed failure{.use = unreadable ? bulk_use::restore : bulk_use::receive,
+                                .at = what.id.at,
+                                .why = what.why ? what.why : why,
+                                .peer = receiver_.from()};
         if (one != nullptr && one->id == what.id) {
-            told.bytes = one->bytes;
-            told.bytes_total = one->bytes_total;
+            failure.bytes = one->bytes;
+            failure.bytes_total = one->bytes_total;
         }
-        parts_.tell(told);
+        parts_.tell(failure);
     }
     if (what.why.code == errc::no_space) {
         const node_options& numbers = parts_.options;
@@ -108,7 +108,7 @@ template <class Parts>
 void snapshot_manager<Parts>::install_ended(bool installed) {
     progress_.end(bulk_use::receive);
     if (!installing()) install_slot_.give();  // else another one takes its place
-    if (installed) save_anew_ = false;        // this one replaces what rotted as well
+    if (installed) save_anew_ = false;        // this one replaces a corrupt one as well
     coordinator_.install_ended(installed, parts_.now, actions_);
 }
 
@@ -251,7 +251,7 @@ void snapshot_manager<Parts>::restore_gone() {
     if (install_.restoring()) begin_restore(receiver_.offered());
 }
 
-// The leader is told, and offers it again, or another one. A machine that was overwritten waits for
+// The leader is notified, and offers it again, or another one. A machine that was overwritten waits for
 // that: until then nobody applies, captures or reads.
 template <class Parts>
 void snapshot_manager<Parts>::restore_failed(error how, std::string file) {

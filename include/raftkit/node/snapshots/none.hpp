@@ -36,7 +36,7 @@ public:
     void reconfigure() noexcept {}
     void cancel_asked() noexcept {}
     void give_up(error) noexcept {}
-    void request(snapshot_ticket& asked) noexcept { parts_.end(asked, {errc::no_snapshot}); }
+    void request(snapshot_ticket& waiter) noexcept { parts_.end(waiter, {errc::no_snapshot}); }
     void want(node_id, const snapshot_want&) noexcept {}
     void piece(node_id, const snapshot_piece&) noexcept {}
     void heard_done(node_id, const snapshot_done&) noexcept {}

@@ -9,8 +9,8 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 template <class Parts>
-void snapshot_manager<Parts>::request(snapshot_ticket& asked) {
-    coordinator_.request(asked, parts_.now, actions_);
+void snapshot_manager<Parts>::request(snapshot_ticket& waiter) {
+    coordinator_.request(waiter, parts_.now, actions_);
 }
 
 template <class Parts>
@@ -214,11 +214,11 @@ void snapshot_manager<Parts>::on(order::report_published& what) {
 
 template <class Parts>
 void snapshot_manager<Parts>::on(order::finish_ticket& what) {
-    snapshot_ticket& asked = *what.ticket;
-    const bool opens = asked.what == operation::kind::open_snapshot && asked.id.at.index;
-    if (what.status || !opens) return parts_.end(asked, what.status);
+    snapshot_ticket& waiter = *what.ticket;
+    const bool opens = waiter.what == operation::kind::open_snapshot && waiter.id.at.index;
+    if (what.status || !opens) return parts_.end(waiter, what.status);
     // Before retention is asked: calls to the store keep their order.
-    calls_.add({store_request::kind::open, asked.id, {}, &asked});
+    calls_.add({store_request::kind::open, waiter.id, {}, &waiter});
     if (work_job* next = calls_.start()) run(*next);
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// Peers that fell behind the log get a snapshot from here, and what follows it stays until they
+// Peers that need compacted entries get a snapshot from here, and what follows it stays until they
 // have it. Included by snapshots.hpp alone.
 
 #include <raftkit/node/snapshots.hpp>
@@ -63,12 +63,12 @@ void snapshot_manager<Parts>::watch_followers() {
 }
 
 template <class Parts>
-void snapshot_manager<Parts>::want(node_id from, const snapshot_want& asked) {
+void snapshot_manager<Parts>::want(node_id from, const snapshot_want& wanted) {
     const bool leads = parts_.core->status().role == role_kind::leader;
-    if (leads && parts_.core->admits(from, asked.term, asked.id))
-        sender_.want(from, asked, coordinator_.kept(), parts_.now, actions_);
-    if (!leads && !closing() && parts_.core->lets_fetch(from, asked.term))
-        sender_.serve(from, asked, coordinator_.kept(), parts_.now, actions_);
+    if (leads && parts_.core->admits(from, wanted.term, wanted.id))
+        sender_.want(from, wanted, coordinator_.kept(), parts_.now, actions_);
+    if (!leads && !closing() && parts_.core->lets_fetch(from, wanted.term))
+        sender_.serve(from, wanted, coordinator_.kept(), parts_.now, actions_);
 }
 
 template <class Parts>

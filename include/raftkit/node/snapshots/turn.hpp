@@ -285,7 +285,8 @@ void snapshot_manager<Parts>::run(work_job& job) {
 template <class Parts>
 void snapshot_manager<Parts>::start(work_job& job) {
     job.running = true;
-    job.gentle = detail::spares_log(parts_.policies.throttle) && parts_.log_busy() && !closing();
+    job.low_priority =
+        detail::spares_log(parts_.policies.throttle) && parts_.log_busy() && !closing();
     parts_.policies.work_on.run(job);
 }
 

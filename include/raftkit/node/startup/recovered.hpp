@@ -35,7 +35,7 @@ inline core::recovered gather(const recovered_log& log,
     seen.term_runs = log.term_runs;
     seen.members = log.members;
     if (!listing.empty()) seen.snapshot = listing.front().meta;
-    // A machine that is durable by itself skips the restore if it is not behind the log's first
+    // A machine that is durable by itself skips the restore unless it ends before the log's first
     // entry.
     if (durable_machine && seen.snapshot && durable_machine->index >= seen.base.at.index &&
         durable_machine->index >= seen.snapshot->id.at.index) {
@@ -58,7 +58,7 @@ inline bool superseded(const recovered_log& log, log_id applied) {
 // A machine that is durable by itself is a third witness of the log: what it
 // applied was committed and durable in the log, so the log must reach as far and agree there. Only
 // an install whose log is not reset yet is ahead of its log by rights, and no further than its
-// snapshot. Behind the log's base nothing can be compared, and the snapshot replaces it anyway.
+// snapshot. Before the log's base nothing can be compared, and the snapshot replaces it anyway.
 // Else new entries at or below its index would silently never be applied.
 inline core::start_plan judge_machine(const core::recovered& seen, const core::start_plan& plan,
                                       log_id durable) noexcept {
@@ -111,7 +111,7 @@ inline core::start_plan plan_start(core::recovered& seen, const found_machine& m
             "it: put its newest files back, or start with corruption::repair to get the state "
             "from the leader";
     }
-    // A machine knows only its commands, so it is behind every snapshot that ends with a barrier.
+    // A machine knows only its commands, so it ends before every snapshot that ends with a barrier.
     // A snapshot from elsewhere is restored all the same: a crash may have interrupted that.
     if (plan.action == core::start_action::keep_log && log_goes_on &&
         seen.snapshot->origin == snapshot_origin::captured) {

@@ -8,7 +8,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 inline void coordinator::relisted(const std::vector<snapshot_manifest>& listing, instant now,
                                   snapshot_actions& out) {
-    in_vain_at_ = {};  // the snapshot that said as much may be gone
+    nothing_new_at_ = {};  // the snapshot that said as much may be gone
     kept_.adopt(listing, now);
     out.next.compact.ask();
 }

@@ -6,12 +6,12 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-inline void coordinator::request(snapshot_ticket& asked, instant now, snapshot_actions& out) {
+inline void coordinator::request(snapshot_ticket& waiter, instant now, snapshot_actions& out) {
     const auto refuse = [&](errc why, const char* where) {
-        out.add(order::finish_ticket{&asked, error{why, 0, where}});
+        out.add(order::finish_ticket{&waiter, error{why, 0, where}});
     };
-    asked.id = {};
-    asked.nothing_new = false;
+    waiter.id = {};
+    waiter.nothing_new = false;
     if (closing_) return refuse(errc::stopped, "snapshot_now: the node closes");
     if (!serving_) return refuse(errc::not_started, "snapshot_now: the node does not serve yet");
     // Past its point of no return an install replaces the very state that a save would capture.
@@ -19,7 +19,7 @@ inline void coordinator::request(snapshot_ticket& asked, instant now, snapshot_a
     if (phase_ != save_phase::idle && options_.snapshot_on_busy == on_busy::refuse) {
         return refuse(errc::busy, "snapshot_now: saving");
     }
-    waiting_.push_back(&asked);
+    waiting_.push_back(&waiter);
     pump(now, out);
 }
 
@@ -48,18 +48,18 @@ inline void coordinator::finish_all(tickets& list, error status, snapshot_action
     list.clear();
 }
 
-inline void coordinator::cancel(snapshot_ticket& asked, snapshot_actions& out) {
-    const auto same = [&](const snapshot_ticket* each) { return each == &asked; };
+inline void coordinator::cancel(snapshot_ticket& waiter, snapshot_actions& out) {
+    const auto same = [&](const snapshot_ticket* each) { return each == &waiter; };
     const std::size_t known = waiting_.erase_if(same) + sharing_.erase_if(same);
     if (known == 0) return;
-    out.add(order::finish_ticket{&asked, error{errc::cancelled, 0, "snapshot_now"}});
+    out.add(order::finish_ticket{&waiter, error{errc::cancelled, 0, "snapshot_now"}});
 }
 
 inline void coordinator::sweep(tickets& list, instant now, snapshot_actions& out) {
     list.erase_if([&](snapshot_ticket* each) {
-        const bool asked = each->cancel_asked.load(std::memory_order_relaxed);
-        if (!asked && each->deadline > now) return false;
-        const errc why = asked ? errc::cancelled : errc::timed_out;
+        const bool cancelled = each->cancel_asked.load(std::memory_order_relaxed);
+        if (!cancelled && each->deadline > now) return false;
+        const errc why = cancelled ? errc::cancelled : errc::timed_out;
         out.add(order::finish_ticket{each, error{why, 0, "snapshot_now"}});
         return true;
     });

@@ -34,7 +34,7 @@ inline bool coordinator::asks_trigger(instant now) const noexcept {
 inline void coordinator::due(const char* cause, instant now, snapshot_actions& out) {
     if (!asks_trigger(now) || applied_ <= newest()) return;
     // A trigger stays due after a barrier that no image shows: it would capture without a pause.
-    if (applied_ == in_vain_at_ && !closing_) return;
+    if (applied_ == nothing_new_at_ && !closing_) return;
     last_begun_ = closing_;
     begin(cause, out);
 }
@@ -110,7 +110,7 @@ inline void coordinator::captured(result<snapshot_basis> basis, i64 unix_ms, ins
     if (basis->at.index > applied_)
         return drop({errc::not_applied, 0, "image.at", basis->at.index.value});
     if (basis->at.index <= newest()) {  // an image of an earlier position: what is stored says more
-        in_vain_at_ = begun_at_;
+        nothing_new_at_ = begun_at_;
         answer_nothing_new(sharing_, out);
         return drop({});
     }

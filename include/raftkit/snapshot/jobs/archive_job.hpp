@@ -78,7 +78,7 @@ private:
         archive_contents all = contents_of(*listing);
         covered_ = take_covered(all.logs);
         reached = state_at = {};
-        behind_state = 0;
+        bytes_after_state = 0;
         if (!all.states.empty()) state_at = all.states.front().id.at.index;
         for (const archived_log& each : all.logs) {
             if (each.directory() != who.incarnation >> 16) {
@@ -86,7 +86,7 @@ private:
                         each.id.at.index.value};
             }
             reached = std::max(reached, each.last.index);
-            if (each.last.index > state_at) behind_state += each.bytes;
+            if (each.last.index > state_at) bytes_after_state += each.bytes;
         }
         gap = !plan_restore(all, reached);
         logs_ = std::move(all.logs);
@@ -137,11 +137,11 @@ private:
         if (!moved) return moved.why();
         bytes = *moved;
         if (!merge_->made()) return {};
-        const auto behind = [](const archived_log& a, const archived_log& b) {
+        const auto is_older = [](const archived_log& a, const archived_log& b) {
             return older(a.id, b.id);
         };
         const archived_log& made = *merge_->made();
-        logs_.insert(std::upper_bound(logs_.begin(), logs_.end(), made, behind), made);
+        logs_.insert(std::upper_bound(logs_.begin(), logs_.end(), made, is_older), made);
         covered_ = take_covered(logs_);
         merge_.reset();
         return {};

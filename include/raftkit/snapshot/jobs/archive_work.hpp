@@ -24,12 +24,12 @@ struct archive_work : work_job {
     snapshot_id state;         // copy, which is repeated until it is done
     u64 piece_bytes_max = 0;   // merge, which is repeated while it is
 
-    index_t reached;       // after open and seal: the last entry that is there
-    index_t state_at;      // after open: the newest state,
-    u64 behind_state = 0;  // the bytes of log behind it,
-    bool gap = false;      // and whether they lead to the last entry
-    u64 piece_bytes = 0;   // after append
-    bool crowded = false;  // after all of them: there is something to merge
+    index_t reached;            // after open and seal: the last entry that is there
+    index_t state_at;           // after open: the newest state,
+    u64 bytes_after_state = 0;  // the bytes of log after it,
+    bool gap = false;           // and whether they lead to the last entry
+    u64 piece_bytes = 0;        // after append
+    bool crowded = false;       // after all of them: there is something to merge
 
     bool holds_some = false;  // begun and not published; letting go of it may block
 };

@@ -18,11 +18,11 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 // decode_manifest has checked the manifest in itself; here it meets its offer and our bounds.
-inline error check_offer(const snapshot_meta& said, const snapshot_manifest& manifest,
+inline error check_offer(const snapshot_meta& offered, const snapshot_manifest& manifest,
                          u32 piece_bytes_max) noexcept {
     const snapshot_meta& meta = manifest.meta;
-    if (meta.id != said.id || meta.digest != said.digest || meta.bytes != said.bytes ||
-        meta.members != said.members) {
+    if (meta.id != offered.id || meta.digest != offered.digest || meta.bytes != offered.bytes ||
+        meta.members != offered.members) {
         return {errc::corrupt, 0, "receiver: the offer and its manifest differ"};
     }
     if (manifest.sections.empty()) return {errc::corrupt, 0, "receiver: no sections"};
@@ -117,7 +117,7 @@ private:
         copied = *moved;
         return {};
     }
-    // Behind the first gap of a copy nearly all of a snapshot came out of order.
+    // After the first gap of a copy nearly all of a snapshot came out of order.
     error publish() noexcept {
         reusing.close();
         if (const error why = recheck(); why || rechecked != 0) return why;

@@ -158,7 +158,8 @@ error save_job<Image, Store>::create() noexcept {
 template <class Image, class Store>
 error save_job<Image, Store>::pump() noexcept {
     if (const error why = find_room()) return why;
-    const u32 chunks = gentle ? 1 : chunks_per_step, most = gentle ? gentle_step_bytes : ~u32{0};
+    const u32 chunks = low_priority ? 1 : chunks_per_step;
+    const u32 most = low_priority ? gentle_step_bytes : ~u32{0};
     for (u32 count = 0; count < chunks && !pump_.ended(); ++count) {
         if (cancelled()) return {errc::cancelled, 0, "save_job"};
         if (pump_.at_section()) {

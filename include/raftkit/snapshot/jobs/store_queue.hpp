@@ -40,9 +40,9 @@ public:
     store_job(Store& store, completion_port to) noexcept
         : work_job(&run_job_step<store_job>, to, bulk_use::scrub), store_(&store) {}
 
-    void begin(store_request asked) {
+    void begin(store_request request) {
         outcome = {};
-        outcome.asked = std::move(asked);
+        outcome.asked = std::move(request);
         status = {};
         done = false;
     }
@@ -128,7 +128,7 @@ public:
     store_queue(Store& store, completion_port to) noexcept : job_(store, to) {}
     store_queue(store_queue&&) = delete;  // the executor holds a pointer to the job
 
-    void add(store_request asked) { waiting_.push_back(std::move(asked)); }
+    void add(store_request request) { waiting_.push_back(std::move(request)); }
     // The job, if it is free and something waits: hand it to the executor. Null otherwise.
     work_job* start() {
         if (job_.running || waiting_.empty()) return nullptr;

@@ -22,9 +22,10 @@ RAFTKIT_NAMESPACE_BEGIN
 struct work_job : operation {
     completion_port port;
     bulk_use use = bulk_use::save;
-    error status;          // why it ended; ok while it goes on
-    u64 bytes = 0;         // moved by the last step: the throttle is asked before the next one
-    bool gentle = false;   // little a step, for a log that is busy wants the disk between
+    error status;   // why it ended; ok while it goes on
+    u64 bytes = 0;  // moved by the last step: the throttle is asked before the next one
+    // Short steps, because a busy log needs the disk between them.
+    bool low_priority = false;
     bool running = false;  // raft context: between run and its event
     bool done = false;     // nothing is left to do, and everything it held is gone
 

@@ -47,12 +47,12 @@ void receiver<Store>::accept(const accept_snapshot& offered, index_t commit,
             break;
         case install_verdict::start: break;
     }
-    result<offered_snapshot> said = decode_offer(offered.manifest.bytes());
-    if (!said || check_offer(offered.meta, said->manifest, piece_bytes_max_))
+    result<offered_snapshot> decoded = decode_offer(offered.manifest.bytes());
+    if (!decoded || check_offer(offered.meta, decoded->manifest, piece_bytes_max_))
         return answer(install_status::corrupt);
-    if (const error why = readable_ == nullptr ? error{} : readable_(said->manifest))
+    if (const error why = readable_ == nullptr ? error{} : readable_(decoded->manifest))
         return answer(install_status::restore_failed, why);
-    begin(offered, std::move(*said), kept);
+    begin(offered, std::move(*decoded), kept);
 }
 
 template <class Store>

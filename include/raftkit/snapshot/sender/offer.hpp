@@ -31,20 +31,20 @@ bool sender<Store>::prepares() const noexcept {
 }
 
 template <class Store>
-bool sender<Store>::ship(const ship_snapshot& asked, term_t term, const kept_snapshots& kept,
+bool sender<Store>::ship(const ship_snapshot& shipment, term_t term, const kept_snapshots& kept,
                          instant now, snapshot_actions& out) {
-    if (transfer* runs = find(asked.to)) {
+    if (transfer* runs = find(shipment.to)) {
         // At most one a peer; what runs goes on if it is what is wanted.
         const bool chosen = runs->phase != phase_t::waiting;
-        const bool fits = !chosen || runs->id().at.index >= asked.at_least;
-        runs->at_least = std::max(runs->at_least, asked.at_least);
+        const bool fits = !chosen || runs->id().at.index >= shipment.at_least;
+        runs->at_least = std::max(runs->at_least, shipment.at_least);
         if (runs->term == term && fits) return true;
         end(*runs, out);
     }
     auto made = std::make_unique<transfer>(*store_, port_);
-    made->to = asked.to;
+    made->to = shipment.to;
     made->term = term;
-    made->at_least = asked.at_least;
+    made->at_least = shipment.at_least;
     const bool stored = choose(*made, kept);
     made->phase = stored ? phase_t::queued : phase_t::waiting;
     transfers_.push_back(std::move(made));

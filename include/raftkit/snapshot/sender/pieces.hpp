@@ -7,29 +7,29 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 template <class Store>
-void sender<Store>::want(node_id from, const snapshot_want& asked, const kept_snapshots& kept,
+void sender<Store>::want(node_id from, const snapshot_want& request, const kept_snapshots& kept,
                          instant now, snapshot_actions& out) {
     transfer* one = find(from);
-    if (one != nullptr && one->term == asked.term && one->id() != asked.id) {
-        one = turn_to(*one, asked.id, kept, now, out);
+    if (one != nullptr && one->term == request.term && one->id() != request.id) {
+        one = turn_to(*one, request.id, kept, now, out);
     }
     const bool ships = one != nullptr && (one->ships() || !one->credit);
-    if (!ships || one->id() != asked.id || one->term != asked.term) {
+    if (!ships || one->id() != request.id || one->term != request.term) {
         // It asks for something that is not on its way: told at once, it need not wait for its
         // timer.
         outgoing_bulk gone;
         gone.mail = {from, incarnation_,
-                     snapshot_piece{asked.term,
-                                    asked.id,
-                                    asked.section,
-                                    asked.offset,
+                     snapshot_piece{request.term,
+                                    request.id,
+                                    request.section,
+                                    request.offset,
                                     {},
                                     errc::not_found,
-                                    asked.digests}};
+                                    request.digests}};
         out.bulk.push_back(std::move(gone));
         return;
     }
-    const std::optional<part> wanted = part_of(*one, asked);
+    const std::optional<part> wanted = part_of(*one, request);
     if (!wanted) return;
     if (one->phase != phase_t::shipping) {
         // While its reader opens, what is asked for waits; the rest comes as credit.
@@ -45,38 +45,38 @@ void sender<Store>::want(node_id from, const snapshot_want& asked, const kept_sn
 }
 
 template <class Store>
-void sender<Store>::serve(node_id from, const snapshot_want& asked, const kept_snapshots& kept,
+void sender<Store>::serve(node_id from, const snapshot_want& request, const kept_snapshots& kept,
                           instant now, snapshot_actions& out) {
     transfer* one = find(from);
-    if (one != nullptr && (one->term != asked.term || one->id() != asked.id)) {
+    if (one != nullptr && (one->term != request.term || one->id() != request.id)) {
         end(*one, out);
         sweep();
         one = nullptr;
     }
-    const kept_snapshots::entry* held = kept.find(asked.id);
+    const kept_snapshots::entry* held = kept.find(request.id);
     // A witness is asked, too: its leader only knows that it has the snapshot.
     const bool serves = held != nullptr && !held->leaving && !detail::keeps_metadata_only(*store_);
     if (one == nullptr && serves) {
-        add(from, asked.term, held->manifest)->serves = true;
+        add(from, request.term, held->manifest)->serves = true;
         start_queued(now, out);
     }
-    want(from, asked, kept, now, out);
+    want(from, request, kept, now, out);
 }
 
 // None for what is not a part of the snapshot.
 template <class Store>
-auto sender<Store>::part_of(const transfer& one, const snapshot_want& asked) noexcept
+auto sender<Store>::part_of(const transfer& one, const snapshot_want& request) noexcept
     -> std::optional<part> {
-    const std::optional<transfer_chunk> place = one.chunks.find(asked.section, asked.offset);
+    const std::optional<transfer_chunk> place = one.chunks.find(request.section, request.offset);
     if (!place) return std::nullopt;
-    if (!asked.digests) {
-        if (asked.bytes != place->bytes) return std::nullopt;
+    if (!request.digests) {
+        if (request.bytes != place->bytes) return std::nullopt;
         return part{*place, 0};
     }
     const u64 chunk_bytes = one.chunks.chunk_bytes();
-    const u64 chunks = asked.bytes / chunk_bytes;
+    const u64 chunks = request.bytes / chunk_bytes;
     if (chunks == 0 || chunks > digests_at_once ||
-        chunks > one.chunks.count_in(asked.section) - asked.offset / chunk_bytes) {
+        chunks > one.chunks.count_in(request.section) - request.offset / chunk_bytes) {
         return std::nullopt;
     }
     return part{*place, chunks};

@@ -47,7 +47,7 @@ public:
     // Once, first. `incompatible`, and nothing is touched, if a newer version wrote one of the
     // snapshots.
     result<store_report> recover(const identity& who) noexcept;
-    result<writer> create(const snapshot_manifest& asked) noexcept;
+    result<writer> create(const snapshot_manifest& wanted) noexcept;
     result<reader> open(snapshot_id id) noexcept;
     result<std::vector<snapshot_manifest>> list() noexcept;
     result<void> remove(snapshot_id id) noexcept;

@@ -32,8 +32,8 @@ namespace detail {
 
 class frame_builder {
 public:
-    // `asked`: id, members, origin, and sections for a described one. chunk_bytes 0: the default.
-    static result<frame_builder> of(snapshot_manifest asked) noexcept;
+    // `wanted`: id, members, origin, and sections for a described one. chunk_bytes 0: the default.
+    static result<frame_builder> of(snapshot_manifest wanted) noexcept;
 
     bool described() const noexcept { return described_; }
     const snapshot_manifest& manifest() const noexcept { return manifest_; }
@@ -81,8 +81,8 @@ private:
         friend auto operator<=>(const frame_key&, const frame_key&) noexcept = default;
     };
 
-    explicit frame_builder(snapshot_manifest asked) noexcept
-        : manifest_(std::move(asked)),
+    explicit frame_builder(snapshot_manifest wanted) noexcept
+        : manifest_(std::move(wanted)),
           described_(!manifest_.sections.empty()),
           states_(manifest_.sections.size()) {}
 
@@ -109,24 +109,24 @@ private:
     u64 gathered_bytes_ = 0;
 };
 
-inline result<frame_builder> frame_builder::of(snapshot_manifest asked) noexcept {
-    if (!asked.meta.id.at.index)
+inline result<frame_builder> frame_builder::of(snapshot_manifest wanted) noexcept {
+    if (!wanted.meta.id.at.index)
         return error{errc::invalid_option, 0, "snapshot: an id without an index"};
-    if (asked.meta.format != snapshot_format) {
+    if (wanted.meta.format != snapshot_format) {
         return error{errc::incompatible, 0, "snapshot: another format of snapshots",
-                     asked.meta.format};
+                     wanted.meta.format};
     }
-    if (asked.chunk_bytes == 0) asked.chunk_bytes = stored_chunk_bytes;
-    if (asked.chunk_bytes > stored_chunk_bytes_max) {
-        return error{errc::too_large, 0, "snapshot: chunk_bytes above 64 MiB", asked.chunk_bytes};
+    if (wanted.chunk_bytes == 0) wanted.chunk_bytes = stored_chunk_bytes;
+    if (wanted.chunk_bytes > stored_chunk_bytes_max) {
+        return error{errc::too_large, 0, "snapshot: chunk_bytes above 64 MiB", wanted.chunk_bytes};
     }
-    asked = without_references(std::move(asked));
-    if (!asked.sections.empty()) {
-        if (const error why = check_manifest(asked)) return why;
-        if (encoded_bytes(asked) > manifest_bytes_max)
+    wanted = without_references(std::move(wanted));
+    if (!wanted.sections.empty()) {
+        if (const error why = check_manifest(wanted)) return why;
+        if (encoded_bytes(wanted) > manifest_bytes_max)
             return error{errc::too_large, 0, "snapshot: the manifest"};
     }
-    return frame_builder(std::move(asked));
+    return frame_builder(std::move(wanted));
 }
 
 inline result<void> frame_builder::begin_section(const section_meta& of, bool refers) noexcept {

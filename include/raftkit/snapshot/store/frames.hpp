@@ -50,20 +50,20 @@ inline std::optional<u64> take_number(std::string_view& from, u64 base) noexcept
     return value;
 }
 
-// The id that a name says behind `prefix`; none unless it is exactly as name_of() writes it.
+// The id that a name has after `prefix`; none unless it is exactly as name_of() writes it.
 inline std::optional<snapshot_id> id_in(std::string_view name, std::string_view prefix) {
     if (!name.starts_with(prefix)) return std::nullopt;
-    const std::string_view said = name.substr(prefix.size());
-    std::string_view rest = said;
+    const std::string_view id_text = name.substr(prefix.size());
+    std::string_view rest = id_text;
     const auto index = take_number(rest, 10), term = take_number(rest, 10),
                nonce = take_number(rest, 16);
     if (!index || !term || !nonce) return std::nullopt;
     const snapshot_id id{{{*index}, {*term}}, *nonce};
-    if (name_of(id) != said) return std::nullopt;
+    if (name_of(id) != id_text) return std::nullopt;
     return id;
 }
 
-// `digest`: as it stands behind the bytes.
+// `digest`: as it stands after the bytes.
 inline u32 frame_crc(snapshot_id id, u32 section, u64 frame, byte_span bytes,
                      byte_span digest) noexcept {
     std::array<std::byte, 36> where;

@@ -79,7 +79,7 @@ public:
     // Before a machine gets the entry.
     void entry(const lineage& who, const entry_view& next);
     // Requires: entry() has accepted a command there.
-    void reply(const lineage& who, index_t at, std::string_view said);
+    void reply(const lineage& who, index_t at, std::string_view bytes);
     void state(const lineage& who, index_t at, state_sample now);
 
 private:
@@ -134,16 +134,16 @@ inline void history::entry(const lineage& who, const entry_view& next) {
                std::string(sync_advice) + " Storage and Transport must not change entries.");
 }
 
-inline void history::reply(const lineage& who, index_t at, std::string_view said) {
+inline void history::reply(const lineage& who, index_t at, std::string_view bytes) {
     auto& first = records_.at(at).reply;
     if (!first) {
-        first = {who, std::string(said)};
+        first = {who, std::string(bytes)};
         const auto& oldest = records_.begin()->second.reply;
-        varied_ = varied_ || (oldest && oldest->value != said);
+        varied_ = varied_ || (oldest && oldest->value != bytes);
     }
-    if (first->value == said || same_reply_(first->value, said)) return;
+    if (first->value == bytes || same_reply_(first->value, bytes)) return;
     log_->fail("The replies to " + entry_name(at) +
-                   " differ:" + side_by_side(first->by, first->value, who, said),
+                   " differ:" + side_by_side(first->by, first->value, who, bytes),
                advice(first->by, who));
 }
 

@@ -88,7 +88,7 @@ private:
         if (up() && when < wakes_at_) alarm_.set(wakes_at_ = when);
     }
     void poll();
-    void answered(command_request& asked, error why);
+    void answered(command_request& request, error why);
     void end_process();
 
     member_state state_;
@@ -254,28 +254,29 @@ void cluster_member<Node>::poll() {
 
 template <class Node>
 void cluster_member<Node>::propose(std::string&& body) {
-    command_request& asked = commands_.emplace_back();
-    asked.of = this;
-    asked.body = std::move(body);
-    asked.command = as_bytes(asked.body);
-    asked.deadline = in_.time.now() + in_.options.node.election_timeout_max;
-    asked.finish = [](operation& self, error why, byte_span) noexcept {
+    command_request& request = commands_.emplace_back();
+    request.of = this;
+    request.body = std::move(body);
+    request.command = as_bytes(request.body);
+    request.deadline = in_.time.now() + in_.options.node.election_timeout_max;
+    request.finish = [](operation& self, error why, byte_span) noexcept {
         auto& mine = static_cast<command_request&>(self);
         mine.of->answered(mine, why);
     };
-    asked.what = operation::kind::propose;
-    node().submit(asked);
+    request.what = operation::kind::propose;
+    node().submit(request);
 }
 
 template <class Node>
-void cluster_member<Node>::answered(command_request& asked, error why) {
-    asked.finished = true;
+void cluster_member<Node>::answered(command_request& request, error why) {
+    request.finished = true;
     if (state_.disk.crashed()) return;
     if (!why) ++in_.log.counts.commands;
     if (why.code == errc::busy) state_.trouble = "refused a command: " + to_string(why);
     if (why.code != errc::too_large) return;
-    in_.log.fail("The command " + excerpt(asked.body) + " of " + std::to_string(asked.body.size()) +
-                     " bytes is too large for " + name() + ".",
+    in_.log.fail("The command " + excerpt(request.body) + " of " +
+                     std::to_string(request.body.size()) + " bytes is too large for " + name() +
+                     ".",
                  "the workload, or node.command_bytes_max in simulation_options.");
 }
 

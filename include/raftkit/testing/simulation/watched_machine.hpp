@@ -1,6 +1,6 @@
 #pragma once
-// A user's machine as a simulated node sees it: every call goes through to it, and the history is
-// told every command, reply and state.
+// A user's machine as a simulated node sees it: every call goes through to it, and the history
+// records every command, reply and state.
 
 #include <array>
 #include <bit>
@@ -173,10 +173,11 @@ result<void> watched_machine<Machine>::apply(command_range batch, reply_sink& re
 template <class Machine>
 void watched_machine<Machine>::apply_part(const run_view& entries, reply_sink& replies) {
     for (const entry_view each : entries) in_->past.entry(lineage_, each);
-    reply_sink said;
+    reply_sink own_replies;
     raftkit::detail::machine_call call;
     const error why = raftkit::detail::call_machine(
-        [&] { return apply_commands(machine_, entries, said, &call); }, [&] { return call; });
+        [&] { return apply_commands(machine_, entries, own_replies, &call); },
+        [&] { return call; });
     if (!judged()) return;
     const auto fail = [&](const std::string& what, const char* look_at) {
         in_->log.fail("At " + in_->past.entry_name(entries.last()) + " on " + lineage_.in_words() +
@@ -187,10 +188,10 @@ void watched_machine<Machine>::apply_part(const run_view& entries, reply_sink& r
         return fail("failed: " + to_string(why),
                     "an error from apply stops the node. Refuse a bad command with a reply.");
     }
-    if (!said.ordered() || !said.within(entries.first, entries.last()))
+    if (!own_replies.ordered() || !own_replies.within(entries.first, entries.last()))
         return fail("replied out of turn.", "reply at most once to each command, with its index.");
     for (const command each : command_range(entries)) {
-        const byte_span reply = said.reply_of(each.at.index);
+        const byte_span reply = own_replies.reply_of(each.at.index);
         in_->past.reply(lineage_, each.at.index, as_text(reply));
         replies.reply(each.at.index, reply);
         has_state_ = true;

@@ -80,9 +80,9 @@ inline bool tcp_state::resolve(node_id id, tcp_peer& peer, wire_lane lane) noexc
             return true;
         }
     }
-    const auto asked = names_.ask(id.value * 2 + static_cast<u64>(lane), peer.address);
-    link.resolving = bool(asked);
-    if (!asked) unreached(id, peer, asked.why());
+    const auto lookup = names_.ask(id.value * 2 + static_cast<u64>(lane), peer.address);
+    link.resolving = bool(lookup);
+    if (!lookup) unreached(id, peer, lookup.why());
     if (names_found_.fd >= 0 || names_.fd() < 0) return false;
     watch_own(names_found_, names_.fd(), [](watcher& answered, u32) noexcept {
         static_cast<owned_watcher&>(answered).owner->resolved();
@@ -99,7 +99,7 @@ inline void tcp_state::resolved() noexcept {
         if (peer == nullptr || !peer->link(lane).resolving) continue;
         tcp_link& link = peer->link(lane);
         link.resolving = false;
-        if (each->asked != peer->address) {  // it has moved since
+        if (each->address != peer->address) {  // it has moved since
             link.retry_at = {};
         } else if (each->why) {
             link.drop_parked();
@@ -201,15 +201,16 @@ inline void tcp_state::unanswered(const tcp_connection& which) noexcept {
                                 address_of(which.peer, which)));
 }
 
-// Nodes start one after the other: only what lasts is told, and then once in a while.
+// Nodes start one after the other: only what lasts is reported, and then once in a while.
 inline void tcp_state::unreached(node_id id, tcp_peer& peer, error why) noexcept {
     if (peer.reachable) return;
     const instant now = monotonic_now();
     if (peer.unreached_since == never) peer.unreached_since = now;
     const bool lasts = now - peer.unreached_since >= options_.reconnect_max;
-    const bool told = peer.unreached_told != never && now - peer.unreached_told < unreached_again;
-    if (!lasts || told) return;
-    peer.unreached_told = now;
+    const bool reported =
+        peer.unreached_reported != never && now - peer.unreached_reported < unreached_again;
+    if (!lasts || reported) return;
+    peer.unreached_reported = now;
     unreached_.push_back({id, why});
 }
 

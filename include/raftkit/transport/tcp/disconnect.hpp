@@ -82,7 +82,7 @@ inline void tcp_state::note_reachable(node_id id, tcp_peer& peer) noexcept {
     const bool reachable = peer.control.sender() != nullptr;
     if (reachable == peer.reachable) return;
     peer.reachable = reachable;
-    peer.unreached_since = peer.unreached_told = never;
+    peer.unreached_since = peer.unreached_reported = never;
     states_.push_back({id, reachable});
 }
 

@@ -52,8 +52,8 @@ inline void tcp_state::take_hello(tcp_connection& from, const hello& greeting) n
     if (!from.dialled()) {
         if (link.accepted != nullptr && runs_twice(link, from)) {
             constexpr const char* place = "transport: runs twice";
-            const bool better = calls_from_home(link, from);
-            if (!better || calls_from_home(link, *link.accepted))
+            const bool better = calls_from_listed_host(link, from);
+            if (!better || calls_from_listed_host(link, *link.accepted))
                 return refuse(from, greeting.from, refusal_reason::own_id, place);
             refuse(*link.accepted, greeting.from, refusal_reason::own_id, place);
         }
@@ -84,11 +84,11 @@ inline bool tcp_state::runs_twice(tcp_link& link, const tcp_connection& next) no
 }
 
 // Whether it comes from the machine on which the member list has that node.
-inline bool tcp_state::calls_from_home(const tcp_link& link,
-                                       const tcp_connection& which) const noexcept {
+inline bool tcp_state::calls_from_listed_host(const tcp_link& link,
+                                              const tcp_connection& which) const noexcept {
     if (link.dialled == nullptr || !link.dialled->is_open()) return false;
-    const std::string home = remote_host(link.dialled->socket());
-    return !home.empty() && home == remote_host(which.socket());
+    const std::string listed = remote_host(link.dialled->socket());
+    return !listed.empty() && listed == remote_host(which.socket());
 }
 
 inline std::string tcp_state::address_of(node_id id, const tcp_connection& over) const {

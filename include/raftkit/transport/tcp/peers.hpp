@@ -71,7 +71,7 @@ struct tcp_peer {
     u64 incarnation = 0;  // expected; 0: whatever it says
     bool reachable = false;
     tcp_link control, bulk;
-    instant unreached_since = never, unreached_told = never;
+    instant unreached_since = never, unreached_reported = never;
     // A member of an earlier version hangs up on frames that are larger than its own limit.
     u64 refused_bytes = 0;  // 0: none is known
     u32 hang_ups = 0;       // in a row

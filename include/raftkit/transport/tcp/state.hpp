@@ -96,7 +96,7 @@ private:
     void refuse(tcp_connection& from, node_id who, refusal_reason reason,
                 const char* place = nullptr) noexcept;
     bool runs_twice(tcp_link& link, const tcp_connection& next) noexcept;
-    bool calls_from_home(const tcp_link& link, const tcp_connection& which) const noexcept;
+    bool calls_from_listed_host(const tcp_link& link, const tcp_connection& which) const noexcept;
     std::string address_of(node_id id, const tcp_connection& over) const;
 
     // ---- send.hpp

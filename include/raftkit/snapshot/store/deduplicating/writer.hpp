@@ -60,8 +60,8 @@ public:
         return builder_.begin_section(of);
     }
     result<void> write(const chunk& piece);
-    // `asked`: what an install must be; null for a save.
-    result<snapshot_manifest> publish(const snapshot_manifest* asked);
+    // `wanted`: what an install must be; null for a save.
+    result<snapshot_manifest> publish(const snapshot_manifest* wanted);
     void took(duration time) noexcept { builder_.took(time); }
 
 private:
@@ -106,14 +106,14 @@ result<void> recipe_writer<Files>::cut(bool all) {
 }
 
 template <class Files>
-result<snapshot_manifest> recipe_writer<Files>::publish(const snapshot_manifest* asked) {
+result<snapshot_manifest> recipe_writer<Files>::publish(const snapshot_manifest* wanted) {
     result<snapshot_manifest> whole = builder_.finish([](u32, u64, mutable_byte_span) {
         return result<void>();  // a save comes in order
     });
     if (!whole) return whole;
-    if (asked != nullptr && whole->sections != asked->sections)
+    if (wanted != nullptr && whole->sections != wanted->sections)
         return error{errc::corrupt, 0, "snapshot.publish: a section's digest"};
-    if (asked != nullptr) whole = *asked;
+    if (wanted != nullptr) whole = *wanted;
     const result<void> synced = catalog_->pool.sync();
     if (!synced) return synced.why();
     for (const named_chunk& each : *chunks_) {
@@ -157,12 +157,12 @@ class deduplicating_writer {
 
 public:
     deduplicating_writer(recipe_writer<Files> to, std::optional<staged_writer> staged,
-                         snapshot_manifest asked)
-        : to_(std::move(to)), staged_(std::move(staged)), asked_(std::move(asked)) {}
+                         snapshot_manifest wanted)
+        : to_(std::move(to)), staged_(std::move(staged)), wanted_(std::move(wanted)) {}
     deduplicating_writer(deduplicating_writer&& other) noexcept
         : to_(std::exchange(other.to_, std::nullopt)),
           staged_(std::exchange(other.staged_, std::nullopt)),
-          asked_(std::move(other.asked_)),
+          wanted_(std::move(other.asked_)),
           place_(other.place_) {}
     deduplicating_writer& operator=(deduplicating_writer&&) noexcept = default;
 
@@ -201,8 +201,8 @@ private:
         return how;
     }
     bool is_here() const noexcept {
-        for (u32 section = 0; section < asked_.sections.size(); ++section) {
-            if (!staged_->holds(section, 0, asked_.sections[section].bytes)) return false;
+        for (u32 section = 0; section < wanted_.sections.size(); ++section) {
+            if (!staged_->holds(section, 0, wanted_.sections[section].bytes)) return false;
         }
         return true;
     }
@@ -210,7 +210,7 @@ private:
 
     std::optional<recipe_writer<Files>> to_;  // none after publish and after an error
     std::optional<staged_writer> staged_;     // of an install
-    snapshot_manifest asked_;
+    snapshot_manifest wanted_;
     read_place place_;  // of what is staged: the next chunk to be cut
 };
 
@@ -229,11 +229,11 @@ template <class Files>
 result<u64> deduplicating_writer<Files>::cut_staged() {
     u64 bytes = 0;
     while (!place_.ended && bytes < snapshot_disk::recheck_bytes) {
-        const section_meta& of = asked_.sections[place_.section];
+        const section_meta& of = wanted_.sections[place_.section];
         result<void> done;
         if (place_.offset == 0) done = to_->begin_section(of);
         const u32 size =
-            static_cast<u32>(std::min<u64>(of.bytes - place_.offset, asked_.chunk_bytes));
+            static_cast<u32>(std::min<u64>(of.bytes - place_.offset, wanted_.chunk_bytes));
         chunk next{place_.section, place_.offset, buffer::allocate(size), false, false};
         if (!next.bytes.valid())
             return error{errc::no_space, 0, "snapshot.publish: no memory for a chunk", size};
@@ -242,7 +242,7 @@ result<u64> deduplicating_writer<Files>::cut_staged() {
         place_.offset += size;
         if (place_.offset == of.bytes) place_ = {place_.section + 1, 0, false};
         next.end_of_section = place_.offset == 0;
-        next.end = place_.ended = place_.section == asked_.sections.size();
+        next.end = place_.ended = place_.section == wanted_.sections.size();
         if (done) done = to_->write(next);
         if (!done) return done.why();
         bytes += size;
@@ -257,7 +257,7 @@ result<snapshot_manifest> deduplicating_writer<Files>::publish() {
     if (!left) return left.why();
     result<snapshot_manifest> whole =
         error{errc::corrupt, 0, "snapshot.publish: a section is not complete", place_.section};
-    if (!staged_ || place_.ended) whole = to_->publish(staged_ ? &asked_ : nullptr);
+    if (!staged_ || place_.ended) whole = to_->publish(staged_ ? &wanted_ : nullptr);
     (void)ended_with(ended());
     return whole;
 }

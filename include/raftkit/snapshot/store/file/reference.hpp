@@ -104,11 +104,12 @@ public:
         if (!file) return file.why();
         return referenced_file(std::move(path), std::move(*file));
     }
-    result<void> compare(Files& files, u64 offset, byte_span said) noexcept {
-        seen_.resize(said.size());
+    result<void> compare(Files& files, u64 offset, byte_span expected) noexcept {
+        seen_.resize(expected.size());
         const result<u64> got = files.read_at(file_, offset, seen_);
         if (!got) return got.why();
-        return *got == said.size() && std::equal(said.begin(), said.end(), seen_.begin())
+        return *got == expected.size() &&
+                       std::equal(expected.begin(), expected.end(), seen_.begin())
                    ? result<void>()
                    : other(offset);
     }

@@ -67,10 +67,10 @@ Files& basic_file_snapshots<Files>::files() noexcept {
 
 template <class Files>
 result<typename basic_file_snapshots<Files>::writer> basic_file_snapshots<Files>::create(
-    const snapshot_manifest& asked) noexcept {
+    const snapshot_manifest& wanted) noexcept {
     if (!catalog().ready()) return snapshot_disk::not_ready();
     catalog().sweep();
-    const snapshot_id id = asked.meta.id;
+    const snapshot_id id = wanted.meta.id;
     if (catalog().place_of(id) < catalog().kept.size()) {
         return error{errc::invalid_option, 0, "snapshot.create: that id is stored",
                      id.at.index.value};
@@ -78,7 +78,7 @@ result<typename basic_file_snapshots<Files>::writer> basic_file_snapshots<Files>
     if (std::find(catalog().staged.begin(), catalog().staged.end(), id) != catalog().staged.end()) {
         return error{errc::busy, 0, "snapshot.create: that id is being written", id.at.index.value};
     }
-    result<detail::frame_builder> builder = detail::frame_builder::of(asked);
+    result<detail::frame_builder> builder = detail::frame_builder::of(wanted);
     if (!builder) return builder.why();
     auto begun =
         snapshot_disk::staged_snapshot<Files>::begin(shared_->catalog, std::move(*builder));

@@ -148,14 +148,14 @@ struct object_catalog {
         trash.push_back(std::make_shared<const stored_place>(std::move(suspended->place)));
         suspended.reset();
     }
-    // What a writer of `asked` goes on with. One at a time: what is not gone on with makes room,
+    // What a writer of `wanted` goes on with. One at a time: what is not gone on with makes room,
     // also for a save that is newer.
-    std::optional<stored_place> take_suspended(const snapshot_manifest& asked, bool described) {
+    std::optional<stored_place> take_suspended(const snapshot_manifest& wanted, bool described) {
         std::optional<stored_place> found;
-        if (suspended && described && suspended->manifest == asked) {
+        if (suspended && described && suspended->manifest == wanted) {
             found = std::move(suspended->place);
             suspended.reset();
-        } else if (suspended && (described || older(suspended->manifest.meta.id, asked.meta.id))) {
+        } else if (suspended && (described || older(suspended->manifest.meta.id, wanted.meta.id))) {
             drop_suspended();
         }
         return found;

@@ -80,7 +80,7 @@ struct frame_places {
 
     // The next object gets that frame, which has no place yet. `frame_bytes`: of a whole one.
     void add(u32 section, u64 frame, u64 offset, u64 frame_bytes) {
-        const std::size_t at = behind(section, frame);
+        const std::size_t at = run_after(section, frame);
         if (at != 0) {
             frame_run& last = runs[at - 1];
             if (last.section == section && last.object == objects && last.end() == frame &&
@@ -93,13 +93,13 @@ struct frame_places {
     }
     // Requires: the frame has a place.
     const frame_run& run_of(u32 section, u64 frame) const noexcept {
-        const std::size_t at = behind(section, frame);
+        const std::size_t at = run_after(section, frame);
         RAFTKIT_ASSERT(at != 0 && runs[at - 1].section == section && frame < runs[at - 1].end());
         return runs[at - 1];
     }
 
 private:
-    std::size_t behind(u32 section, u64 frame) const noexcept {
+    std::size_t run_after(u32 section, u64 frame) const noexcept {
         const auto before = [](const frame_run& a, const frame_run& b) {
             return a.section != b.section ? a.section < b.section : a.first < b.first;
         };

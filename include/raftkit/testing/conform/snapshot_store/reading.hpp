@@ -49,21 +49,21 @@ private:
     // With more than ten sections, names that are sorted as text come in the wrong order.
     void the_manifest_is_whole() {
         const contents all = some_contents(std::vector<u64>(12, 20), 8);
-        snapshot_manifest asked = captured_manifest(5, 2, 9, 64);
-        asked.schema = 3;
+        snapshot_manifest given = captured_manifest(5, 2, 9, 64);
+        given.schema = 3;
         const auto is_whole = [&](store& in) {
             result<typename store::reader> reader = in.open(id);
             if (!reader) return false;
             const result<contents> read = read_all(*reader, 64);
-            const snapshot_manifest& told = reader->manifest();
-            return read && *read == all && told.schema == asked.schema &&
-                   told.meta.members == asked.meta.members &&
-                   told.sections == described_manifest(5, 2, 9, 64, all).sections;
+            const snapshot_manifest& stored = reader->manifest();
+            return read && *read == all && stored.schema == given.schema &&
+                   stored.meta.members == given.meta.members &&
+                   stored.sections == described_manifest(5, 2, 9, 64, all).sections;
         };
         bool whole = false;
         {
             store made = places_.fresh();
-            whole = made.recover(store_owner) && save(made, asked, all, 64) && is_whole(made);
+            whole = made.recover(store_owner) && save(made, given, all, 64) && is_whole(made);
         }
         if constexpr (requires { places_.again(); }) {
             store again = places_.again();

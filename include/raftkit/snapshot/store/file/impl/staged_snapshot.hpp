@@ -108,17 +108,17 @@ private:
 template <class Files>
 result<detail::owned<staged_snapshot<Files>>> staged_snapshot<Files>::begin(
     std::shared_ptr<file_catalog<Files>> catalog, detail::frame_builder builder) noexcept {
-    const snapshot_manifest& asked = builder.manifest();
-    const bool resumes = builder.described() && catalog->suspended && *catalog->suspended == asked;
+    const snapshot_manifest& wanted = builder.manifest();
+    const bool resumes = builder.described() && catalog->suspended && *catalog->suspended == wanted;
     // One at a time: what is not gone on with makes room, also for a save that is newer.
-    const bool in_place = catalog->suspended && catalog->suspended->meta.id == asked.meta.id;
+    const bool in_place = catalog->suspended && catalog->suspended->meta.id == wanted.meta.id;
     if (in_place) catalog->suspended.reset();
-    const bool outdated = catalog->suspended && older(catalog->suspended->meta.id, asked.meta.id);
+    const bool outdated = catalog->suspended && older(catalog->suspended->meta.id, wanted.meta.id);
     if (builder.described() || outdated) catalog->drop_suspended();
 
-    std::string directory = catalog->path(staging_prefix, asked.meta.id);
+    std::string directory = catalog->path(staging_prefix, wanted.meta.id);
     std::erase_if(catalog->trash, [&](const auto& each) { return each->directory() == directory; });
-    catalog->staged.push_back(asked.meta.id);
+    catalog->staged.push_back(wanted.meta.id);
     detail::owned made(
         new staged_snapshot(std::move(catalog), std::move(builder), std::move(directory)));
     const result<void> ready = resumes ? made->take_over() : made->start_afresh();
