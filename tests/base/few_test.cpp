@@ -26,3 +26,27 @@ TEST_CASE("a few elements are sorted and dropped as std::stable_sort and std::er
         REQUIRE(ours == known);
     }
 }
+
+TEST_CASE("a heap sort gives the order of std::sort at every length") {
+    prng random(8);
+    for (std::size_t count = 0; count < 300; ++count) {
+        std::vector<u64> ours(count);
+        for (u64& each : ours) each = random.below(100);
+        std::vector<u64> known = ours;
+        detail::heap_sort(ours.data(), ours.size(), [](u64 a, u64 b) { return a < b; });
+        std::sort(known.begin(), known.end());
+        REQUIRE(ours == known);
+    }
+}
+
+TEST_CASE("a search finds the first element that fits, or none") {
+    const std::vector<int> list{1, 4, 6};
+    const auto even = [](int each) { return each % 2 == 0; };
+    const auto large = [](int each) { return each > 6; };
+    CHECK(detail::first_where(list, even) == list.begin() + 1);
+    CHECK(detail::first_where(list, large) == list.end());
+    CHECK(detail::some_of(list, even));
+    CHECK_FALSE(detail::some_of(list, large));
+    CHECK(detail::is_among(6, list));
+    CHECK_FALSE(detail::is_among(5, list));
+}

@@ -20,7 +20,7 @@ std::vector<std::string> hosts(const std::string& name) {
     return {"10.0.0.1", "fd00::1", "no address"};
 }
 
-std::vector<std::unique_ptr<resolver::answer>> answers_of(resolver& of) {
+auto answers_of(resolver& of) {
     pollfd one{of.fd(), POLLIN, 0};
     REQUIRE(::poll(&one, 1, 5'000) == 1);
     return of.take();

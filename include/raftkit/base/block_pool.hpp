@@ -53,8 +53,8 @@ struct block_spares {
     std::atomic<bool> closed{false};
     u32 max = 0;
 
-    // Any thread.
-    void put_back(block* free) noexcept {
+    // Any thread. Once in the life of a block, but in the destructor of every buffer and run.
+    [[gnu::noinline]] void put_back(block* free) noexcept {
         if (closed.load(std::memory_order_acquire) ||
             count.fetch_add(1, std::memory_order_relaxed) >= max) {
             if (!closed.load(std::memory_order_relaxed))

@@ -6,6 +6,7 @@
 
 #include <raftkit/base/block_pool.hpp>
 #include <raftkit/base/bytes.hpp>
+#include <raftkit/base/exchange.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -16,15 +17,15 @@ public:
     buffer(block* owner, const std::byte* data, u32 size) noexcept
         : block_(owner), data_(data), size_(size) {}
     buffer(buffer&& other) noexcept
-        : block_(std::exchange(other.block_, nullptr)),
-          data_(std::exchange(other.data_, nullptr)),
-          size_(std::exchange(other.size_, 0)) {}
+        : block_(detail::lean_exchange(other.block_, nullptr)),
+          data_(detail::lean_exchange(other.data_, nullptr)),
+          size_(detail::lean_exchange(other.size_, 0)) {}
     buffer& operator=(buffer&& other) noexcept {
         if (this != &other) {
             reset();
-            block_ = std::exchange(other.block_, nullptr);
-            data_ = std::exchange(other.data_, nullptr);
-            size_ = std::exchange(other.size_, 0);
+            block_ = detail::lean_exchange(other.block_, nullptr);
+            data_ = detail::lean_exchange(other.data_, nullptr);
+            size_ = detail::lean_exchange(other.size_, 0);
         }
         return *this;
     }
@@ -50,7 +51,7 @@ public:
     bool valid() const noexcept { return block_ != nullptr; }
     bool empty() const noexcept { return size_ == 0; }
     u32 size() const noexcept { return size_; }
-    byte_span bytes() const noexcept { return {data_, size_}; }
+    byte_span bytes() const noexcept { return {data_, std::size_t{size_}}; }
     block* owner() const noexcept { return block_; }
     u32 headroom() const noexcept {
         return block_ == nullptr ? 0 : static_cast<u32>(data_ - block_->bytes());
@@ -77,7 +78,7 @@ public:
     block* release() noexcept {
         data_ = nullptr;
         size_ = 0;
-        return std::exchange(block_, nullptr);
+        return detail::lean_exchange(block_, nullptr);
     }
     void reset() noexcept {
         if (block_ != nullptr) release_block(block_);
@@ -99,7 +100,7 @@ struct bytes_view {
     const std::byte* data = nullptr;
     u32 size = 0;
 
-    byte_span bytes() const noexcept { return {data, size}; }
+    byte_span bytes() const noexcept { return {data, std::size_t{size}}; }
     buffer keep() const noexcept {
         if (owner == nullptr) return buffer::copy_of(bytes());
         keep_block(owner);

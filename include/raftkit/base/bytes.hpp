@@ -89,7 +89,9 @@ public:
     explicit byte_writer(mutable_byte_span into) noexcept : into_(into) {}
 
     std::size_t position() const noexcept { return at_; }
-    byte_span written() const noexcept { return byte_span(into_).first(at_); }
+    byte_span written() const noexcept {
+        return {static_cast<const std::byte*>(into_.data()), at_};
+    }
 
     template <class Integer>
     void put(Integer value) noexcept {

@@ -1,10 +1,12 @@
 #pragma once
-// For lists of some dozens: std::sort and std::erase_if cost more to compile than all that the core
-// does with them.
+// Sorting, searching and erasing in one small function each. Those of <algorithm> are unrolled and
+// call through many layers: for each predicate they cost more to compile than what the kit does
+// with the answer. What is named `few` is for lists of some dozens.
 
 #include <cstddef>
 #include <utility>
 
+#include <raftkit/base/exchange.hpp>
 #include <raftkit/config.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -16,8 +18,50 @@ template <class T, class Less>
 void sort_few(T* first, std::size_t count, Less&& less) noexcept {
     for (std::size_t at = 1; at < count; ++at) {
         for (std::size_t k = at; k > 0 && less(first[k], first[k - 1]); --k)
-            std::swap(first[k], first[k - 1]);
+            lean_swap(first[k], first[k - 1]);
     }
+}
+
+// Not stable, O(n log n). Slower than std::sort, so it is for what happens seldom.
+template <class T, class Less>
+void heap_sort(T* first, std::size_t count, Less&& less) noexcept {
+    for (std::size_t unordered = count / 2; count > 1;) {
+        if (unordered > 0) {
+            --unordered;
+        } else {
+            lean_swap(first[0], first[--count]);
+        }
+        for (std::size_t at = unordered, child = 2 * at + 1; child < count; child = 2 * at + 1) {
+            if (child + 1 < count && less(first[child], first[child + 1])) ++child;
+            if (!less(first[at], first[child])) break;
+            lean_swap(first[at], first[child]);
+            at = child;
+        }
+    }
+}
+
+// Its end() if there is none.
+template <class List, class Predicate>
+auto first_where(List& among, Predicate&& fits) {
+    auto at = among.begin();
+    while (at != among.end() && !fits(*at)) ++at;
+    return at;
+}
+
+template <class List, class Predicate>
+bool some_of(const List& among, Predicate&& fits) {
+    for (const auto& each : among) {
+        if (fits(each)) return true;
+    }
+    return false;
+}
+
+template <class T, class List>
+bool is_among(const T& wanted, const List& among) {
+    for (const auto& each : among) {
+        if (each == wanted) return true;
+    }
+    return false;
 }
 
 // How many went.

@@ -2,6 +2,7 @@
 // A std::vector for what stays inside the kit; public types have the real one. Each std::vector<T>
 // emits a hundred functions, here it is what is called and one that grows. Iterators are pointers.
 // A sanitizer does not see an access between size and capacity: assertion level 2 does.
+// Casts stand for std::move, which without optimization is one more function for each type.
 
 #include <cstddef>
 #include <cstring>
@@ -10,6 +11,7 @@
 #include <utility>
 
 #include <raftkit/base/assert.hpp>
+#include <raftkit/base/exchange.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -43,13 +45,13 @@ public:
         return *this;
     }
     ~lean_vector() {
-        clear();
+        if constexpr (!std::is_trivially_destructible_v<T>) cut(0);
         ::operator delete(first_, std::align_val_t{alignof(T)});
     }
     void swap(lean_vector& other) noexcept {
-        std::swap(first_, other.first_);
-        std::swap(size_, other.size_);
-        std::swap(room_, other.room_);
+        lean_swap(first_, other.first_);
+        lean_swap(size_, other.size_);
+        lean_swap(room_, other.room_);
     }
 
     bool empty() const noexcept { return size_ == 0; }
@@ -69,19 +71,31 @@ public:
         RAFTKIT_ASSERT_SLOW(at < size_);
         return first_[at];
     }
-    T& front() noexcept { return (*this)[0]; }
-    const T& front() const noexcept { return (*this)[0]; }
-    T& back() noexcept { return (*this)[size_ - 1]; }
-    const T& back() const noexcept { return (*this)[size_ - 1]; }
+    T& front() noexcept {
+        RAFTKIT_ASSERT_SLOW(size_ > 0);
+        return *first_;
+    }
+    const T& front() const noexcept {
+        RAFTKIT_ASSERT_SLOW(size_ > 0);
+        return *first_;
+    }
+    T& back() noexcept {
+        RAFTKIT_ASSERT_SLOW(size_ > 0);
+        return first_[size_ - 1];
+    }
+    const T& back() const noexcept {
+        RAFTKIT_ASSERT_SLOW(size_ > 0);
+        return first_[size_ - 1];
+    }
 
     // References live until it grows. `value` may be one of its own.
     T& push_back(T value) {
         if (size_ == room_) grow(size_ + 1);
-        return *new (first_ + size_++) T(std::move(value));
+        return *new (first_ + size_++) T(static_cast<T&&>(value));
     }
     template <class... Arguments>
     T& emplace_back(Arguments&&... arguments) {
-        return push_back(T(std::forward<Arguments>(arguments)...));
+        return push_back(T(static_cast<Arguments&&>(arguments)...));
     }
     void pop_back() noexcept {
         back().~T();
@@ -90,17 +104,17 @@ public:
     // Before `at`; the new one.
     T* insert(const T* at, T value) {
         const std::size_t place = place_of(at);
-        if (place == size_) return &push_back(std::move(value));
-        push_back(std::move(back()));
-        for (std::size_t k = size_ - 2; k > place; --k) first_[k] = std::move(first_[k - 1]);
-        first_[place] = std::move(value);
+        if (place == size_) return &push_back(static_cast<T&&>(value));
+        push_back(static_cast<T&&>(back()));
+        for (std::size_t k = size_ - 2; k > place; --k) first_[k] = static_cast<T&&>(first_[k - 1]);
+        first_[place] = static_cast<T&&>(value);
         return first_ + place;
     }
     // They must not be its own.
     void append(const T* from, const T* end) {
         const std::size_t count = static_cast<std::size_t>(end - from);
         reserve(size_ + count);
-        if constexpr (std::is_trivially_copyable_v<T>) {
+        if constexpr (__is_trivially_copyable(T)) {
             if (count != 0) std::memcpy(first_ + size_, from, count * sizeof(T));
             size_ += count;
         } else {
@@ -117,7 +131,7 @@ public:
         if (from == end) return kept;  // nothing is moved onto itself
         T* to = kept;
         for (T* each = first_ + place_of(end); each != this->end(); ++each, ++to)
-            *to = std::move(*each);
+            *to = static_cast<T&&>(*each);
         cut(static_cast<std::size_t>(to - first_));
         return kept;
     }
@@ -128,7 +142,7 @@ public:
         std::size_t kept = 0;
         for (std::size_t k = 0; k < before; ++k) {
             if (goes(first_[k])) continue;
-            if (kept != k) first_[kept] = std::move(first_[k]);
+            if (kept != k) first_[kept] = static_cast<T&&>(first_[k]);
             ++kept;
         }
         cut(kept);
@@ -160,16 +174,16 @@ private:
         }
     }
     [[gnu::cold, gnu::noinline]] void grow(std::size_t least) {
-        static_assert(std::is_nothrow_move_constructible_v<T>, "growing has no way back");
+        static_assert(__is_nothrow_constructible(T, T&&), "growing has no way back");
         const std::size_t wanted = least > room_ * 2 ? least : room_ * 2;
         RAFTKIT_ASSERT(wanted <= ~std::size_t{0} / 2 / sizeof(T));
         constexpr std::align_val_t align{alignof(T)};
-        if constexpr (std::is_trivially_copyable_v<T>) {
+        if constexpr (__is_trivially_copyable(T)) {
             first_ = static_cast<T*>(grown(first_, size_ * sizeof(T), wanted * sizeof(T), align));
         } else {
             T* larger = static_cast<T*>(::operator new(wanted * sizeof(T), align));
             for (std::size_t k = 0; k < size_; ++k) {
-                new (larger + k) T(std::move(first_[k]));
+                new (larger + k) T(static_cast<T&&>(first_[k]));
                 first_[k].~T();
             }
             ::operator delete(first_, align);

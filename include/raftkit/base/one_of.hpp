@@ -77,7 +77,7 @@ private:
         return place;
     }
     // Requires: holds nothing.
-    void take(one_of& other) noexcept {
+    [[gnu::noinline]] void take(one_of& other) noexcept {
         place_ = other.place_;
         (void)((place_ == place_of<Types>() &&
                 (new (bytes_) Types(std::move(*reinterpret_cast<Types*>(other.bytes_))), true)) ||

@@ -1,7 +1,8 @@
 #pragma once
 // A value or an error; the kit's only error channel. It is [[nodiscard]], never throws and never
 // allocates, and works with -fno-exceptions. A program has dozens of these types, and a union with
-// a flag costs the compiler a fraction of what a std::variant does.
+// a flag costs the compiler a fraction of what a std::variant does. Casts stand for std::move,
+// which without optimization is one more function for each type.
 //
 // It has the members of std::expected, too. One differs: value() of an error ends the process.
 
@@ -64,16 +65,19 @@ private:
 // Can be copied, moved and assigned as T can; trivially copyable if T is.
 template <class T>
 class [[nodiscard]] result {
-    static constexpr bool plain = std::is_trivially_copyable_v<T>;
-    static constexpr bool copies = !plain && std::is_copy_constructible_v<T>;
-    static constexpr bool moves = !plain && std::is_move_constructible_v<T>;
-    static constexpr bool moves_surely = std::is_nothrow_move_constructible_v<T>;
+    // The compiler's own traits: those of the library are several classes each, for each T.
+    static constexpr bool plain = __is_trivially_copyable(T);
+    static constexpr bool copies = !plain && __is_constructible(T, const T&);
+    static constexpr bool moves = !plain && __is_constructible(T, T&&);
+    static constexpr bool moves_surely = __is_nothrow_constructible(T, T&&);
+    static constexpr bool assigns_copy = __is_assignable(T&, const T&);
+    static constexpr bool assigns_move = __is_assignable(T&, T&&);
 
 public:
     using value_type = T;
     using error_type = raftkit::error;
 
-    result(T value) : value_(std::move(value)), held_(true) {}
+    result(T value) : value_(static_cast<T&&>(value)), held_(true) {}
     result(error_type why) noexcept : why_(why), held_(false) { RAFTKIT_ASSERT(bool(why)); }
 
     // clang-format off
@@ -97,27 +101,27 @@ public:
         requires moves
         : held_(other.held_) {
         if (held_) {
-            new (&value_) T(std::move(other.value_));
+            new (&value_) T(static_cast<T&&>(other.value_));
         } else {
             new (&why_) error_type(other.why_);
         }
     }
     result& operator=(const result& other)
-        requires(copies && std::is_copy_assignable_v<T>)
+        requires(copies && assigns_copy)
     {
         return *this = result(other);
     }
     result& operator=(result&& other) noexcept(moves_surely&& std::is_nothrow_move_assignable_v<T>)
-        requires(moves && std::is_move_assignable_v<T>)
+        requires(moves && assigns_move)
     {
         if (held_ && other.held_) {
-            value_ = std::move(other.value_);
+            value_ = static_cast<T&&>(other.value_);
         } else if (held_) {
             value_.~T();
             held_ = false;
             new (&why_) error_type(other.why_);
         } else if (other.held_) {
-            take(std::move(other.value_));
+            take(static_cast<T&&>(other.value_));
         } else {
             why_ = other.why_;
         }
@@ -141,7 +145,7 @@ public:
     }
     T&& operator*() && noexcept {
         RAFTKIT_ASSERT(held_);
-        return std::move(value_);
+        return static_cast<T&&>(value_);
     }
     T* operator->() noexcept { return &**this; }
     const T* operator->() const noexcept { return &**this; }
@@ -164,7 +168,7 @@ public:
     }
     template <class Other = T>
     T value_or(Other&& other) && {
-        return held_ ? std::move(value_) : static_cast<T>(std::forward<Other>(other));
+        return held_ ? static_cast<T&&>(value_) : static_cast<T>(std::forward<Other>(other));
     }
     // `f` takes the value and returns a result. An error is passed on without a call.
     template <class F>
@@ -177,7 +181,7 @@ public:
     }
     template <class F>
     auto and_then(F&& f) && {
-        return held_ ? std::forward<F>(f)(std::move(value_)) : why_;
+        return held_ ? std::forward<F>(f)(static_cast<T&&>(value_)) : why_;
     }
     // The same for an `f` that returns a plain value, or nothing.
     template <class F>
@@ -190,7 +194,7 @@ public:
     }
     template <class F>
     auto transform(F&& f) && {
-        return held_ ? detail::result_of_call(std::forward<F>(f), std::move(value_)) : why_;
+        return held_ ? detail::result_of_call(std::forward<F>(f), static_cast<T&&>(value_)) : why_;
     }
 #if defined(__cpp_lib_expected)
     // Convert a result<bool> with `=` or `return`: in parentheses std::expected prefers
@@ -202,7 +206,7 @@ public:
         return std::unexpected(why_);
     }
     operator std::expected<T, error_type>() && {
-        if (held_) return std::move(value_);
+        if (held_) return static_cast<T&&>(value_);
         return std::unexpected(why_);
     }
 #endif
@@ -211,10 +215,10 @@ private:
     // Requires: holds an error.
     void take(T&& value) noexcept(moves_surely) {
         if constexpr (moves_surely) {
-            new (&value_) T(std::move(value));
+            new (&value_) T(static_cast<T&&>(value));
         } else {
             detail::replaced_error before(why_);
-            new (&value_) T(std::move(value));
+            new (&value_) T(static_cast<T&&>(value));
             before.done();
         }
         held_ = true;

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include <raftkit/base/assert.hpp>
+#include <raftkit/base/exchange.hpp>
 #include <raftkit/base/ordinal.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -24,15 +25,15 @@ public:
     ring() noexcept = default;
     explicit ring(u64 first) noexcept : first_(first), end_(first) {}
     ring(ring&& other) noexcept
-        : slots_(std::exchange(other.slots_, nullptr)),
-          capacity_(std::exchange(other.capacity_, 0)),
+        : slots_(detail::lean_exchange(other.slots_, nullptr)),
+          capacity_(detail::lean_exchange(other.capacity_, 0)),
           first_(other.first_),
-          end_(std::exchange(other.end_, other.first_)) {}
+          end_(detail::lean_exchange(other.end_, other.first_)) {}
     ring& operator=(ring&& other) noexcept {
-        std::swap(slots_, other.slots_);
-        std::swap(capacity_, other.capacity_);
-        std::swap(first_, other.first_);
-        std::swap(end_, other.end_);
+        detail::lean_swap(slots_, other.slots_);
+        detail::lean_swap(capacity_, other.capacity_);
+        detail::lean_swap(first_, other.first_);
+        detail::lean_swap(end_, other.end_);
         return *this;
     }
     ~ring() {
@@ -50,7 +51,7 @@ public:
     // References live until the next push_back.
     T& push_back(T value) {
         if (size() == capacity_) grow(capacity_ == 0 ? slots_min : capacity_ * 2);
-        T* made = new (slots_ + slot(end_)) T(std::move(value));
+        T* made = new (slots_ + slot(end_)) T(static_cast<T&&>(value));
         ++end_;
         return *made;
     }
@@ -117,7 +118,7 @@ private:
         T* larger = take(wanted);
         for (u64 position = first_; position != end_; ++position) {
             T& old = slots_[slot(position)];
-            new (larger + (position & (wanted - 1))) T(std::move(old));
+            new (larger + (position & (wanted - 1))) T(static_cast<T&&>(old));
             old.~T();
         }
         give_back(slots_);

@@ -128,13 +128,14 @@ readable_check readable_check_of(const Machine& machine) noexcept {
 
 // ---- images ----
 
-template <class Image>
-std::optional<section_meta> section_of(const Image& image) {
+// What they return is a parameter, so that it is instantiated only where they are called.
+template <class Image, class Section = section_meta>
+std::optional<Section> section_of(const Image& image) {
     if constexpr (stands_for_another<Image> || sectioned_image<Image>) return image.section();
     return std::nullopt;
 }
-template <class Image>
-std::optional<log_id> position_of(const Image& image) noexcept {
+template <class Image, class Position = log_id>
+std::optional<Position> position_of(const Image& image) noexcept {
     if constexpr (stands_for_another<Image> || positioned_image<Image>) return image.at();
     return std::nullopt;
 }

@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include <raftkit/base/owned.hpp>
 #include <raftkit/impl/host.hpp>
 #include <raftkit/impl/open_compiled.hpp>
 #include <raftkit/node/compiled/impl/drives.hpp>
@@ -58,7 +59,7 @@ RAFTKIT_INLINE result<opened_host> open_lent(open_options& options, const lent_m
                                              presets::log_lines* log) {
     list_members(options);
     const begin_options with = begin_options_of(options);
-    auto made = std::make_unique<part_host>(std::move(options), machine, policies, how);
+    auto made = make_owned<part_host>(std::move(options), machine, policies, how);
     made->first_start.to = log;
     return begin(std::move(made), with);
 }

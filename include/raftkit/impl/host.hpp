@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include <raftkit/base/owned.hpp>
 #include <raftkit/impl/logged.hpp>
 #include <raftkit/node/drive/loop.hpp>
 #include <raftkit/open.hpp>
@@ -72,7 +73,7 @@ inline begin_options begin_options_of(const open_options& from) {
 }
 
 template <class Host>
-result<opened_host> begin(std::unique_ptr<Host> made, const begin_options& with) {
+result<opened_host> begin(owned<Host> made, const begin_options& with) {
     if (!with.begin_with.empty()) {
         const result<bool> begun = made->begin_with(with.begin_with);
         made->begin_with_ignored = begun && !*begun;  // an error is said by open() again
@@ -145,8 +146,8 @@ result<opened_host> open_host(open_options& options, Machine& machine, Policies&
     } else {
         list_members(options);
         const begin_options with = begin_options_of(options);
-        return begin(std::make_unique<host<Machine, Policies>>(
-                         std::move(options), std::move(machine), std::move(policies)),
+        return begin(make_owned<host<Machine, Policies>>(std::move(options), std::move(machine),
+                                                         std::move(policies)),
                      with);
     }
 }

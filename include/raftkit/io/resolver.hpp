@@ -15,6 +15,8 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/owned.hpp>
 #include <raftkit/io/socket.hpp>
 #include <raftkit/io/waker.hpp>
 
@@ -46,7 +48,7 @@ public:
     // `busy`: too many questions are open, or the system has no thread for it.
     result<void> ask(u64 key, const std::string& address) noexcept;
     // The answers since the last call.
-    std::vector<std::unique_ptr<answer>> take() noexcept;
+    lean_vector<owned<answer>> take() noexcept;
 
 private:
     static constexpr u32 questions_max = 16;
@@ -60,7 +62,7 @@ private:
     struct question {
         shared_state* to;
         host_lookup hosts;
-        std::unique_ptr<answer> into;
+        owned<answer> into;
     };
 
     static void* run(void* with) noexcept;
@@ -72,15 +74,15 @@ private:
 
 inline result<void> resolver::ask(u64 key, const std::string& address) noexcept {
     if (shared_ == nullptr) {
-        std::unique_ptr<shared_state> made(new (std::nothrow) shared_state);
-        if (made == nullptr) return error{errc::busy, ENOMEM, "io/resolver.ask"};
+        owned<shared_state> made(new (std::nothrow) shared_state);
+        if (!made) return error{errc::busy, ENOMEM, "io/resolver.ask"};
         if (const auto opened = made->wakes.open(); !opened) return opened;
         shared_ = made.release();
     }
     if (shared_->users.load(std::memory_order_relaxed) > questions_max)
         return error{errc::busy, 0, "io/resolver.ask: earlier names are still looked up"};
-    auto lookup = std::make_unique<question>(
-        question{shared_, hosts_, std::make_unique<answer>(answer{key, address, {}, {}, nullptr})});
+    auto lookup = make_owned<question>(
+        question{shared_, hosts_, make_owned<answer>(answer{key, address, {}, {}, nullptr})});
     shared_->users.fetch_add(1, std::memory_order_relaxed);
     pthread_attr_t alone;
     ::pthread_attr_init(&alone);
@@ -101,7 +103,7 @@ inline result<void> resolver::ask(u64 key, const std::string& address) noexcept 
 }
 
 inline void* resolver::run(void* with) noexcept {
-    const std::unique_ptr<question> lookup(static_cast<question*>(with));
+    const owned<question> lookup(static_cast<question*>(with));
     answer& made = *lookup->into;
     auto found = addresses_of(made.address, lookup->hosts);
     if (found) {
@@ -120,8 +122,8 @@ inline void* resolver::run(void* with) noexcept {
     return nullptr;
 }
 
-inline std::vector<std::unique_ptr<resolver::answer>> resolver::take() noexcept {
-    std::vector<std::unique_ptr<answer>> taken;
+inline lean_vector<owned<resolver::answer>> resolver::take() noexcept {
+    lean_vector<owned<answer>> taken;
     if (shared_ == nullptr) return taken;
     shared_->wakes.drain();
     answer* next = shared_->answers.exchange(nullptr, std::memory_order_acquire);
@@ -135,7 +137,7 @@ inline std::vector<std::unique_ptr<resolver::answer>> resolver::take() noexcept 
 inline void resolver::leave(shared_state* state) noexcept {
     if (state == nullptr || state->users.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
     for (answer* left = state->answers.load(std::memory_order_acquire); left != nullptr;) {
-        const std::unique_ptr<answer> gone(left);
+        const owned<answer> gone(left);
         left = gone->next;
     }
     delete state;

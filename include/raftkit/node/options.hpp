@@ -45,63 +45,14 @@ struct node_options : core::options, snapshot_options {
 // roles of the bootstrap list, and the digest of the state that it began with, so that nodes which
 // were started with others refuse one another. Addresses do not enter: they may differ from node to
 // node (proxies, NAT). Never 0.
-inline u64 cluster_id_of(std::string_view name, const configuration& bootstrap,
-                         digest128 state = {}) noexcept {
-    digest128_builder names, lists;
-    names.update(as_bytes(name));
-    std::byte words[16];
-    for (const member& each : bootstrap.members) {
-        byte_writer out(words);
-        out.put(each.id);
-        out.put_u64(static_cast<u64>(each.role));
-        lists.update(words);
-    }
-    if (state != digest128{}) {
-        store_digest(words, state);
-        lists.update(words);
-    }
-    constexpr u64 low_half = 0xffff'ffff;
-    const u64 id = names.finish()[0] << 32 | (lists.finish()[0] & low_half);
-    return id != 0 ? id : 1;
-}
+u64 cluster_id_of(std::string_view name, const configuration& bootstrap,
+                  digest128 state = {}) noexcept;
 // Two ids that were computed from one name: the list of a later start is not read, so it may be
 // another.
 constexpr bool same_cluster_name(u64 a, u64 b) noexcept { return a >> 32 == b >> 32; }
 
-inline result<void> node_options::validate() const noexcept {
-    const auto invalid = [](const char* row) { return error{errc::invalid_option, 0, row}; };
-    if (!who.self) return invalid("who.self: not 0");
-    if (who.group == 0) return invalid("who.group: not 0");
-    if (!bootstrap && who.cluster == 0)
-        return invalid("who.cluster: needed without a bootstrap list");
-    if (bootstrap) {
-        if (const error why = check_configuration(*bootstrap)) return invalid(why.where);
-        if (bootstrap->joint || bootstrap->index)
-            return invalid("bootstrap: must not be joint or have an index");
-        if (bootstrap->find(who.self) == nullptr)
-            return invalid("bootstrap: does not name who.self");
-    }
-    if (result<void> core = core::options::validate(); !core) return core.why();
-    if (result<void> snapshots = snapshot_options::validate(*this); !snapshots)
-        return snapshots.why();
-    if (operations_max < 1) return invalid("operations_max: at least 1");
-    if (persist_batches_max < 1 || persist_batches_max > 64)
-        return invalid("persist_batches_max: 1 to 64");
-    if (apply_slice.ns <= 0 || apply_slice > heartbeat_interval) {
-        return invalid("apply_slice: above 0, at most heartbeat_interval");
-    }
-    if (events_per_poll < 1) return invalid("events_per_poll: at least 1");
-    if (close_timeout.ns < 0) return invalid("close_timeout: not negative");
-    if (progress_interval < milliseconds(10)) return invalid("progress_interval: at least 10 ms");
-    if (digest_interval.ns != 0 && digest_interval < milliseconds(10))
-        return invalid("digest_interval: at least 10 ms, or 0");
-    return {};
-}
-
-inline core::options node_options::for_core() const noexcept {
-    core::options numbers = *this;
-    numbers.first_start_trusted = first_start_trusted || first_start == start_rule::trusted;
-    return numbers;
-}
-
 RAFTKIT_NAMESPACE_END
+
+#if RAFTKIT_BODIES
+#include <raftkit/node/impl/options.hpp>
+#endif

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include <raftkit/base/exchange.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/node/reply.hpp>
@@ -59,10 +60,10 @@ class node_handle {
 public:
     node_handle(void* host, const host_calls& calls) noexcept : host_(host), calls_(&calls) {}
     node_handle(node_handle&& other) noexcept
-        : host_(std::exchange(other.host_, nullptr)), calls_(other.calls_) {}
+        : host_(lean_exchange(other.host_, nullptr)), calls_(other.calls_) {}
     node_handle& operator=(node_handle&& other) noexcept {
-        std::swap(host_, other.host_);
-        std::swap(calls_, other.calls_);
+        lean_swap(host_, other.host_);
+        lean_swap(calls_, other.calls_);
         return *this;
     }
     ~node_handle() {

@@ -30,6 +30,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/exchange.hpp>
 #include <raftkit/concepts/diagnose/state_machine.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 
@@ -133,10 +134,10 @@ public:
     explicit owned_copy(const copy_calls& how, void* copy = nullptr) noexcept
         : made(copy), calls_(&how) {}
     owned_copy(owned_copy&& other) noexcept
-        : made(std::exchange(other.made, nullptr)), calls_(other.calls_) {}
+        : made(lean_exchange(other.made, nullptr)), calls_(other.calls_) {}
     owned_copy& operator=(owned_copy&& other) noexcept {
-        std::swap(made, other.made);
-        std::swap(calls_, other.calls_);
+        lean_swap(made, other.made);
+        lean_swap(calls_, other.calls_);
         return *this;
     }
     ~owned_copy() {
@@ -291,7 +292,7 @@ private:
     static result<void> write(const void* from, byte_sink& into) {
         const copy& written = *static_cast<const copy*>(from);
         if constexpr (std::same_as<copy, std::string>) {
-            into.write(std::string_view(written));
+            into.write(as_bytes(written));
             return {};
         } else {
             return Machine::write(written, into);

@@ -17,7 +17,9 @@
 #include <optional>
 #include <vector>
 
+#include <raftkit/base/lean_optional.hpp>
 #include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/owned.hpp>
 #include <raftkit/node/delta_states.hpp>
 #include <raftkit/node/durable_marks.hpp>
 #include <raftkit/node/parts.hpp>
@@ -259,7 +261,7 @@ private:
     scrubber<store> scrubber_;
     paced_jobs paced_;
     snapshots_on_their_way<Parts> progress_{parts_};
-    detail::lean_vector<std::unique_ptr<drop_job>> drops_;
+    detail::lean_vector<owned<drop_job>> drops_;
     bool serving_ = false;
     instant serving_since_{};
     instant close_at_ = never;
@@ -272,7 +274,7 @@ private:
 
     // A save.
     std::optional<image> image_;  // captured, not yet with a job
-    std::optional<save_t> save_;
+    lean_optional<save_t> save_;
     const char* save_cause_ = "";
     instant save_began_{};  // when its capture was ordered
     duration capture_took_;
@@ -280,7 +282,7 @@ private:
     struct no_states {};
     [[no_unique_address]] std::conditional_t<incremental, delta_states<image>, no_states> states_;
     using merge_t = std::conditional_t<merging_store<store>, consolidate_job<store>, no_states>;
-    std::optional<merge_t> merge_;  // a chain becomes one snapshot
+    lean_optional<merge_t> merge_;  // a chain becomes one snapshot
 
     // Why the next one may be due.
     restart_cost cost_;
@@ -295,7 +297,7 @@ private:
 
     // The machine is filled, by an install or at a start.
     machine_restore restoring_;
-    std::optional<restore_t> restore_job_;
+    lean_optional<restore_t> restore_job_;
     error machine_lost_;
     bool watches_stable_ = false;
     bool opening_ = false;

@@ -76,8 +76,8 @@ public:
             // What did not change is not written: a quiet node's peers cost a comparison.
             const std::size_t count = std::min(words_at_once, word_count - at);
             const std::byte* const next = bytes + at * sizeof(u64);
-            if (std::memcmp(told_.data() + at, next, count * sizeof(u64)) == 0) continue;
-            std::memcpy(told_.data() + at, next, count * sizeof(u64));
+            if (std::memcmp(told_ + at, next, count * sizeof(u64)) == 0) continue;
+            std::memcpy(told_ + at, next, count * sizeof(u64));
             for (std::size_t word = at; word < at + count; ++word) {
                 words_[word].store(told_[word], std::memory_order_release);
             }
@@ -86,7 +86,7 @@ public:
     }
 
     node_status read() const noexcept {
-        std::array<u64, word_count> copy;
+        u64 copy[word_count];
         for (;;) {
             const u64 before = sequence_.load(std::memory_order_acquire);
             for (std::size_t i = 0; i < word_count; ++i)
@@ -95,7 +95,7 @@ public:
             if (before % 2 == 0 && sequence_.load(std::memory_order_relaxed) == before) break;
         }
         node_status made;
-        std::memcpy(static_cast<void*>(&made), copy.data(), sizeof made);
+        std::memcpy(static_cast<void*>(&made), copy, sizeof made);
         return made;
     }
 
@@ -106,8 +106,8 @@ private:
     static constexpr std::size_t words_at_once = 16;
 
     std::atomic<u64> sequence_{0};
-    std::array<std::atomic<u64>, word_count> words_{};
-    std::array<u64, word_count> told_{};  // the same, for the writer
+    std::atomic<u64> words_[word_count]{};
+    u64 told_[word_count]{};  // the same, for the writer
 };
 
 RAFTKIT_NAMESPACE_END

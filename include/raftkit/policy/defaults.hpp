@@ -86,7 +86,9 @@ struct default_policies {
 struct manual_policies : default_policies {
     inline_executor apply_on{}, work_on{};
 };
+#if RAFTKIT_BODIES  // with a compiled part it is enough that the part checks them
 static_assert(policies<default_policies> && policies<manual_policies>);
 static_assert(!std::is_polymorphic_v<default_policies>);
+#endif
 
 RAFTKIT_NAMESPACE_END

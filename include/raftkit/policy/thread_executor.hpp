@@ -12,6 +12,7 @@
 
 #include <utility>
 
+#include <raftkit/base/exchange.hpp>
 #include <raftkit/port/operation.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -26,9 +27,9 @@ class thread_executor {
 public:
     thread_executor() noexcept = default;
     thread_executor(thread_executor&& other) noexcept
-        : worker_(std::exchange(other.worker_, nullptr)) {}
+        : worker_(detail::lean_exchange(other.worker_, nullptr)) {}
     thread_executor& operator=(thread_executor&& other) noexcept {
-        std::swap(worker_, other.worker_);
+        detail::lean_swap(worker_, other.worker_);
         return *this;
     }
     // Waits for the job that runs; those behind it end `stopped`.

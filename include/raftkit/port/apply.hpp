@@ -81,7 +81,8 @@ public:
     byte_span reply_of(index_t at) noexcept {
         while (next_ < replies_.size() && replies_[next_].at < at) ++next_;
         if (next_ == replies_.size() || replies_[next_].at != at) return {};
-        return {arena_.data() + replies_[next_].offset, replies_[next_].bytes};
+        const std::byte* const arena = arena_.data();
+        return {arena + replies_[next_].offset, replies_[next_].bytes};
     }
     void clear() noexcept {
         arena_.clear();

@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <vector>
 
+#include <raftkit/base/few.hpp>
 #include <raftkit/base/lean_vector.hpp>
 #include <raftkit/concepts/policies.hpp>
 #include <raftkit/port/manifest.hpp>
@@ -81,14 +82,14 @@ public:
                             known != nullptr && known->leaving, known != nullptr && known->held});
         }
         entries_ = std::move(next);
-        std::sort(entries_.begin(), entries_.end(), [](const entry& a, const entry& b) {
+        detail::heap_sort(entries_.data(), entries_.size(), [](const entry& a, const entry& b) {
             return older(b.manifest.meta.id, a.manifest.meta.id);
         });
     }
     // One more is durable, though no listing came with it.
     void insert(const snapshot_manifest& made, instant now) {
         if (find(made.meta.id) != nullptr) return;
-        const auto place = std::find_if(entries_.begin(), entries_.end(), [&](const entry& each) {
+        const auto place = detail::first_where(entries_, [&](const entry& each) {
             return older(each.manifest.meta.id, made.meta.id);
         });
         entries_.insert(place, entry{made, now, false});
@@ -99,8 +100,7 @@ public:
 
     bool empty() const noexcept { return entries_.empty(); }
     bool holds_some() const noexcept {
-        return std::any_of(entries_.begin(), entries_.end(),
-                           [](const entry& each) { return each.held; });
+        return detail::some_of(entries_, [](const entry& each) { return each.held; });
     }
     std::size_t size() const noexcept { return entries_.size(); }
     const detail::lean_vector<entry>& entries() const noexcept { return entries_; }

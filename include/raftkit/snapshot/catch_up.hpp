@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <optional>
 
+#include <raftkit/base/few.hpp>
 #include <raftkit/base/lean_vector.hpp>
 #include <raftkit/core/effects.hpp>
 
@@ -103,12 +104,10 @@ private:
         bool follows = false;  // the log, from its snapshot on
     };
     detail::lean_vector<follower>::const_iterator find(node_id peer) const noexcept {
-        return std::find_if(peers_.begin(), peers_.end(),
-                            [&](const follower& each) { return each.id == peer; });
+        return detail::first_where(peers_, [&](const follower& each) { return each.id == peer; });
     }
     detail::lean_vector<follower>::iterator find(node_id peer) noexcept {
-        return std::find_if(peers_.begin(), peers_.end(),
-                            [&](const follower& each) { return each.id == peer; });
+        return detail::first_where(peers_, [&](const follower& each) { return each.id == peer; });
     }
     follower& entry(node_id peer) {
         const auto at = find(peer);

@@ -50,9 +50,10 @@ inline detail::lean_vector<section_plan> plan_copies(const snapshot_manifest& of
     }
     const auto digest = [](const known& one) { return one.of->digest; };
     const auto name = [](const known& one) { return std::string_view(one.of->name); };
-    const auto sorted = [](detail::lean_vector<known>& all, const auto& key) {
+    // One comparison for both lists, because std::sort is compiled anew for each.
+    const auto sort = [&](detail::lean_vector<known>& all) {
         std::sort(all.begin(), all.end(), [&](const known& a, const known& b) {
-            const auto order = key(a) <=> key(b);
+            const auto order = &all == &by_name ? name(a) <=> name(b) : digest(a) <=> digest(b);
             return order < 0 || (order == 0 && a.rank < b.rank);
         });
     };
@@ -62,8 +63,8 @@ inline detail::lean_vector<section_plan> plan_copies(const snapshot_manifest& of
                                              [&](const known& each) { return key(each) < wanted; });
         return at != in.end() && key(*at) == wanted ? &*at : nullptr;
     };
-    sorted(by_digest, digest);
-    sorted(by_name, name);
+    sort(by_digest);
+    sort(by_name);
     detail::lean_vector<section_plan> plan;
     plan.resize(offered.sections.size());
     bool helps = false;

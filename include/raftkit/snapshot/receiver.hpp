@@ -39,6 +39,7 @@
 #include <vector>
 
 #include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/owned.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/snapshot/actions.hpp>
 #include <raftkit/snapshot/bounds.hpp>
@@ -116,7 +117,7 @@ public:
     const receive_counts& counts() const noexcept { return counts_; }
     // Chunks asked for or in memory; the bound of the latter.
     std::size_t outstanding() const noexcept { return slots_.size(); }
-    bool idle() const noexcept { return !install_->runs() && retiring_.empty() && job_ == nullptr; }
+    bool idle() const noexcept { return !install_->runs() && retiring_.empty() && !job_; }
 
 private:
     using phase_t = detail::install_phase;
@@ -206,10 +207,10 @@ private:
     bool staged_ = false;  // an install ended early, and nobody has gone on with it
     duration retry_gap_;   // of silence, before wants are repeated; doubled each time
     duration usual_gap_;   // what it is when something came
-    std::unique_ptr<job_t> job_;
-    detail::lean_vector<std::unique_ptr<job_t>>
-        retiring_;  // cancelled, their last step still to come
-    std::vector<snapshot_id> unsettled_;
+    detail::owned<job_t> job_;
+    // Cancelled, their last step still to come.
+    detail::lean_vector<detail::owned<job_t>> retiring_;
+    detail::lean_vector<snapshot_id> unsettled_;
     receive_counts counts_;
 };
 

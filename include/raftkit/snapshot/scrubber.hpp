@@ -10,6 +10,7 @@
 #include <optional>
 #include <utility>
 
+#include <raftkit/base/lean_optional.hpp>
 #include <raftkit/snapshot/actions.hpp>
 #include <raftkit/snapshot/bounds.hpp>
 #include <raftkit/snapshot/jobs/work_job.hpp>
@@ -67,7 +68,7 @@ private:
     }
 
     Store* store_;
-    std::optional<typename Store::reader> reader_;
+    detail::lean_optional<typename Store::reader> reader_;
     read_place place_;
     u32 chunk_bytes_ = 0;
 };

@@ -27,6 +27,7 @@
 #include <utility>
 
 #include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/owned.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/snapshot/actions.hpp>
@@ -154,7 +155,7 @@ private:
     u64 incarnation_;
     duration offer_interval_;
     completion_port port_;
-    detail::lean_vector<std::unique_ptr<transfer>> transfers_;
+    detail::lean_vector<detail::owned<transfer>> transfers_;
     flat_map<node_id, snapshot_id> holders_;  // what peers installed last
     std::size_t turn_ = 0;                    // whose read is next
     u32 reading_ = 0;                         // reads outstanding

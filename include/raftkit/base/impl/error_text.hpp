@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <raftkit/base/error_text.hpp>
+#include <raftkit/base/few.hpp>
 #include <raftkit/base/impl/error_phrases.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -17,8 +18,7 @@ namespace detail {
 
 // A part of the kit, whose words come after a colon.
 RAFTKIT_INLINE bool begins_with_part(std::string_view where) noexcept {
-    return std::any_of(std::begin(kit_places), std::end(kit_places),
-                       [&](std::string_view place) { return where.starts_with(place); });
+    return some_of(kit_places, [&](std::string_view place) { return where.starts_with(place); });
 }
 RAFTKIT_INLINE std::string_view without_part(std::string_view where) noexcept {
     const std::size_t colon = where.find(": ");

@@ -9,6 +9,7 @@
 
 #include <utility>
 
+#include <raftkit/base/exchange.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/node/simple_machine.hpp>
 
@@ -28,19 +29,19 @@ public:
 
     image_stand_in(void* image, const calls& how) noexcept : image_(image), calls_(&how) {}
     image_stand_in(image_stand_in&& other) noexcept
-        : image_(std::exchange(other.image_, nullptr)), calls_(other.calls_) {}
+        : image_(lean_exchange(other.image_, nullptr)), calls_(other.calls_) {}
     image_stand_in& operator=(image_stand_in&& other) noexcept {
-        std::swap(image_, other.image_);
-        std::swap(calls_, other.calls_);
+        lean_swap(image_, other.image_);
+        lean_swap(calls_, other.calls_);
         return *this;
     }
     ~image_stand_in() {
         if (image_ != nullptr) calls_->destroy(image_);
     }
 
-    result<image_step> next(std::span<std::byte> chunk) { return calls_->next(image_, chunk); }
-    std::optional<section_meta> section() const { return calls_->section(image_); }
-    std::optional<log_id> at() const noexcept { return calls_->at(image_); }
+    result<image_step> next(std::span<std::byte> chunk);
+    std::optional<section_meta> section() const;
+    std::optional<log_id> at() const noexcept;
 
 private:
     void* image_;
@@ -57,10 +58,10 @@ public:
 
     writer_stand_in(void* writer, const calls& how) noexcept : writer_(writer), calls_(&how) {}
     writer_stand_in(writer_stand_in&& other) noexcept
-        : writer_(std::exchange(other.writer_, nullptr)), calls_(other.calls_) {}
+        : writer_(lean_exchange(other.writer_, nullptr)), calls_(other.calls_) {}
     writer_stand_in& operator=(writer_stand_in&& other) noexcept {
-        std::swap(writer_, other.writer_);
-        std::swap(calls_, other.calls_);
+        lean_swap(writer_, other.writer_);
+        lean_swap(calls_, other.calls_);
         return *this;
     }
     ~writer_stand_in() {
@@ -221,3 +222,7 @@ inline constexpr machine_calls machine_calls_of = machine_table<Machine>::made()
 }  // namespace detail
 
 RAFTKIT_NAMESPACE_END
+
+#if RAFTKIT_BODIES
+#include <raftkit/node/compiled/impl/machine.hpp>
+#endif

@@ -92,10 +92,11 @@ public:
         reader_stand_in lent = lend(snapshot);
         return part_.bootstrap_from(lent);
     }
-    template <class Opens>
+    // The result is a parameter, so that it is instantiated only where this is called.
+    template <class Opens, class Opened = result<reader_stand_in>>
     result<bool> bootstrap_if_new(Opens& opens) {
         return part_.bootstrap_if_new(
-            [](void* with) -> result<reader_stand_in> {
+            [](void* with) -> Opened {
                 auto opened = (*static_cast<Opens*>(with))();
                 if (!opened) return opened.why();
                 return give(std::move(*opened));

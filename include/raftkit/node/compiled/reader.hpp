@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include <raftkit/base/exchange.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 
@@ -22,11 +23,11 @@ public:
     reader_stand_in(void* reader, const calls& how, bool owns) noexcept
         : reader_(reader), calls_(&how), owns_(owns) {}
     reader_stand_in(reader_stand_in&& other) noexcept
-        : reader_(other.reader_), calls_(other.calls_), owns_(std::exchange(other.owns_, false)) {}
+        : reader_(other.reader_), calls_(other.calls_), owns_(lean_exchange(other.owns_, false)) {}
     reader_stand_in& operator=(reader_stand_in&& other) noexcept {
-        std::swap(reader_, other.reader_);
-        std::swap(calls_, other.calls_);
-        std::swap(owns_, other.owns_);
+        lean_swap(reader_, other.reader_);
+        lean_swap(calls_, other.calls_);
+        lean_swap(owns_, other.owns_);
         return *this;
     }
     ~reader_stand_in() {
@@ -34,9 +35,7 @@ public:
     }
 
     const snapshot_manifest& manifest() const noexcept { return calls_->manifest(reader_); }
-    result<chunk> read(u32 section, u64 offset, u32 bytes_max) {
-        return calls_->read(reader_, section, offset, bytes_max);
-    }
+    result<chunk> read(u32 section, u64 offset, u32 bytes_max);
 
 private:
     void* reader_;
@@ -66,3 +65,7 @@ reader_stand_in give(Reader reader) {
 }  // namespace detail
 
 RAFTKIT_NAMESPACE_END
+
+#if RAFTKIT_BODIES
+#include <raftkit/node/compiled/impl/reader.hpp>
+#endif

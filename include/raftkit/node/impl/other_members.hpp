@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <raftkit/base/few.hpp>
 #include <raftkit/node/other_members.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -29,16 +30,15 @@ RAFTKIT_INLINE u32 members_of_cluster(u64 cluster, const node_options& numbers, 
         if (mine.find({id}) != nullptr) continue;
         configuration more = mine;
         more.members.push_back(voter(id));
-        std::sort(more.members.begin(), more.members.end(),
-                  [](const member& a, const member& b) { return a.id < b.id; });
+        sort_few(more.members.data(), more.members.size(),
+                 [](const member& a, const member& b) { return a.id < b.id; });
         if (is_it(more)) return size(more);
     }
     for (const member& one : mine.members) {
         for (const member& other : mine.members) {  // both may be the same
             configuration less = mine;
-            std::erase_if(less.members, [&](const member& each) {
-                return each.id == one.id || each.id == other.id;
-            });
+            drop_few(less.members,
+                     [&](const member& each) { return each.id == one.id || each.id == other.id; });
             if (is_it(less)) return size(less);
         }
     }

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include <raftkit/base/few.hpp>
 #include <raftkit/base/lean_vector.hpp>
 #include <raftkit/concepts/observer.hpp>
 
@@ -38,8 +39,7 @@ public:
     }
     // Called again and again while it can't start; a short wait is not reported.
     void waits(snapshot_move what, error why) {
-        auto known = std::find_if(waiting_.begin(), waiting_.end(),
-                                  [&](const auto& each) { return same_way(each, what); });
+        auto known = first_where(waiting_, [&](const auto& each) { return same_way(each, what); });
         what.began = parts_.now;
         what.report_at = parts_.now + parts_.options.progress_interval;
         if (known == waiting_.end()) {
@@ -82,7 +82,7 @@ public:
     }
 
     const snapshot_move* find(bulk_use use, node_id peer = {}) const noexcept {
-        const auto at = std::find_if(moving_.begin(), moving_.end(), [&](const auto& each) {
+        const auto at = first_where(moving_, [&](const auto& each) {
             return each.use == use && (use != bulk_use::send || each.peer == peer);
         });
         return at != moving_.end() ? &*at : nullptr;

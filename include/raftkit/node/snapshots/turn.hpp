@@ -2,6 +2,7 @@
 // A turn: what the state machines ordered is carried out, then they call each other and the
 // policies, and jobs go to the work executor. Included by snapshots.hpp alone.
 
+#include <raftkit/base/owned.hpp>
 #include <raftkit/node/snapshots.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -303,8 +304,7 @@ void snapshot_manager<Parts>::on(order::expedite_job& what) {
 template <class Parts>
 void snapshot_manager<Parts>::let_go(std::optional<image> gone, std::vector<writer> writers) {
     if (!gone && writers.empty()) return;
-    drops_.push_back(
-        std::make_unique<drop_job>(std::move(gone), std::move(writers), parts_.port()));
+    drops_.push_back(make_owned<drop_job>(std::move(gone), std::move(writers), parts_.port()));
     start(*drops_.back());
 }
 

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/lean_optional.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -96,7 +97,7 @@ private:
     reuse_range range_;
     u64 first_ = 0;                        // where it began
     detail::lean_vector<digest128> ours_;  // from there on
-    std::optional<typename Store::reader> reader_;
+    detail::lean_optional<typename Store::reader> reader_;
 };
 
 RAFTKIT_NAMESPACE_END

@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include <raftkit/base/lean_optional.hpp>
 #include <raftkit/base/lean_vector.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
@@ -142,7 +143,7 @@ private:
 
     snapshot_manifest manifest_;
     Store* store_;
-    std::optional<typename Store::writer> writer_;
+    detail::lean_optional<typename Store::writer> writer_;
     bool began_ = false;
 };
 

@@ -16,6 +16,7 @@
 #include <string>
 #include <utility>
 
+#include <raftkit/base/lean_optional.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/snapshot/delta.hpp>
@@ -63,8 +64,8 @@ private:
 
     Store* store_;
     snapshot_id id_;
-    std::optional<Writer> writer_;
-    std::optional<typename Store::reader> reader_;
+    detail::lean_optional<Writer> writer_;
+    detail::lean_optional<typename Store::reader> reader_;
     stage_t stage_ = stage_t::open;
     u32 chunk_bytes_;
     read_place place_;

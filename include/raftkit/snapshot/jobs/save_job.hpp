@@ -17,6 +17,7 @@
 #include <optional>
 #include <utility>
 
+#include <raftkit/base/lean_optional.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/snapshot/chunk_pump.hpp>
 #include <raftkit/snapshot/jobs/work_job.hpp>
@@ -77,11 +78,11 @@ private:
     error list() noexcept;
 
     Store* store_;
-    std::optional<Image> image_;
+    detail::lean_optional<Image> image_;
     snapshot_manifest wanted_;
     chunk_pump<Image> pump_;
-    std::optional<typename Store::writer> writer_;
-    std::optional<typename Store::reader> reader_;
+    detail::lean_optional<typename Store::writer> writer_;
+    detail::lean_optional<typename Store::reader> reader_;
     std::optional<snapshot_manifest> published_;
     std::optional<std::vector<snapshot_manifest>> listing_;
     stage_t stage_ = stage_t::create;

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include <raftkit/base/lean_optional.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/snapshot/jobs/work_job.hpp>
 #include <raftkit/snapshot/read_through.hpp>
@@ -69,7 +70,7 @@ private:
     }
 
     Store* store_;
-    std::optional<typename Store::reader> reader_;
+    detail::lean_optional<typename Store::reader> reader_;
     bool opened_ = false;
 };
 

@@ -2,6 +2,8 @@
 // What becomes of an offer: refused, taken for what runs already, or the beginning of an install.
 // Included by receiver.hpp alone.
 
+#include <raftkit/base/few.hpp>
+#include <raftkit/base/owned.hpp>
 #include <raftkit/snapshot/receiver.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -42,7 +44,7 @@ void receiver<Store>::accept(const accept_snapshot& offered, index_t commit,
             if (install_->transferring()) ask_again(now, out);
             return;
         case install_verdict::replace:
-            if (job_ != nullptr) job_->forget = true;
+            if (job_) job_->forget = true;
             close(false, out);
             break;
         case install_verdict::start: break;
@@ -70,9 +72,8 @@ void receiver<Store>::begin(const accept_snapshot& effect, offered_snapshot offe
     if (id() != distrusted_) {
         holders_ = std::move(offered.holders);
         // What is asked of a peer without a connection is lost, and missed only after a while.
-        std::erase_if(holders_, [this](node_id each) {
-            return std::find(connected_.begin(), connected_.end(), each) == connected_.end();
-        });
+        detail::drop_few(holders_,
+                         [this](node_id each) { return !detail::is_among(each, connected_); });
         if (options_.snapshot_reuse && chunk_reuse<Store>::possible)
             plan_ = plan_copies(manifest_, kept);
     }
@@ -90,7 +91,7 @@ void receiver<Store>::refuse(snapshot_actions& out) {
 template <class Store>
 void receiver<Store>::go(instant now, snapshot_actions& out) {
     if (phase() != phase_t::asking) return;
-    job_ = std::make_unique<job_t>(*store_, manifest_, port_);
+    job_ = detail::make_owned<job_t>(*store_, manifest_, port_);
     moved_at_ = now;
     if (!stored_) return create(now, out);
     install_->enter(phase_t::probing);

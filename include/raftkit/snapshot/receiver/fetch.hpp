@@ -2,6 +2,7 @@
 // The bytes of a snapshot come from its leader, or from peers that have it as well, and go into the
 // store. Included by receiver.hpp alone.
 
+#include <raftkit/base/few.hpp>
 #include <raftkit/base/lean_vector.hpp>
 #include <raftkit/snapshot/receiver.hpp>
 
@@ -74,9 +75,8 @@ void receiver<Store>::piece(node_id from, const snapshot_piece& got, instant now
     }
     const std::optional<transfer_chunk> place = chunks_.find(got.section, got.offset);
     if (!place || got.bytes.size != place->bytes) return drop();
-    const auto at = std::find_if(slots_.begin(), slots_.end(), [&](const slot& each) {
-        return each.place.number == place->number;
-    });
+    const auto at = detail::first_where(
+        slots_, [&](const slot& each) { return each.place.number == place->number; });
     if (at == slots_.end() || at->state != slot::asked) {
         usual_gap_ = std::min(usual_gap_ * 2, gap_max());  // perhaps it was asked for too soon
         return drop();
@@ -188,7 +188,7 @@ node_id receiver<Store>::source_of(const transfer_chunk& one) const noexcept {
 template <class Store>
 void receiver<Store>::drop_holder(node_id gone, instant now, snapshot_actions& out) {
     if (gone == from_) return;
-    std::erase(holders_, gone);
+    detail::drop_few(holders_, [gone](node_id each) { return each == gone; });
     for (slot& each : slots_) {
         if (each.state != slot::asked || each.source != gone) continue;
         each.again = true;
@@ -209,7 +209,7 @@ instant receiver<Store>::holder_late_at() const noexcept {
 template <class Store>
 void receiver<Store>::drop_late_holders(instant now, snapshot_actions& out) {
     while (holder_late_at() <= now) {
-        const auto late = std::find_if(slots_.begin(), slots_.end(), [&](const slot& each) {
+        const auto late = detail::first_where(slots_, [&](const slot& each) {
             return each.state == slot::asked && each.source != from_ &&
                    each.asked_at + retry_after_ <= now;
         });
@@ -220,7 +220,7 @@ void receiver<Store>::drop_late_holders(instant now, snapshot_actions& out) {
 template <class Store>
 void receiver<Store>::peer_changed(node_id peer, bool reachable, instant now,
                                    snapshot_actions& out) {
-    std::erase(connected_, peer);
+    detail::drop_few(connected_, [peer](node_id each) { return each == peer; });
     if (reachable) connected_.push_back(peer);
     if (!install_->transferring()) return;
     if (!reachable) return drop_holder(peer, now, out);
@@ -269,14 +269,13 @@ void receiver<Store>::run(typename job_t::command_t command, snapshot_actions& o
 
 template <class Store>
 bool receiver<Store>::owns(const operation* job) const noexcept {
-    if (job_ != nullptr && job_.get() == job) return true;
-    return std::any_of(retiring_.begin(), retiring_.end(),
-                       [&](const auto& each) { return each.get() == job; });
+    if (job_ && job_.get() == job) return true;
+    return detail::some_of(retiring_, [&](const auto& each) { return each.get() == job; });
 }
 
 template <class Store>
 void receiver<Store>::stepped(const operation* job, instant now, snapshot_actions& out) {
-    if (job_ == nullptr || job_.get() != job) return retired(job, out);
+    if (!job_ || job_.get() != job) return retired(job, out);
     job_->running = false;
     job_->bytes = 0;
     if (job_->status) {
@@ -323,8 +322,8 @@ void receiver<Store>::obeyed(instant now, snapshot_actions& out) {
 // would outlive it.
 template <class Store>
 void receiver<Store>::retired(const operation* job, snapshot_actions& out) {
-    const auto at = std::find_if(retiring_.begin(), retiring_.end(),
-                                 [&](const auto& each) { return each.get() == job; });
+    const auto at =
+        detail::first_where(retiring_, [&](const auto& each) { return each.get() == job; });
     RAFTKIT_ASSERT(at != retiring_.end());
     job_t& gone = **at;
     gone.running = false;

@@ -74,7 +74,7 @@ void receiver<Store>::cancel(snapshot_id gone, index_t commit, snapshot_actions&
         out.add(order::remove_snapshot{gone});
     }
     // What the log has passed is not offered again; what a closing node leaves is.
-    if (job_ != nullptr && id().at.index <= commit) job_->forget = true;
+    if (job_ && id().at.index <= commit) job_->forget = true;
     close(false, out);
 }
 
@@ -87,7 +87,7 @@ void receiver<Store>::fail(install_status status, snapshot_actions& out, error w
 template <class Store>
 void receiver<Store>::close(bool installed, snapshot_actions& out) {
     if (install_->stored()) pins_->closed(id());
-    if (job_ != nullptr) {
+    if (job_) {
         job_->cancel();
         if constexpr (forgetting_store<Store>) staged_ |= phase() >= phase_t::creating;
         const bool last_step = !job_->running && job_->holds_writer();
@@ -107,7 +107,7 @@ void receiver<Store>::close(bool installed, snapshot_actions& out) {
 
 template <class Store>
 void receiver<Store>::log_reached(index_t stable, snapshot_actions& out) {
-    const std::size_t settled = std::erase_if(unsettled_, [&](snapshot_id each) {
+    const std::size_t settled = unsettled_.erase_if([&](snapshot_id each) {
         if (stable < each.at.index) return false;
         out.add(order::settle_snapshot{each});
         return true;

@@ -2,6 +2,7 @@
 // How a transfer begins: a snapshot is chosen, or waited for, its reader opened, and it is offered.
 // Included by sender.hpp alone.
 
+#include <raftkit/base/owned.hpp>
 #include <raftkit/snapshot/sender.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -41,7 +42,7 @@ bool sender<Store>::ship(const ship_snapshot& shipment, term_t term, const kept_
         if (runs->term == term && fits) return true;
         end(*runs, out);
     }
-    auto made = std::make_unique<transfer>(*store_, port_);
+    auto made = detail::make_owned<transfer>(*store_, port_);
     made->to = shipment.to;
     made->term = term;
     made->at_least = shipment.at_least;
@@ -79,7 +80,7 @@ void sender<Store>::look_again(const kept_snapshots& kept, instant now, snapshot
 // One that knows what it lacks.
 template <class Store>
 auto sender<Store>::add(node_id to, term_t term, const snapshot_manifest& stored) -> transfer* {
-    auto made = std::make_unique<transfer>(*store_, port_);
+    auto made = detail::make_owned<transfer>(*store_, port_);
     made->to = to;
     made->term = term;
     made->credit = false;

@@ -2,6 +2,7 @@
 // What a peer wants is read and sent, piece by piece, one peer after the other. Included by
 // sender.hpp alone.
 
+#include <raftkit/base/few.hpp>
 #include <raftkit/snapshot/sender.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -85,7 +86,7 @@ auto sender<Store>::part_of(const transfer& one, const snapshot_want& request) n
 template <class Store>
 void sender<Store>::ask(transfer& one, part what) {
     if (one.asked.size() >= asked_max) return;  // nobody has a window like that
-    if (std::find(one.asked.begin(), one.asked.end(), what) != one.asked.end()) return;
+    if (detail::is_among(what, one.asked)) return;
     one.asked.push_back(what);
 }
 
@@ -140,14 +141,13 @@ void sender<Store>::run(transfer& one, snapshot_actions& out) {
 
 template <class Store>
 bool sender<Store>::owns(const operation* job) const noexcept {
-    return std::any_of(transfers_.begin(), transfers_.end(),
-                       [&](const auto& each) { return &each->job == job; });
+    return detail::some_of(transfers_, [&](const auto& each) { return &each->job == job; });
 }
 
 template <class Store>
 void sender<Store>::stepped(const operation* job, instant now, snapshot_actions& out) {
-    const auto at = std::find_if(transfers_.begin(), transfers_.end(),
-                                 [&](const auto& each) { return &each->job == job; });
+    const auto at =
+        detail::first_where(transfers_, [&](const auto& each) { return &each->job == job; });
     RAFTKIT_ASSERT(at != transfers_.end());
     transfer& one = **at;
     one.job.running = false;

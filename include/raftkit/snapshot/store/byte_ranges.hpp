@@ -19,7 +19,7 @@ public:
     u64 total() const noexcept { return total_; }
     const detail::lean_vector<range>& ranges() const noexcept { return ranges_; }
 
-    bool covers(u64 begin, u64 end) const noexcept {
+    [[gnu::noinline]] bool covers(u64 begin, u64 end) const noexcept {
         if (begin >= end) return true;
         const auto after = first_ending_after(begin);
         return after != ranges_.end() && after->begin <= begin && end <= after->end;

@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include <raftkit/base/lean_vector.hpp>
 #include <raftkit/base/owned.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/snapshot/store/file/reader.hpp>
@@ -60,21 +61,17 @@ public:
     std::string file_of(snapshot_id id, u32 section) const;
 
 private:
-    struct shared;  // what copies of a store have in common
-    struct inspected {
-        std::string name;
-        snapshot_id id;
-        result<snapshot_manifest> manifest;
-    };
+    struct shared;     // what copies of a store have in common
+    struct inspected;  // a published snapshot, as recover() found it
 
     snapshot_disk::file_catalog<Files>& catalog() const noexcept;
     Files& files() noexcept;
-    result<std::vector<inspected>> inspect(const std::vector<std::string>& names) noexcept;
+    result<detail::lean_vector<inspected>> inspect(const std::vector<std::string>& names) noexcept;
     result<snapshot_manifest> load(const std::string& directory, snapshot_id id) noexcept;
     std::optional<snapshot_manifest> find_resumable(const std::vector<std::string>& names) noexcept;
     result<std::string> name_aside(const std::string& of) noexcept;
     result<store_report> clean(const std::vector<std::string>& names,
-                               std::vector<inspected> seen) noexcept;
+                               detail::lean_vector<inspected> seen) noexcept;
 
     detail::owned<shared> shared_;
 };

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include <raftkit/base/flat_map.hpp>
+#include <raftkit/base/lean_vector.hpp>
 #include <raftkit/port/apply.hpp>
 #include <raftkit/snapshot/manifest.hpp>
 #include <raftkit/snapshot/store/byte_ranges.hpp>
@@ -82,9 +83,9 @@ private:
     };
 
     explicit frame_builder(snapshot_manifest wanted) noexcept
-        : manifest_(std::move(wanted)),
-          described_(!manifest_.sections.empty()),
-          states_(manifest_.sections.size()) {}
+        : manifest_(std::move(wanted)), described_(!manifest_.sections.empty()) {
+        states_.resize(manifest_.sections.size());
+    }
 
     error check_piece(const chunk& piece) const noexcept;
     u64 limit_of(u32 section) const noexcept {
@@ -104,7 +105,7 @@ private:
     snapshot_manifest manifest_;
     bool described_;
     bool ended_ = false;
-    std::vector<section_state> states_;
+    lean_vector<section_state> states_;
     flat_map<frame_key, buffer> gathered_;
     u64 gathered_bytes_ = 0;
 };

@@ -2,6 +2,7 @@
 // Dialling and accepting: who is dialled, when, and what becomes of a new connection until both
 // sides have said hello.
 
+#include <raftkit/base/owned.hpp>
 #include <raftkit/transport/tcp/state.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -61,7 +62,8 @@ inline void tcp_state::dial(node_id id, tcp_peer& peer, wire_lane lane, instant 
     link.retry_at = now + link.delay.next(options_, random_);
     const auto numeric = parse_address(peer.address);
     if (numeric) {
-        link.untried = {*numeric};
+        link.untried.clear();
+        link.untried.push_back(*numeric);
     } else if (numeric.why().code != errc::not_found) {
         return unreached(id, peer, numeric.why());
     } else if (!resolve(id, peer, lane)) {
@@ -76,7 +78,8 @@ inline bool tcp_state::resolve(node_id id, tcp_peer& peer, wire_lane lane) noexc
     const tcp_connection* beside = lane == wire_lane::bulk ? peer.control.dialled : nullptr;
     if (beside != nullptr && beside->is_open()) {
         if (const auto there = remote_address(beside->socket())) {
-            link.untried = {*there};
+            link.untried.clear();
+            link.untried.push_back(*there);
             return true;
         }
     }
@@ -156,7 +159,7 @@ inline void tcp_state::accept_waiting() noexcept {
 inline tcp_connection* tcp_state::adopt(tcp_socket socket, bool dialled) noexcept {
     (void)set_nodelay(socket);
     (void)set_silence_limit(socket, options_.silence_seconds_max);
-    auto made = std::make_unique<tcp_connection>(*loop_, blocks_, std::move(socket), dialled);
+    auto made = make_owned<tcp_connection>(*loop_, blocks_, std::move(socket), dialled);
     made->owner = this;
     made->ready = [](watcher& which, u32 events) noexcept {
         auto& connection = static_cast<tcp_connection&>(which);

@@ -1,6 +1,7 @@
 #pragma once
 // How connections end, and when their memory is freed.
 
+#include <raftkit/base/few.hpp>
 #include <raftkit/transport/tcp/state.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -89,10 +90,10 @@ inline void tcp_state::note_reachable(node_id id, tcp_peer& peer) noexcept {
 // Frees what ended, and peers that nobody told us about and that are gone.
 inline void tcp_state::free_ended() noexcept {
     const auto ended = [](const auto& each) { return each->is_closed(); };
-    if (std::none_of(connections_.begin(), connections_.end(), ended)) return;
-    std::erase_if(readable_, [](const tcp_connection* each) { return each->is_closed(); });
-    std::erase_if(unflushed_, [](const tcp_connection* each) { return each->is_closed(); });
-    std::erase_if(connections_, ended);
+    if (!some_of(connections_, ended)) return;
+    readable_.erase_if([](const tcp_connection* each) { return each->is_closed(); });
+    unflushed_.erase_if([](const tcp_connection* each) { return each->is_closed(); });
+    connections_.erase_if(ended);
     for (auto at = peers_.begin(); at != peers_.end();) {
         const tcp_peer& peer = at->second;
         const bool unknown = !peer.listed && !peer.pinned && peer.incarnation == 0;

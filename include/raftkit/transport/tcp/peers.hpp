@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <raftkit/base/flat_map.hpp>
+#include <raftkit/base/lean_vector.hpp>
 #include <raftkit/base/prng.hpp>
 #include <raftkit/core/types.hpp>
 #include <raftkit/transport/tcp/connection.hpp>
@@ -51,7 +52,7 @@ struct tcp_link {  // one lane to one peer
     bool dropped = false;  // the last connection that was dialled opened, and ended soon
     u32 taken_over = 0;    // times that a hello came while the connection before it was alive
     instant taken_over_at{};
-    std::vector<parked_piece> parked;
+    detail::lean_vector<parked_piece> parked;
     u64 parked_bytes = 0;
 
     void drop_parked() noexcept {

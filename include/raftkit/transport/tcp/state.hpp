@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/owned.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/resolver.hpp>
 #include <raftkit/io/timer.hpp>
@@ -51,7 +53,7 @@ public:
     const std::string& listening_at() const noexcept { return listening_at_; }
 
 private:
-    using connection_list = std::vector<std::unique_ptr<tcp_connection>>;
+    using connection_list = lean_vector<owned<tcp_connection>>;
     struct owned_watcher : watcher {
         tcp_state* owner = nullptr;
     };
@@ -136,10 +138,10 @@ private:
     flat_map<node_id, tcp_peer> peers_;
     block_pool blocks_{spare_blocks_max};  // of input, before those who read into them
     connection_list connections_;
-    std::vector<tcp_connection*> readable_, turn_, unflushed_;
-    std::vector<peer_state> states_;
-    std::vector<peer_refused> refusals_;
-    std::vector<peer_unreached> unreached_;
+    lean_vector<tcp_connection*> readable_, turn_, unflushed_;
+    lean_vector<peer_state> states_;
+    lean_vector<peer_refused> refusals_;
+    lean_vector<peer_unreached> unreached_;
     tcp_counters counters_;
     tcp_connection* reading_ = nullptr;  // whose frame the sink looks at
 };

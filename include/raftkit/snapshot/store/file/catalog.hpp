@@ -12,6 +12,8 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/few.hpp>
+#include <raftkit/base/lean_vector.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/snapshot/manifest.hpp>
 #include <raftkit/snapshot/store/durable_files.hpp>
@@ -60,12 +62,12 @@ struct file_catalog {
     Files files;
     std::string root;
     std::optional<typename Files::handle> lock;  // held from recover() on
-    std::vector<listed> kept;                    // newest first
-    std::vector<snapshot_id> staged;
+    detail::lean_vector<listed> kept;            // newest first
+    detail::lean_vector<snapshot_id> staged;
     // An install that ended early, of this process or the last: its staging waits for a writer.
     std::optional<snapshot_manifest> suspended;
     bool suspended_unproven = false;  // the last process may have seen a sync of it fail
-    std::vector<std::shared_ptr<stored_place>> trash;
+    detail::lean_vector<std::shared_ptr<stored_place>> trash;
     bool renames_synced = true;  // into trash
     u64 serial = 0;
 
@@ -82,7 +84,7 @@ struct file_catalog {
         return at;
     }
     void insert(snapshot_manifest manifest, std::string directory) {
-        const auto at = std::find_if(kept.begin(), kept.end(), [&](const listed& each) {
+        const auto at = detail::first_where(kept, [&](const listed& each) {
             return older(each.manifest.meta.id, manifest.meta.id);
         });
         kept.insert(
@@ -116,9 +118,9 @@ struct file_catalog {
 
     // Gives back the space of what nobody reads any more. Failures are retried by the next call, at
     // last by the next recover(): they cost space, nothing else.
-    void sweep() noexcept {
+    [[gnu::noinline]] void sweep() noexcept {
         if (trash.empty() || !sync_trash()) return;
-        std::erase_if(trash, [&](const std::shared_ptr<stored_place>& each) {
+        trash.erase_if([&](const std::shared_ptr<stored_place>& each) {
             return each->readers.load(std::memory_order_acquire) == 0 && reclaim(each->directory());
         });
     }

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/few.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/snapshot/store/file/layout.hpp>
 
@@ -28,10 +29,10 @@ public:
     // The file of a section, which is created when it is missing. It is open until the next call.
     result<handle*> get(Files& files, const std::string& directory, u32 section,
                         section_use use) noexcept {
-        const auto found = std::find_if(open_.begin(), open_.end(),
-                                        [&](const auto& each) { return each.section == section; });
+        auto found =
+            detail::first_where(open_, [&](const auto& each) { return each.section == section; });
         if (found != open_.end()) {
-            std::rotate(found, found + 1, open_.end());
+            for (; found + 1 != open_.end(); ++found) std::swap(found[0], found[1]);
         } else {
             if (open_.size() == files_max) {
                 if (const auto closed = close_first(files); !closed) return closed.why();

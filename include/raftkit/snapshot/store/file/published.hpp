@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <raftkit/base/error_subject.hpp>
+#include <raftkit/base/few.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/snapshot/store/file/impl/reader.hpp>
 
@@ -30,9 +31,7 @@ result<snapshot_manifest> load_published(Files& files, const std::string& direct
     if (!names) {  // a file under a snapshot's name is not a snapshot
         return names.why().os != ENOTDIR ? names.why() : damaged("snapshot store: not a directory");
     }
-    const auto has = [&](const char* name) {
-        return std::find(names->begin(), names->end(), name) != names->end();
-    };
+    const auto has = [&](const char* name) { return detail::is_among(name, *names); };
     if (!has(manifest_name)) return damaged("snapshot store: no manifest");
     const result<std::vector<std::byte>> bytes = load_manifest_bytes(files, directory, false);
     if (!bytes) return bytes.why();

@@ -15,9 +15,18 @@
 // compacted because of it. So the directory is synced before anything is listed, and before the
 // files of trash are touched.
 
+#include <raftkit/base/few.hpp>
+#include <raftkit/base/lean_vector.hpp>
 #include <raftkit/snapshot/store/impl/file.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
+
+template <class Files>
+struct basic_file_snapshots<Files>::inspected {
+    std::string name;
+    snapshot_id id;
+    result<snapshot_manifest> manifest;
+};
 
 template <class Files>
 result<store_report> basic_file_snapshots<Files>::recover(const identity&) noexcept {
@@ -28,7 +37,7 @@ result<store_report> basic_file_snapshots<Files>::recover(const identity&) noexc
     if (!lock) return lock.why();
     const result<std::vector<std::string>> names = files().list(catalog().root);
     if (!names) return names.why();
-    result<std::vector<inspected>> seen = inspect(*names);
+    result<detail::lean_vector<inspected>> seen = inspect(*names);
     if (!seen) return seen.why();
     result<store_report> report = clean(*names, std::move(*seen));
     if (!report) {
@@ -42,9 +51,9 @@ result<store_report> basic_file_snapshots<Files>::recover(const identity&) noexc
 // Looks at every published directory and changes nothing. Damage is a result; a disk that can't be
 // read is an error.
 template <class Files>
-result<std::vector<typename basic_file_snapshots<Files>::inspected>>
+result<detail::lean_vector<typename basic_file_snapshots<Files>::inspected>>
 basic_file_snapshots<Files>::inspect(const std::vector<std::string>& names) noexcept {
-    std::vector<inspected> seen;
+    detail::lean_vector<inspected> seen;
     for (const std::string& name : names) {
         const std::optional<snapshot_id> id = snapshot_disk::published_id(name);
         if (!id) continue;
@@ -83,7 +92,7 @@ result<std::string> basic_file_snapshots<Files>::name_aside(const std::string& o
     std::string target = plain;
     const auto taken = [&] {
         const std::string name = target.substr(catalog().root.size() + 1);
-        return std::find(names->begin(), names->end(), name) != names->end();
+        return detail::is_among(name, *names);
     };
     for (u64 serial = 2; taken(); ++serial) target = plain + "-" + std::to_string(serial);
     return target;
@@ -111,8 +120,8 @@ std::optional<snapshot_manifest> basic_file_snapshots<Files>::find_resumable(
 }
 
 template <class Files>
-result<store_report> basic_file_snapshots<Files>::clean(const std::vector<std::string>& names,
-                                                        std::vector<inspected> seen) noexcept {
+result<store_report> basic_file_snapshots<Files>::clean(
+    const std::vector<std::string>& names, detail::lean_vector<inspected> seen) noexcept {
     store_report report;
     catalog().serial = names.size();
     for (inspected& each : seen) {

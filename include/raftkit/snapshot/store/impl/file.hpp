@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/few.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/snapshot/store/file/catalog.hpp>
@@ -75,7 +76,7 @@ result<typename basic_file_snapshots<Files>::writer> basic_file_snapshots<Files>
         return error{errc::invalid_option, 0, "snapshot.create: that id is stored",
                      id.at.index.value};
     }
-    if (std::find(catalog().staged.begin(), catalog().staged.end(), id) != catalog().staged.end()) {
+    if (detail::is_among(id, catalog().staged)) {
         return error{errc::busy, 0, "snapshot.create: that id is being written", id.at.index.value};
     }
     result<detail::frame_builder> builder = detail::frame_builder::of(wanted);

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include <raftkit/base/lean_optional.hpp>
 #include <raftkit/port/apply.hpp>
 #include <raftkit/snapshot/manifest.hpp>
 #include <raftkit/snapshot/store/file/catalog.hpp>
@@ -70,7 +71,7 @@ private:
     Files files_;
     std::shared_ptr<stored_place> place_;
     snapshot_manifest manifest_;
-    std::optional<section_file<Files>> file_;
+    detail::lean_optional<section_file<Files>> file_;
     u32 file_section_ = 0;
     bool from_disk_ = false;
     u64 next_frame_ = 0;  // after the last one that was read

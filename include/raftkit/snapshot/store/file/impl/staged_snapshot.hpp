@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include <raftkit/base/lean_optional.hpp>
 #include <raftkit/base/owned.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/snapshot/store/file/catalog.hpp>
@@ -94,7 +95,8 @@ private:
     detail::frame_builder builder_;
     std::string directory_;
     open_sections<Files> sections_;
-    std::optional<referenced_file<Files>> referenced_;  // by the section that is being saved
+    // By the section that is being saved.
+    detail::lean_optional<referenced_file<Files>> referenced_;
     steady_writes writes_;
     std::size_t early_bytes_ = 0;  // of a saved frame that is not whole yet, but written
     struct {
@@ -117,7 +119,7 @@ result<detail::owned<staged_snapshot<Files>>> staged_snapshot<Files>::begin(
     if (builder.described() || outdated) catalog->drop_suspended();
 
     std::string directory = catalog->path(staging_prefix, wanted.meta.id);
-    std::erase_if(catalog->trash, [&](const auto& each) { return each->directory() == directory; });
+    catalog->trash.erase_if([&](const auto& each) { return each->directory() == directory; });
     catalog->staged.push_back(wanted.meta.id);
     detail::owned made(
         new staged_snapshot(std::move(catalog), std::move(builder), std::move(directory)));
@@ -365,7 +367,7 @@ void staged_snapshot<Files>::discard() noexcept {
         (void)files().remove(directory_ + "/" + manifest_name);
         (void)remove_tree(files(), directory_);  // else the next recover() does
     }
-    std::erase(catalog_->staged, id());
+    catalog_->staged.erase_if([this](snapshot_id each) { return each == id(); });
     catalog_.reset();
 }
 
