@@ -135,7 +135,7 @@ inline bool may_be_address(std::string_view text) noexcept {
 
 // Every address of "name:port", the preferred one first. Blocks, unless the host is numeric.
 // `hosts`: what is asked in the place of the system's resolver.
-inline result<std::vector<socket_address>> addresses_of(
+[[gnu::cold]] inline result<std::vector<socket_address>> addresses_of(
     const std::string& text, std::vector<std::string> (*hosts)(const std::string&) = nullptr) {
     const auto numeric = parse_address(text);
     if (numeric) return std::vector<socket_address>{*numeric};

@@ -78,7 +78,7 @@ public:
     void effect(snapshot_effect& what);
     void want(node_id from, const snapshot_want& wanted);
     void piece(node_id from, const snapshot_piece& got);
-    void heard_done(node_id from, const snapshot_done& done);
+    [[gnu::cold]] void heard_done(node_id from, const snapshot_done& done);
     void peer_changed(node_id peer, bool reachable);
     void stepped(const snapshot_step& step);
 
@@ -172,7 +172,7 @@ private:
     void on(order::report_published& what);
     void on(order::finish_ticket& what);
     void on(order::save_failed& what);
-    void report_save_failed(error why);
+    [[gnu::cold]] void report_save_failed(error why);
     const image* since() noexcept;
     void keep_state(progress_t& moved);
     void state_saved(bool well);
@@ -195,26 +195,27 @@ private:
     void on(order::report_ship_ended& what);
 
     // ---- snapshots/install.hpp ----
-    void accept(const accept_snapshot& offered);
+    [[gnu::cold]] void accept(const accept_snapshot& offered);
     void ask_conflict();
-    void install_stored(const snapshot_manifest& stored);
+    [[gnu::cold]] void install_stored(const snapshot_manifest& stored);
     void on(order::report_received& what);
     void on(order::report_accept_failed& what);
     void install_ended(bool installed);
     void on(order::start_restore& what);
     void past_gate();
     void begin_restore(const snapshot_meta& of);
-    void restore_begun(progress_t& moved);
+    [[gnu::cold]] void restore_begun(progress_t& moved);
     void restore_stepped();
     void on(order::report_filled& what);
     void commit_restore();
-    void restored(duration pause);
+    [[gnu::cold]] void restored(duration pause);
     void on(order::cancel_restore&) { cancel_restore(); }
     void cancel_restore();
     void restore_gone();
-    void restore_failed(error how, std::string file = {});
-    void open_restore_failed(const snapshot_meta& of, error why, const std::string& file);
-    bool fall_back(snapshot_id from);
+    [[gnu::cold]] void restore_failed(error how, std::string file = {});
+    [[gnu::cold]] void open_restore_failed(const snapshot_meta& of, error why,
+                                           const std::string& file);
+    [[gnu::cold]] bool fall_back(snapshot_id from);
     bool in_place() const noexcept { return restores_in_place(parts_.machine); }
 
     // ---- snapshots/compact.hpp ----

@@ -45,14 +45,14 @@ public:
     // Once. `begins_from`: the digest of the state that a new cluster is given; else 0.
     result<on_disk> look(const digest128& begins_from);
     // What the core starts with. Without an error nothing is damaged any more.
-    result<core::recovered> plan(on_disk& found);
+    [[gnu::cold]] result<core::recovered> plan(on_disk& found);
 
 private:
-    result<u64> computed_cluster(const digest128& begins_from);
-    void locate(damage& seen, const store_report& report);
+    [[gnu::cold]] result<u64> computed_cluster(const digest128& begins_from);
+    [[gnu::cold]] void locate(damage& seen, const store_report& report);
 
     // startup/repair.hpp
-    error repair_log(on_disk& found, const std::optional<log_id>& durable);
+    [[gnu::cold]] error repair_log(on_disk& found, const std::optional<log_id>& durable);
     result<bool> go_without_state(chosen_start& start, std::vector<snapshot_manifest>& listing);
 
     Parts& parts_;

@@ -73,7 +73,7 @@ public:
     };
 
     // A listing of the store replaces what is known; what stays keeps its time and its fate.
-    void adopt(const std::vector<snapshot_manifest>& listing, instant now) {
+    [[gnu::cold]] void adopt(const std::vector<snapshot_manifest>& listing, instant now) {
         detail::lean_vector<entry> next;
         next.reserve(listing.size());
         for (const snapshot_manifest& each : listing) {

@@ -65,7 +65,8 @@ public:
     void due(const char* cause, instant now, snapshot_actions& out);
 
     // basis: consensus::basis_at(the image's index). Orders start_save or drop_image.
-    void captured(result<snapshot_basis> basis, i64 unix_ms, instant now, snapshot_actions& out);
+    [[gnu::cold]] void captured(result<snapshot_basis> basis, i64 unix_ms, instant now,
+                                snapshot_actions& out);
     // False: the save was cancelled or overtaken; the driver cancels the job and runs it once more.
     bool may_publish() noexcept;
     // `published` is null if `status` is an error; `listing` may be null (unknown).

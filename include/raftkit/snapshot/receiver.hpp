@@ -88,8 +88,8 @@ public:
         staged_ = true;
     }
     void reconfigure(const snapshot_options& options) noexcept { options_ = options; }
-    void accept(const accept_snapshot& offered, index_t commit, const kept_snapshots& kept,
-                instant now, snapshot_actions& out);
+    [[gnu::cold]] void accept(const accept_snapshot& offered, index_t commit,
+                              const kept_snapshots& kept, instant now, snapshot_actions& out);
     void go(instant now, snapshot_actions& out);
     void refuse(snapshot_actions& out);
     void piece(node_id from, const snapshot_piece& got, instant now, snapshot_actions& out);
@@ -139,8 +139,9 @@ private:
 
     install_stage stage() const noexcept;
     duration gap_max() const noexcept { return options_.snapshot_lease / 8; }
-    void begin(const accept_snapshot& effect, offered_snapshot offered, const kept_snapshots& kept);
-    void create(instant now, snapshot_actions& out);
+    [[gnu::cold]] void begin(const accept_snapshot& effect, offered_snapshot offered,
+                             const kept_snapshots& kept);
+    [[gnu::cold]] void create(instant now, snapshot_actions& out);
     void keep_early(node_id from, const snapshot_piece& got);
     void fill_window(instant now, snapshot_actions& out);
     void want(slot& one, instant now, snapshot_actions& out);
@@ -160,8 +161,8 @@ private:
     void go_on(instant now, snapshot_actions& out);
     void run(typename receive_job<Store>::command_t command, snapshot_actions& out);
     void obeyed(instant now, snapshot_actions& out);
-    void retired(const operation* job, snapshot_actions& out);
-    void decide(bool published, snapshot_actions& out);
+    [[gnu::cold]] void retired(const operation* job, snapshot_actions& out);
+    [[gnu::cold]] void decide(bool published, snapshot_actions& out);
     void fail(install_status status, snapshot_actions& out, error why = {});
     void close(bool installed, snapshot_actions& out);
     instant forget_at() const noexcept;

@@ -137,7 +137,7 @@ private:
     transfer* turn_to(transfer& one, snapshot_id id, const kept_snapshots& kept, instant now,
                       snapshot_actions& out);
     void start_queued(instant now, snapshot_actions& out);
-    void opened(transfer& one, instant now, snapshot_actions& out);
+    [[gnu::cold]] void opened(transfer& one, instant now, snapshot_actions& out);
     void offer(transfer& one, u32 credit, instant now, snapshot_actions& out);
     static std::optional<part> part_of(const transfer& one, const snapshot_want& request) noexcept;
     void ask(transfer& one, part what);

@@ -29,7 +29,7 @@ class error_text {
 public:
     explicit error_text(const error& why) : why_(why), subject_(subject_of(why)) {}
 
-    std::string write() {
+    [[gnu::cold]] std::string write() {
         const std::string_view where(why_.where);
         const phrase* known = nullptr;
         for (const placed_phrase& each : placed_phrases) {
@@ -68,7 +68,7 @@ private:
         if (!where.empty()) text_.append(": ").append(where);
     }
 
-    void add(std::string_view words) {
+    [[gnu::cold]] void add(std::string_view words) {
         for (std::size_t at = 0; at < words.size(); ++at) {
             const std::size_t end = words[at] == '[' ? words.find(']', at) : words.npos;
             if (end == words.npos) {
@@ -83,7 +83,7 @@ private:
             at = end;
         }
     }
-    void add(char each) {
+    [[gnu::cold]] void add(char each) {
         if (each == '#') {
             text_ += std::to_string(number_in(why_));
         } else if (each == '@') {

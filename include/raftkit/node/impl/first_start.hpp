@@ -9,7 +9,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-RAFTKIT_INLINE std::string first_start_text(const node_status& now) {
+[[gnu::cold]] RAFTKIT_INLINE std::string first_start_text(const node_status& now) {
     if (now.waits_for_count == 0) return {};
     std::string text =
         now.waits_for_count == 1 ? "first start: waits for node " : "first start: waits for nodes ";

@@ -12,7 +12,8 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 // Lists of 1 to n, and ours with one member more, or with one or two less.
-RAFTKIT_INLINE u32 members_of_cluster(u64 cluster, const node_options& numbers, digest128 state) {
+[[gnu::cold]] RAFTKIT_INLINE u32 members_of_cluster(u64 cluster, const node_options& numbers,
+                                                    digest128 state) {
     const configuration& mine = *numbers.bootstrap;
     const auto is_it = [&](const configuration& list) {
         return !list.members.empty() && cluster_id_of(numbers.cluster_name, list, state) == cluster;

@@ -76,8 +76,10 @@ result<bool> set_aside_first(Store& store, std::vector<snapshot_manifest>& listi
 
 // `listing` loses what is set aside. An error: the disk can't be read, or can't be changed.
 template <class Store>
-result<chosen_start> choose_start(const recovered_log& log, std::vector<snapshot_manifest>& listing,
-                                  const found_machine& machine, Store& store, u32 chunk_bytes) {
+[[gnu::cold]] result<chosen_start> choose_start(const recovered_log& log,
+                                                std::vector<snapshot_manifest>& listing,
+                                                const found_machine& machine, Store& store,
+                                                u32 chunk_bytes) {
     chosen_start made;
     std::vector<snapshot_manifest> left = listing;
     for (;;) {

@@ -23,9 +23,9 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 // `listing` is newest first and holds only snapshots whose manifest verifies.
-inline core::recovered gather(const recovered_log& log,
-                              const std::vector<snapshot_manifest>& listing,
-                              std::optional<log_id> durable_machine) {
+[[gnu::cold]] inline core::recovered gather(const recovered_log& log,
+                                            const std::vector<snapshot_manifest>& listing,
+                                            std::optional<log_id> durable_machine) {
     core::recovered seen;
     seen.hard = log.hard;
     seen.fence = log.fence;

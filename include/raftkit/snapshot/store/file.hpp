@@ -66,12 +66,14 @@ private:
 
     snapshot_disk::file_catalog<Files>& catalog() const noexcept;
     Files& files() noexcept;
-    result<detail::lean_vector<inspected>> inspect(const std::vector<std::string>& names) noexcept;
+    [[gnu::cold]] result<detail::lean_vector<inspected>> inspect(
+        const std::vector<std::string>& names) noexcept;
     result<snapshot_manifest> load(const std::string& directory, snapshot_id id) noexcept;
-    std::optional<snapshot_manifest> find_resumable(const std::vector<std::string>& names) noexcept;
-    result<std::string> name_aside(const std::string& of) noexcept;
-    result<store_report> clean(const std::vector<std::string>& names,
-                               detail::lean_vector<inspected> seen) noexcept;
+    [[gnu::cold]] std::optional<snapshot_manifest> find_resumable(
+        const std::vector<std::string>& names) noexcept;
+    [[gnu::cold]] result<std::string> name_aside(const std::string& of) noexcept;
+    [[gnu::cold]] result<store_report> clean(const std::vector<std::string>& names,
+                                             detail::lean_vector<inspected> seen) noexcept;
 
     detail::owned<shared> shared_;
 };

@@ -80,8 +80,8 @@ private:
     void tick(instant now) noexcept;
     void rearm() noexcept { timer_.arm(next_due()); }
     instant next_due() const noexcept;
-    void dial(node_id id, tcp_peer& peer, wire_lane lane, instant now) noexcept;
-    void dial_next(node_id id, tcp_peer& peer, wire_lane lane) noexcept;
+    [[gnu::cold]] void dial(node_id id, tcp_peer& peer, wire_lane lane, instant now) noexcept;
+    [[gnu::cold]] void dial_next(node_id id, tcp_peer& peer, wire_lane lane) noexcept;
     bool resolve(node_id id, tcp_peer& peer, wire_lane lane) noexcept;
     void resolved() noexcept;
     void accept_waiting() noexcept;
@@ -94,7 +94,7 @@ private:
 
     // ---- greet.hpp
     void greet(tcp_connection& which, node_id to) noexcept;
-    void take_hello(tcp_connection& from, const hello& greeting) noexcept;
+    [[gnu::cold]] void take_hello(tcp_connection& from, const hello& greeting) noexcept;
     void refuse(tcp_connection& from, node_id who, refusal_reason reason,
                 const char* place = nullptr) noexcept;
     bool runs_twice(tcp_link& link, const tcp_connection& next) noexcept;

@@ -83,7 +83,7 @@ struct file_catalog {
         while (at < kept.size() && kept[at].manifest.meta.id != id) ++at;
         return at;
     }
-    void insert(snapshot_manifest manifest, std::string directory) {
+    [[gnu::cold]] void insert(snapshot_manifest manifest, std::string directory) {
         const auto at = detail::first_where(kept, [&](const listed& each) {
             return older(each.manifest.meta.id, manifest.meta.id);
         });
@@ -92,7 +92,7 @@ struct file_catalog {
     }
 
     // Requires: no writer stages its id.
-    void drop_suspended() noexcept {
+    [[gnu::cold]] void drop_suspended() noexcept {
         if (!suspended) return;
         std::string gone = path(staging_prefix, suspended->meta.id);
         suspended.reset();
@@ -101,7 +101,8 @@ struct file_catalog {
 
     // Takes a directory out of sight. Its files are touched only after the new name is durable: a
     // power cut must not bring back the old name with half of its bytes.
-    result<void> move_to_trash(std::shared_ptr<stored_place> gone, snapshot_id id) noexcept {
+    [[gnu::cold]] result<void> move_to_trash(std::shared_ptr<stored_place> gone,
+                                             snapshot_id id) noexcept {
         const result<void> renamed =
             gone->move(files, path(trash_prefix, id) + "-" + std::to_string(++serial));
         if (!renamed) return renamed;
