@@ -5,9 +5,13 @@ if(TARGET kvd AND TARGET kvload)
     add_test(NAME compat/servers COMMAND bash "${PROJECT_SOURCE_DIR}/tests/e2e/run.sh"
         ../compat/servers "$<TARGET_FILE:kvd>" "$<TARGET_FILE:kvload>")
     set_tests_properties(compat/servers PROPERTIES LABELS compat TIMEOUT 600 SKIP_RETURN_CODE 77)
-    if(TARGET sqlited)
-        set_property(TEST compat/servers PROPERTY ENVIRONMENT "SQLITED=$<TARGET_FILE:sqlited>")
-    endif()
+    foreach(program IN ITEMS sqlited inspect backup)
+        if(TARGET ${program})
+            string(TOUPPER ${program} variable)
+            set_property(TEST compat/servers APPEND PROPERTY ENVIRONMENT
+                "${variable}=$<TARGET_FILE:${program}>")
+        endif()
+    endforeach()
 endif()
 
 # Users' programs are compiled by their tests: half a minute each. So most of them run when asked for:

@@ -1,24 +1,41 @@
-"""Data directories that servers of ac834ba left: today's open them whole, and go on from there."""
+"""Data directories, an export and an archive that programs of ac834ba left: today's open them whole, and go on
+from there."""
 
 import hashlib
 import json
 import os
 import subprocess
 import sys
+import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from support import Cluster, NotRun, run, tests_of  # noqa: E402
+from support import Cluster, NotRun, folder, run, tests_of  # noqa: E402
 
 
 def sha256(data):
     return hashlib.sha256(data).hexdigest()
 
 
+def unpack(name, place):
+    subprocess.run(["cmake", "-E", "tar", "xf", os.path.join(HERE, "data", name + ".tar.zst")],
+                   cwd=place, check=True)
+    return place
+
+
+def output_of(program, *words, cwd, lines=""):
+    """`program`: the variable of the environment that has its path."""
+    if not os.environ.get(program):
+        raise NotRun(program.lower() + " was not built")
+    done = subprocess.run([os.environ[program], *words], cwd=cwd, input=lines, capture_output=True, text=True,
+                          timeout=120)
+    assert done.returncode == 0, (words, done.stdout, done.stderr)
+    return done.stdout.strip()
+
+
 def on_kept_data(cluster, name):
     """The nodes begin with a copy of what lies in data/."""
-    subprocess.run(["cmake", "-E", "tar", "xf", os.path.join(HERE, "data", name + ".tar.zst")],
-                   cwd=cluster.folder, check=True)
+    unpack(name, cluster.folder)
     for node in cluster.nodes:
         node.data = os.path.join(cluster.folder, str(node.id))
     cluster.start()
@@ -54,6 +71,52 @@ def test_kvd():
         assert node.ask("GET", "written later") == b"yes"
         assert node.ask("DEL", "written later") == 1
         assert keys_of(node) == KEYS, keys_of(node)
+
+
+EXPORTED_KEYS = 434, "c6c6d85a4c96aed0566a04848b10d87f22dd12575da6e0f0389d123f6794341a"
+
+
+def test_export():
+    """inspect: an export of kvd is imported, and a new cluster begins with it"""
+    place = unpack("kvd-export", folder())
+    snapshot = output_of("INSPECT", "import", "export", os.path.join(place, "store"), cwd=place).split(":")[0]
+    with Cluster(1, ["--begin-with", snapshot]) as cluster:
+        found = keys_of(cluster.leader())
+        assert found == EXPORTED_KEYS, found
+
+
+# A time or an index as `backup restore` takes it, and the digest of the sorted rows then. The time lies in the
+# node's first life; the indexes are of a cluster that began with the state of that time.
+MOMENTS = {"2026-12-24T05:55:25Z": "233728cbe7355bca1a0951c8206083257ad5b484a8c42d85e05fbee2156f5251",
+           "1305": "233728cbe7355bca1a0951c8206083257ad5b484a8c42d85e05fbee2156f5251",
+           "1314": "10ce15722ca2b115b532ad7f1a9a7d009f72765c3046a0ac61605ea485452898",
+           "1323": "4d56a52ae85939f2e28bfb541a605b22de87980b2876f136d1d8d95ce16c390f",
+           "1332": "62bb0f90c008ffcdd5241ed4dad7c4450448e6a3cb2a404199b9077b863cad66"}
+NEWEST = "8dd08447cb9db288560e374d5ce1d6cf6c02f25908e423236ecbeb9c54135892"
+
+
+def test_archive():
+    """backup: a bucket with two pasts gives the state of a time or an index, and its node goes on archiving"""
+    place = unpack("archive", folder())
+
+    def rows_at(*when):
+        into = tempfile.mkdtemp(dir=place)
+        snapshot = output_of("BACKUP", "restore", "bucket", into, *when, cwd=place)
+        output_of("INSPECT", "extract", snapshot, os.path.join(into, "out"), cwd=place)
+        (section,) = os.listdir(os.path.join(into, "out"))
+        with open(os.path.join(into, "out", section), "rb") as file:
+            return sorted(file)
+
+    def compare_past():
+        assert len(output_of("BACKUP", "list", "bucket", cwd=place).splitlines()) == 2
+        for when, digest in MOMENTS.items():
+            assert sha256(b"".join(rows_at(when))) == digest, when
+    compare_past()
+    newest = rows_at()
+    assert sha256(b"".join(newest)) == NEWEST
+    output_of("BACKUP", "serve", "bucket", "again", cwd=place, lines="later=yes\n")
+    compare_past()
+    assert rows_at() == sorted(newest + [b"later=yes\n"])
 
 
 # A query, how many rows it has, and their digest.

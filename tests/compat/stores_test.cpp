@@ -1,14 +1,18 @@
 // Snapshots that ac834ba saved, three generations of one state, in every format that its stores
-// have: files, objects in a bucket, deltas in a chain, shared chunks in a pool, compressed,
-// encrypted.
+// have: files, references to a machine's files, objects in a bucket, both as tiers, deltas in a
+// chain, shared chunks in a pool, without zero runs, compressed, encrypted.
 #include <doctest/doctest.h>
 
+#include <raftkit/policy/codec/zero_runs.hpp>
+#include <raftkit/snapshot/capture/map_merge.hpp>
 #include <raftkit/snapshot/capture/persistent_map.hpp>
 #include <raftkit/snapshot/read_through.hpp>
 #include <raftkit/snapshot/store/chained.hpp>
+#include <raftkit/snapshot/store/coded.hpp>
 #include <raftkit/snapshot/store/deduplicating.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/snapshot/store/object.hpp>
+#include <raftkit/snapshot/store/tiered.hpp>
 
 #include <algorithm>
 #include <fstream>
@@ -21,7 +25,6 @@
 #include <raftkit/adapters/zstd_codec.hpp>
 #include <raftkit/policy/codec/chain.hpp>
 #include <raftkit/policy/codec/sealed.hpp>
-#include <raftkit/snapshot/store/coded.hpp>
 #endif
 
 using namespace raftkit;
@@ -138,6 +141,30 @@ TEST_CASE("a chain of deltas opens as ac834ba saved it") {
     check_all(chained(file_snapshots(data / "1/snap")), {3});
 }
 
+TEST_CASE("a chain that merges its deltas opens as ac834ba saved it") {
+    const compat::kept data("store-merging");
+    check_all(chained<file_snapshots, merge_maps>(file_snapshots(data / "1/snap")), {3});
+}
+
+TEST_CASE("snapshots that refer to files of their machine open as ac834ba saved them") {
+    const compat::kept data("store-referencing");
+    check_all(file_snapshots(data / "1/snap"), {3, 2, 1});
+}
+
+TEST_CASE("snapshots in two tiers open as ac834ba saved them") {
+    const compat::kept data("store-tiered");  // the newest in files, the others in the bucket
+    const object_snapshots<folder> bucket(folder{data / "1/bucket"},
+                                          {.prefix = "compat", .object_bytes = 65536});
+    check_all(tiered(file_snapshots(data / "1/snap"), bucket,
+                     {.local_bytes_max = 137'500, .local_free_min = 0}),
+              {3, 2, 1});
+}
+
+TEST_CASE("snapshots without their zero runs open as ac834ba saved them") {
+    const compat::kept data("store-zero_runs");
+    check_all(coded<file_snapshots, codec::zero_runs>(file_snapshots(data / "1/snap")), {3, 2, 1});
+}
+
 TEST_CASE("snapshots that share their chunks open as ac834ba saved them") {
     const compat::kept data("store-deduplicating");
     check_all(deduplicating_snapshots(data / "1/snap"), {3, 2, 1});
@@ -171,6 +198,12 @@ struct toy_cipher {
 };
 
 }  // namespace
+
+TEST_CASE("compressed snapshots open as ac834ba saved them") {
+    const compat::kept data("store-zstd");
+    check_all(coded<file_snapshots, codec::zstd, codec::zero_runs>(file_snapshots(data / "1/snap")),
+              {3, 2, 1});
+}
 
 TEST_CASE("compressed deltas and encrypted snapshots open as ac834ba saved them") {
     const compat::kept deltas("store-chained_zstd"), sealed("store-sealed");
