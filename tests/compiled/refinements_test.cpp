@@ -2,10 +2,12 @@
 
 #include <doctest/doctest.h>
 
+#include <map>
+#include <mutex>
+
 #include <raftkit/node/drive/manual.hpp>
 #include <raftkit/node/restore_to.hpp>
 #include <raftkit/node/waited.hpp>
-#include <raftkit/policy/snapshot_quota.hpp>
 #include <raftkit/snapshot/archive.hpp>
 #include <raftkit/snapshot/store/file_published.hpp>
 
@@ -29,11 +31,11 @@ struct facts {
 struct letters {
     facts* of;
 
-    result<void> apply(const command& asked, reply_sink& replies) {
-        of->all += as_text(asked.body);
-        of->last = asked.at;
+    result<void> apply(const command& request, reply_sink& replies) {
+        of->all += as_text(request.body);
+        of->last = request.at;
         ++of->applied;
-        replies.reply(asked.at.index, as_bytes(of->all));
+        replies.reply(request.at.index, as_bytes(of->all));
         return {};
     }
     struct image {
@@ -69,6 +71,13 @@ struct letters {
 struct telling_letters : letters {
     u64 digest() const noexcept { return of->all.size(); }
     void on_membership(log_id, const configuration&) { ++of->memberships; }
+};
+template <bool NeedsTime>
+struct dated_letters : letters {
+    static constexpr bool needs_time = NeedsTime;
+    void apply(const command& entry, reply_sink& replies) {
+        replies.reply(entry.at.index, as_bytes(entry.unix_ns != 0 ? "dated" : "undated"));
+    }
 };
 struct durable_letters : letters {
     log_id durable_index() const noexcept { return of->last; }
@@ -125,14 +134,14 @@ struct lone {
     std::string call(std::string_view text) {
         std::string reply;
         REQUIRE(loop_cluster::eventually([&] {
-            waited<proposal> asked;
-            asked.command = as_bytes(text);
-            asked.with = &reply;
-            asked.at_end = [](waited<proposal>& self, byte_span bytes) noexcept {
+            waited<proposal> request;
+            request.command = as_bytes(text);
+            request.with = &reply;
+            request.at_end = [](waited<proposal>& self, byte_span bytes) noexcept {
                 *static_cast<std::string*>(self.with) = as_text(bytes);
             };
-            here.propose(asked);
-            return !asked.wait();
+            here.propose(request);
+            return !request.wait();
         }));
         return reply;
     }
@@ -171,6 +180,17 @@ TEST_CASE("a compiled node refuses digest_interval where the machine has no dige
     CHECK(one.start().why().where == std::string("digest_interval: StateMachine has no digest()"));
 }
 
+TEST_CASE("a compiled node stamps the commands of a full machine that needs the time") {
+    directory first, second;
+    facts of, other;
+    lone<dated_letters<true>> with(first.path, of);
+    lone<dated_letters<false>> without(second.path, other);
+    REQUIRE(with.start());
+    REQUIRE(without.start());
+    CHECK(with.call("a") == "dated");
+    CHECK(without.call("a") == "undated");
+}
+
 TEST_CASE("a compiled node does not apply again what a durable machine has") {
     directory files;
     facts of;
@@ -195,11 +215,11 @@ TEST_CASE("a durable machine is not restored from a snapshot that ends with a ba
             const node_status now = one.here.status();
             return now.serving_reads && now.applied == now.last;
         }));
-        waited<snapshot_ticket> asked;
-        asked.trailing = 0;
-        one.here.snapshot_now(asked);
-        REQUIRE(asked.wait().code == errc::ok);
-        CHECK((asked.id.at.index > of.last.index) == (life > 1));
+        waited<snapshot_ticket> request;
+        request.trailing = 0;
+        one.here.snapshot_now(request);
+        REQUIRE(request.wait().code == errc::ok);
+        CHECK((request.id.at.index > of.last.index) == (life > 1));
     }
     CHECK(of.restores == 0);
     CHECK(of.applied == 1);
@@ -228,9 +248,9 @@ TEST_CASE("a compiled node cuts its log at the machine, and an archive still get
         REQUIRE(one.start());
         one.call("a");
         if (life == 2) {  // the log is cut after this one
-            waited<snapshot_ticket> asked;
-            one.here.snapshot_now(asked);
-            REQUIRE(asked.wait().code == errc::ok);
+            waited<snapshot_ticket> request;
+            one.here.snapshot_now(request);
+            REQUIRE(request.wait().code == errc::ok);
         }
         for (int i = 1; i < 20; ++i) one.call("a");
         one.stop();
@@ -255,14 +275,18 @@ TEST_CASE("a compiled node cuts its log at the machine, and an archive still get
 
 TEST_CASE("a stand-in says of its machine what the compiler knows of it") {
     facts of;
-    const auto stand_in_of = [&]<class Machine>(Machine machine) {
+    const auto stand_in_of = [&]<class Machine>(Machine& machine) {
         return detail::machine_stand_in(&machine, detail::machine_calls_of<Machine>);
     };
-    const auto plain = stand_in_of(letters{&of});
+    letters least{&of};
+    overwritten_letters overwritten{least};
+    durable_letters durable{least};
+    telling_letters telling{least};
+    const auto plain = stand_in_of(least);
     CHECK_FALSE((plain.restores_in_place() || plain.is_durable() || plain.can_digest()));
-    CHECK(stand_in_of(overwritten_letters{{&of}}).restores_in_place());
-    CHECK(stand_in_of(durable_letters{{&of}}).is_durable());
-    CHECK(stand_in_of(telling_letters{{&of}}).can_digest());
+    CHECK(stand_in_of(overwritten).restores_in_place());
+    CHECK(stand_in_of(durable).is_durable());
+    CHECK(stand_in_of(telling).can_digest());
 }
 
 TEST_CASE("a compiled node restores a machine in place") {
@@ -273,59 +297,196 @@ TEST_CASE("a compiled node restores a machine in place") {
         REQUIRE(one.start());
         CHECK(one.call(expected[1] ? "b" : "a") == expected);
         CHECK(of.restores == (expected[1] ? 1 : 0));
-        waited<snapshot_ticket> asked;
-        one.here.snapshot_now(asked);
-        REQUIRE(asked.wait().code == errc::ok);
+        waited<snapshot_ticket> request;
+        one.here.snapshot_now(request);
+        REQUIRE(request.wait().code == errc::ok);
     }
 }
 
 namespace {
 
-struct heard {
-    std::atomic<u64> published{0}, roles{0};
-    std::atomic<u64> archived{0};
+// Calls that arrived, by the names that they have in policy_calls and slot_calls.
+class call_counts {
+public:
+    void add(const std::string& name) {
+        const std::lock_guard hold(guard_);
+        ++counts_[name];
+    }
+    u64 of(const std::string& name) {
+        const std::lock_guard hold(guard_);
+        return counts_[name];
+    }
+
+private:
+    std::mutex guard_;
+    std::map<std::string, u64> counts_;
 };
-struct watcher_of_all {
-    heard* to;
-    void on(const snapshot_published&) noexcept { ++to->published; }
-    void on(const role_changed&) noexcept { ++to->roles; }
-    void on(const log_archived& what) noexcept {
-        if (!what.status) to->archived = what.upto.value;
+
+struct counting {
+    call_counts* calls;
+
+    template <class Answer>
+    Answer count(const char* name, Answer answer) const noexcept {
+        calls->add(name);
+        return answer;
     }
 };
-struct many_policies : loop_policies {
-    watcher_of_all observer;
-    snapshot_quota quota;
+struct counting_trigger : counting {
+    result<void> validate() const noexcept { return count("validate trigger", result<void>()); }
+    trigger_verdict due(const growth&, instant) noexcept { return count("due", trigger_verdict{}); }
+    instant wake_at(const growth&) const noexcept { return count("trigger_wakes", never); }
+};
+struct counting_compaction : counting {
+    static constexpr bool for_ever = true;
+    result<void> validate() const noexcept { return count("validate compaction", result<void>()); }
+    index_t keep_from(const log_shape& log) noexcept { return count("keep_from", log.first); }
+    instant wake_at(const log_shape&) const noexcept { return count("compaction_wakes", never); }
+};
+struct counting_retention : counting {
+    result<void> validate() const noexcept { return count("validate retention", result<void>()); }
+    bool keeps(const kept_snapshot&, instant) const noexcept { return count("keeps", true); }
+};
+struct counting_throttle : counting {
+    result<void> validate() const noexcept { return count("validate throttle", result<void>()); }
+    instant admit(const bulk_request&, instant now) noexcept { return count("admit", now); }
+    void log_synced(duration, instant) noexcept { calls->add("log_synced"); }
+};
+struct counting_conflict : counting {
+    clash_verdict decide(const install_clash&) const noexcept {
+        return count("clash", clash_verdict::run_both);
+    }
+};
+struct counting_corruption : counting {
+    static constexpr bool repairs = true;
+    damage_verdict decide(const damage&) const noexcept {
+        return count("damaged", damage_verdict::repair);
+    }
+};
+struct counting_executor : counting {
+    std::string name;
+    thread_executor inner{};
+
+    void bind(completion_port) noexcept { calls->add("bind " + name); }
+    void run(operation& job) noexcept {
+        calls->add(name);
+        inner.run(job);
+    }
+};
+struct counting_observer : counting {
+    void on(const snapshot_published&) noexcept { calls->add("snapshot_published"); }
+    void on(const role_changed&) noexcept { calls->add("role_changed"); }
+    void on(const log_archived& what) noexcept {
+        if (!what.status) calls->add("log_archived");
+    }
+};
+struct counting_quota : counting {
+    result<void> validate() const noexcept { return count("validate quota", result<void>()); }
+    struct slot : counting {
+        slot(const counting_quota& of, bulk_use, completion_port) : counting{of.calls} {
+            calls->add("slot");
+        }
+        ~slot() { calls->add("destroy"); }
+        bool take(instant, instant) noexcept { return count("take", true); }
+        bool came() noexcept { return count("came", false); }
+        bool waits() const noexcept { return count("waits", false); }
+        void give() noexcept { calls->add("give"); }
+    };
+};
+
+struct counting_policies {
+    counting_policies(call_counts& calls, const std::string& path)
+        : trigger{{&calls}},
+          compaction{{&calls}},
+          retention{{&calls}},
+          throttle{{&calls}},
+          conflict{{&calls}},
+          corruption{{&calls}},
+          observer{{&calls}},
+          quota{{&calls}},
+          archive{file_snapshots(path + "/archive"), milliseconds(1), 12'345},
+          apply_on{{&calls}, "apply_on"},
+          work_on{{&calls}, "work_on"} {}
+
+    counting_trigger trigger;
+    counting_compaction compaction;
+    counting_retention retention;
+    counting_throttle throttle;
+    counting_conflict conflict;
+    counting_corruption corruption;
+    counting_observer observer;
+    counting_quota quota;
     log_archive<file_snapshots> archive;
-    thread_executor apply_on{};
+    counting_executor apply_on, work_on;
 };
 
 }  // namespace
 
-TEST_CASE("a compiled node asks every policy that there is") {
+TEST_CASE("a compiled node asks every policy that a write and a save concern") {
     directory files;
     facts of;
-    heard all;
+    call_counts calls;
     {
-        lone<letters, many_policies> one(
-            files.path, of,
-            many_policies{{},
-                          {&all},
-                          snapshot_quota(quota_limits{}),
-                          {file_snapshots(files.path + "/archive"), milliseconds(1)},
-                          {}});
+        lone<letters, counting_policies> one(files.path, of, {calls, files.path});
         REQUIRE(one.start());
-        CHECK(one.call("a") == "a");
-        waited<opened_snapshot<file_snapshots>> asked;
-        one.here.snapshot_now(asked);
-        REQUIRE(asked.wait().code == errc::ok);
-        REQUIRE(asked.reader.has_value());
-        CHECK(asked.reader->manifest().sections.front().name == "letters");
-        CHECK(all.published == 1);
-        CHECK(all.roles != 0);
-        CHECK(loop_cluster::eventually([&] { return all.archived != 0; }));
+        for (const char* text : {"a", "b"}) {  // retention has no say about the newest snapshot
+            one.call(text);
+            waited<opened_snapshot<file_snapshots>> save;
+            one.here.snapshot_now(save);
+            REQUIRE(save.wait().code == errc::ok);
+            REQUIRE(save.reader.has_value());
+            CHECK(save.reader->manifest().sections.front().name == "letters");
+        }
+        CHECK(calls.of("snapshot_published") == 2);
+        for (const std::string name : {"validate trigger",
+                                       "validate compaction",
+                                       "validate retention",
+                                       "validate throttle",
+                                       "validate quota",
+                                       "due",
+                                       "trigger_wakes",
+                                       "keep_from",
+                                       "compaction_wakes",
+                                       "keeps",
+                                       "admit",
+                                       "log_synced",
+                                       "bind apply_on",
+                                       "bind work_on",
+                                       "apply_on",
+                                       "work_on",
+                                       "role_changed",
+                                       "log_archived",
+                                       "slot",
+                                       "take",
+                                       "came",
+                                       "give"}) {
+            REQUIRE_MESSAGE(loop_cluster::eventually([&] { return calls.of(name) != 0; }), name);
+        }
     }
-    CHECK(published_in(posix_files{}, files.path + "/archive")->size() != 0);
+    CHECK(calls.of("destroy") == calls.of("slot"));
+    CHECK(!published_in(posix_files{}, files.path + "/archive")->empty());
+}
+
+// A healthy node that is alone has no reason for these calls, or does not show their answers.
+TEST_CASE("the stand-ins of policies pass on the remaining calls, and their answers") {
+    call_counts calls;
+    counting_policies mine(calls, "unused");
+    detail::policies_stand_in seen(&mine, detail::policy_calls_of<counting_policies>);
+    CHECK(seen.conflict.decide({}) == clash_verdict::run_both);
+    CHECK(seen.corruption.decide({}) == damage_verdict::repair);
+    CHECK_FALSE(detail::quota_stand_in::slot(seen.quota, bulk_use::save, {}).waits());
+    for (const std::string name : {"clash", "damaged", "waits"})
+        CHECK_MESSAGE(calls.of(name) == 1, name);
+    CHECK(seen.archive.every() == milliseconds(1));
+    CHECK(seen.archive.piece_bytes() == 12'345);
+    CHECK(seen.observer.is_heard<role_changed>());
+    CHECK_FALSE(seen.observer.is_heard<snapshot_removed>());
+    CHECK(seen.compaction.keeps_for_ever());
+    CHECK_FALSE(seen.apply_on.runs_in_poll());
+
+    loop_policies defaults;
+    const detail::policies_stand_in plain(&defaults, detail::policy_calls_of<loop_policies>);
+    CHECK_FALSE(plain.compaction.keeps_for_ever());
+    CHECK(plain.apply_on.runs_in_poll());
 }
 
 TEST_CASE("a compiled node gets the state of a snapshot that another one made") {
@@ -344,15 +505,15 @@ TEST_CASE("a compiled node gets the state of a snapshot that another one made") 
         lone<letters>* where = nullptr;
         file_snapshots::reader* from = nullptr;
         waited<operation> inner;
-    } asked;
-    asked.where = &two;
-    asked.from = &*made.reader;
-    asked.at_end = [](waited<operation>& self, byte_span) noexcept {
+    } request;
+    request.where = &two;
+    request.from = &*made.reader;
+    request.at_end = [](waited<operation>& self, byte_span) noexcept {
         replacing& mine = static_cast<replacing&>(self);
         mine.where->here.replace_state(*mine.from, mine.inner);
     };
-    two.here.run(asked);
-    CHECK(asked.inner.wait().code == errc::ok);
+    two.here.run(request);
+    CHECK(request.inner.wait().code == errc::ok);
     CHECK(two.call("+") == "state+");
 }
 
@@ -366,17 +527,17 @@ TEST_CASE("a compiled node runs inside somebody else's loop") {
     drive::manual drive(here);
     REQUIRE(drive.open_with_descriptor());
     CHECK(drive.fd() >= 0);
-    waited<proposal> asked;
-    asked.command = as_bytes("a");
+    waited<proposal> request;
+    request.command = as_bytes("a");
     bool ended = false;
-    asked.with = &ended;
-    asked.at_end = [](waited<proposal>& self, byte_span) noexcept {
+    request.with = &ended;
+    request.at_end = [](waited<proposal>& self, byte_span) noexcept {
         *static_cast<bool*>(self.with) = !self.how;
     };
     const instant late = monotonic_now() + seconds(20);
     while (here.status().role != role_kind::leader && monotonic_now() < late)
         (void)drive.poll(monotonic_now());
-    here.propose(asked);
+    here.propose(request);
     while (!ended && monotonic_now() < late) (void)drive.poll(monotonic_now());
     CHECK(of.all == "a");
     here.close(monotonic_now());
