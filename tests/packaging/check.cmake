@@ -258,11 +258,15 @@ elseif(CASE STREQUAL "compiled_by_hand")  # one more source file on the command 
     # Units that disagree don't link, and the name that is missing says why.
     run(${compile} -DRAFTKIT_COMPILED -c "${user}/main.cpp" -o main.o)
     run_in_vain("with_RAFTKIT_COMPILED" ${compile} main.o "${user}/other.cpp" impl.o -o mixed)
-    # A part of one's own needs the bodies of the templates.
+    # Other parts than those of impl.cpp need the bodies of the templates.
     run_in_vain("own needs #include <raftkit/node/typed.hpp>" ${compile} -DRAFTKIT_COMPILED
-        -c "${user}/own_transport.cpp" -o own.o)
-    run(${compile} -DRAFTKIT_COMPILED -DFIXED "${user}/own_transport.cpp" impl.o -o own)
-    run("${WORK}/own")
+        -c "${user}/typed_parts.cpp" -o typed.o)
+    run(${LAUNCHER} ${compile} -DRAFTKIT_COMPILED -DFIXED -c "${user}/typed_parts.cpp" -o typed.o)
+    run(${compile} typed.o impl.o -o typed)
+    run("${WORK}/typed" "${WORK}/chain")
+    if(NOT output STREQUAL "2 deltas, 3 keys\n3 keys\n")
+        refuse("the program with a chain says ${output}")
+    endif()
 
 else()
     refuse("there is no such case")

@@ -1,0 +1,89 @@
+// A node with parts that the compiled part lacks, a chain of deltas among them: one sentence has to
+// say what its unit needs, and with that it saves deltas and starts from them.
+#include <cstdlib>
+#include <iostream>
+
+#include <raftkit/raftkit.hpp>
+#include <raftkit/snapshot/capture/persistent_map.hpp>
+#include <raftkit/snapshot/store/chained.hpp>
+#include <raftkit/snapshot/store/file.hpp>
+#include <raftkit/storage/wal/wal.hpp>
+#include <raftkit/transport/inproc.hpp>
+
+#ifdef FIXED
+#include <raftkit/node/typed.hpp>
+#endif
+
+using namespace raftkit;
+
+struct keys {
+    persistent_map map{5};
+
+    void apply(const command& entry, reply_sink&) { map.insert(as_text(entry.body), entry.body); }
+    result<persistent_map_image> capture() const { return map.capture(); }
+    result<persistent_map_image> capture_delta(const persistent_map_image& since) const {
+        return map.capture_delta(since);
+    }
+    result<persistent_map_restore> restore(const snapshot_meta&) {
+        return persistent_map_restore(map);
+    }
+};
+using chained_files = chained<file_snapshots>;
+using chain_node = node<wal, inproc_posting_transport, keys, chained_files, manual_policies>;
+
+template <class Request>
+struct polled : Request {
+    polled() : Request(&polled::end) {}
+    static void end(operation& self, error why, byte_span) noexcept {
+        static_cast<polled&>(self).succeeded = !why;
+    }
+    bool succeeded = false;
+};
+
+// Starts in `directory`, adds `more` keys with a snapshot after each, and prints what it has.
+void live(const std::string& directory, int more) {
+    node_options options;
+    options.who.self = {1};
+    options.bootstrap.emplace().members = {{.id = {1}, .address = ""}};
+    options.snapshot_fallback = false;  // else the second snapshot is a whole one, too
+    options.snapshot_free_min = 0;
+    inproc_hub hub;
+    chain_node here(options, wal({.directory = directory, .segment_bytes = 1u << 18}),
+                    inproc_posting_transport(hub), keys(),
+                    chained_files(file_snapshots(directory + "/snap")));
+    drive::manual drive(here);
+    if (!drive.open()) std::abort();
+    const instant late = monotonic_now() + seconds(60);
+    const auto until = [&](auto done) {
+        for (; !done(); sleep_until(monotonic_now() + milliseconds(1))) {
+            if (monotonic_now() > late) std::abort();
+            (void)drive.poll(monotonic_now());
+        }
+    };
+    until([&] { return here.status().serving_reads; });
+    for (int k = 0; k < more; ++k) {
+        const std::string key(k == 0 ? 10'000 : k, 'k');  // a delta has to be worth it
+        polled<operation> write;
+        here.propose(as_bytes(key), write);
+        until([&] { return write.succeeded; });
+        polled<snapshot_ticket> save;
+        save.trailing = 0;  // the next start has the chain alone
+        here.snapshot_now(save);
+        until([&] { return save.succeeded; });
+    }
+    polled<opened_snapshot<chained_files>> newest;
+    if (more > 0) {
+        here.snapshot_now(newest);
+        until([&] { return newest.succeeded; });
+        std::cout << deltas_in(newest.reader->manifest()).deltas << " deltas, ";
+        newest.reader.reset();
+    }
+    std::cout << here.machine().map.size() << " keys\n";
+    here.close(monotonic_now());
+    until([&] { return here.closed(); });
+}
+
+int main(int, char** arguments) {
+    live(arguments[1], 3);
+    live(arguments[1], 0);
+}
