@@ -44,7 +44,8 @@ public:
     }
     void add_text(std::string_view text) {
         all_.update(raftkit::as_bytes(text));
-        all_.update(raftkit::as_bytes(std::string_view("", 1)));
+        constexpr std::byte end_of_text{0};
+        all_.update({&end_of_text, 1});
     }
     std::string checksum() const {
         char text[17];

@@ -59,37 +59,41 @@ def first_files():
 
 
 def listed():
-    """The highest number of names, and {name: why it is there, if it is newer}."""
+    """The highest number of names, and the names."""
     with open(LIST) as file:
         lines = file.read().splitlines()
     most = re.match(r"# At most (\d+) files", lines[0])
-    names = [line.partition("  # ") for line in lines if line and not line.startswith("#")]
-    return int(most.group(1)) if most else 0, {name: why for name, _, why in names}
+    names = [line for line in lines if line and not line.startswith("#")]
+    return int(most.group(1)) if most else 0, set(names)
 
 
 def wrong_in_list(most, names):
-    wrong = ["%s: there is no such file" % name for name in names if not os.path.isfile(name)]
+    wrong = ["%s: there is no such file" % name for name in sorted(names) if not os.path.isfile(name)]
     if len(names) != most:
         wrong.append("%d names, and the first line says %d: it follows them, and only falls" % (len(names), most))
     first = first_files()
     if first is not None:
-        wrong += ["%s: is new, and belongs not here" % name for name, why in names.items()
-                  if name not in first and name not in first.values() and not why]
+        wrong += ["%s: is new, and belongs not here" % name for name in sorted(names)
+                  if name not in first and name not in first.values()]
     return wrong
 
 
 def write_list(names):
     with open(LIST, "w") as file:
-        file.write("# At most %d files that clang-tidy does not look at: they are older than its check, or it is "
-                   "wrong.\n# The number only falls. When a file moves: tests/lint/run.py --list\n" % len(names))
-        file.writelines(name + (why and "  # " + why) + "\n" for name, why in sorted(names.items()))
+        file.write("# At most %d files that clang-tidy does not look at: they are older than its check.\n"
+                   "# The number only falls. When a file moves: tests/lint/run.py --list\n" % len(names))
+        file.writelines(name + "\n" for name in sorted(names))
 
 
 # ---- clang-format, clang-tidy ----------------------------------------------------------------------
 
 def formatted(paths):
+    """The files whose layout differs, or why clang-format could not tell."""
     done = subprocess.run(["clang-format-16", "--dry-run", "--Werror", *paths], capture_output=True, text=True)
-    return sorted(set(re.findall(r"^([^:\s]+):\d+:\d+: error", done.stderr, re.M))) if done.returncode else []
+    if done.returncode == 0:
+        return []
+    wrong = sorted(set(re.findall(r"^([^:\s]+):\d+:\d+: error", done.stderr, re.M)))
+    return wrong or ["clang-format-16 failed with exit code %d: %s" % (done.returncode, done.stderr.strip())]
 
 
 def group_of(path):
@@ -144,8 +148,9 @@ def findings(unit):
                 file.write(text_of(unit))
         mine = "(^|/)(%s)$" % "|".join(map(re.escape, unit))
         less = ["--checks=-performance-*"] if unit[0].startswith("tests/") else []
+        mode = ["-DRAFTKIT_COMPILED"] if unit[0].startswith("tests/compiled/") else []
         done = subprocess.run(["clang-tidy-16", "--quiet", "--config-file=.clang-tidy", "--warnings-as-errors=*",
-                               "--header-filter=" + mine, *less, source, "--", "-I.", *FLAGS],
+                               "--header-filter=" + mine, *less, source, "--", "-I.", *FLAGS, *mode],
                               capture_output=True, text=True)
     return (done.stdout + done.stderr).replace(TOP + "/", "") if done.returncode else ""
 
@@ -162,9 +167,7 @@ def main():
         first = first_files()
         if first is None:
             sys.exit("lint: there is no commit %s: git fetch --unshallow" % FIRST)
-        kept = {name: why for name, why in listed()[1].items() if why and name in paths}
-        now = set(first.values())
-        write_list({**{path: "" for path in paths if path in now}, **kept})
+        write_list(set(paths) & set(first.values()))
         return
 
     passed = failed = 0
