@@ -227,6 +227,28 @@ simulation_report of_stored_count(flaw wrong, u64 seed = 1) {
         use::view([](const stored_count& of) { return std::to_string(of.now.count); }));
 }
 
+template <bool NeedsTime>
+struct dated : testing::register_map {
+    static constexpr bool needs_time = NeedsTime;
+    bool undated = false;
+
+    void apply(const command& entry, reply_sink& replies) noexcept {
+        undated = undated || entry.unix_ns == 0;
+        register_map::apply(entry, replies);
+    }
+};
+
+std::vector<std::byte> some_addition(prng& dice) {
+    return testing::register_command(testing::register_op::add, u32(dice.below(9)), 1);
+}
+
+template <class Machine>
+simulation_report of_dated(const simulation_options& options = quiet(0)) {
+    return simulate<Machine>(
+        1, flaw::none, some_addition, options,
+        use::invariant("dated", [](const Machine& now) { return !now.undated; }));
+}
+
 struct padded {
     char small;
     u64 large;
@@ -315,12 +337,18 @@ TEST_CASE("wrong options are reported") {
 }
 
 TEST_CASE("a full machine is compared by its digest") {
-    const auto add = [](prng& dice) {
-        return testing::register_command(testing::register_op::add, u32(dice.below(9)), 1);
-    };
-    const simulation_report report = simulate<testing::register_map>(1, flaw::none, add, quiet());
+    const simulation_report report =
+        simulate<testing::register_map>(1, flaw::none, some_addition, quiet());
     says(report, true, {});
     CHECK(report.text.find("Not checked") == std::string::npos);
+}
+
+TEST_CASE("a full machine gets the time only if it or the options ask for it") {
+    says(of_dated<dated<true>>(), true, {});
+    says(of_dated<dated<false>>(), false, {"\"dated\" does not hold"});
+    simulation_options stamping = quiet(0);
+    stamping.node.stamp_time = true;
+    says(of_dated<dated<false>>(stamping), true, {});
 }
 
 TEST_CASE("a durable machine must store its index together with its state") {

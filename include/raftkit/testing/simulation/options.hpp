@@ -24,7 +24,6 @@ struct simulation_options {
 
     static node_options node_defaults() {
         node_options made;
-        made.stamp_time = true;
         made.snapshot_chunk_bytes = 4096;  // small states travel in several pieces, too
         made.snapshot_fallback = false;    // one snapshot is enough to leave a node behind
         made.snapshot_free_min = 0;
