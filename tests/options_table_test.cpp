@@ -171,7 +171,7 @@ TEST_CASE("the tuning guide names options that exist, ten of them with their def
     const std::string guide = read(root + "tuning.md");
     const std::string flags = read(RAFTKIT_SOURCE_DIRECTORY "/examples/serving/options.cpp") +
                               read(RAFTKIT_SOURCE_DIRECTORY "/examples/kvd/options.cpp");
-    std::string known = "`open()` `open_options::node` `open_options::storage`";
+    std::string known = "`open()` `open_options::node` `open_options::storage` `options.with(...)`";
     std::set<std::string> with_default;
     for (const place& each : places) {
         known += each.title;

@@ -5,8 +5,10 @@
 // warning: raftkit: SnapshotStore has a function like the optional `result<u64> free_bytes(
 // warning: raftkit: SnapshotStore::writer has a function like the optional `bool holds(
 // warning: raftkit: SnapshotStore::reader has a function like the optional `result<void> read_from
+// warning: raftkit: Policies has an executor under a name like `apply_on` or `work_on`
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
+#include <raftkit/policy/defaults.hpp>
 
 using namespace raftkit;
 
@@ -52,3 +54,13 @@ struct own_snapshot_reader : archetype::snapshot_reader {
 #endif
 };
 static_assert(detail::diagnose_snapshot_reader<own_snapshot_reader>::said);
+
+struct own_policies : default_policies {
+#ifdef FIXED
+    inline_executor apply_on, for_my_jobs;
+    int work_in;
+#else
+    inline_executor applyOn;
+#endif
+};
+static_assert(detail::diagnose_policies<own_policies>::said);

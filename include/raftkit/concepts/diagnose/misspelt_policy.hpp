@@ -2,10 +2,14 @@
 // Policies override by declaring a member again, so a misspelt one would compile and never
 // be asked. C++20 can't list the names of members, but aggregate initialization shows their types:
 // a struct that has a trigger and does not declare `trigger` has misspelt it.
+//
+// A program may keep an executor there for jobs of its own, so the type proves nothing of those. An
+// executor under a likely misspelling of `apply_on` or `work_on` is a warning.
 
 #include <type_traits>
 #include <utility>
 
+#include <raftkit/concepts/diagnose/optional.hpp>
 #include <raftkit/concepts/policy_kind.hpp>
 #include <raftkit/fwd.hpp>
 
@@ -20,8 +24,7 @@ Owner* owner_of(Member Owner::*);
 // There is no pointer to a member that is a reference or static: those count as declared.
 template <class Policies, class Level>
 constexpr unsigned kinds_declared() noexcept {
-    // A program may keep an executor there for jobs of its own.
-    unsigned kinds = policy_kind::work_on;
+    unsigned kinds = policy_kind::work_on;  // executors are judged by their names
 #define RAFTKIT_DECLARED(name)                                                                    \
     if constexpr (                                                                                \
         requires(Policies& all) { all.name; } &&                                                  \
@@ -106,6 +109,27 @@ constexpr bool has_misspelt_policy() noexcept {
         return false;
     }
 }
+
+// In the form of an optional member, for warn_of_near_miss().
+struct misspelt_executor {
+    template <class Policies>
+    static constexpr bool found = false;
+#define RAFTKIT_RUNS(name) \
+    requires(Policies & all, operation & job) { all.name.run(job); }
+    template <class Policies>
+    static constexpr bool resembled =
+        RAFTKIT_RUNS(applyOn) || RAFTKIT_RUNS(applyon) || RAFTKIT_RUNS(aply_on) ||
+        RAFTKIT_RUNS(apply_no) || RAFTKIT_RUNS(apply_in) || RAFTKIT_RUNS(apply_on_) ||
+        RAFTKIT_RUNS(apply_executor) || RAFTKIT_RUNS(workOn) || RAFTKIT_RUNS(workon) ||
+        RAFTKIT_RUNS(wrok_on) || RAFTKIT_RUNS(work_no) || RAFTKIT_RUNS(work_in) ||
+        RAFTKIT_RUNS(work_on_) || RAFTKIT_RUNS(work_executor);
+#undef RAFTKIT_RUNS
+    [[deprecated(
+        "raftkit: Policies has an executor under a name like `apply_on` or `work_on`, which no "
+        "node reads. Correct it, or choose another name if it is for jobs of your own; see "
+        "concepts/replacing.md")]] static constexpr void
+    ignored() noexcept {}
+};
 
 }  // namespace detail
 

@@ -158,6 +158,7 @@ struct diagnose_policies {
                 "`compaction`, `retention`, `throttle`, `conflict`, `corruption`, `observer`, "
                 "`quota` or `archive`",
                 "policies");
+    static_assert(said_of_near_misses<P>(optional_members<misspelt_executor>{}));
     static_assert([] {
         if constexpr (requires(P& p) { p.quota; })
             return diagnose_quota<bare<decltype((std::declval<P&>().quota))>>::said;
