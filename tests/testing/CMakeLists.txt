@@ -11,6 +11,21 @@ if(COMMAND raftkit_adapter_test AND RAFTKIT_ASIO_INCLUDE)
 elseif(COMMAND raftkit_adapter_test)
     raftkit_adapter_test(asio_drive "" libasio-dev)
 endif()
+# The same cases with Boost's Asio.
+find_path(RAFTKIT_BOOST_INCLUDE boost/asio.hpp)
+mark_as_advanced(RAFTKIT_BOOST_INCLUDE)
+if(COMMAND raftkit_adapter_test AND RAFTKIT_BOOST_INCLUDE)
+    add_executable(raftkit_boost_asio_drive_tests ../adapters/asio_drive_test.cpp)
+    target_compile_definitions(raftkit_boost_asio_drive_tests PRIVATE RAFTKIT_BOOST_ASIO)
+    target_include_directories(raftkit_boost_asio_drive_tests SYSTEM PRIVATE
+        "${RAFTKIT_BOOST_INCLUDE}")
+    target_link_libraries(raftkit_boost_asio_drive_tests PRIVATE
+        raftkit::compiled raftkit_tests_main)
+    add_test(NAME adapters/boost_asio_drive COMMAND raftkit_boost_asio_drive_tests)
+    set_tests_properties(adapters/boost_asio_drive PROPERTIES LABELS adapters TIMEOUT 300)
+elseif(COMMAND raftkit_adapter_test)
+    raftkit_adapter_test(boost_asio_drive "" libboost-dev)
+endif()
 if(TARGET asio_tickets)
     add_test(NAME example_asio COMMAND python3
         "${PROJECT_SOURCE_DIR}/tests/adapters/asio_tickets.py" $<TARGET_FILE:asio_tickets>)
