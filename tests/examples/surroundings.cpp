@@ -41,6 +41,7 @@
 #include <raftkit/testing/conform/storage.hpp>
 #include <raftkit/testing/conform/transport.hpp>
 #include <raftkit/testing/sim/cluster.hpp>
+#include <raftkit/testing/sim/core_member.hpp>
 #include <raftkit/testing/trace/checker.hpp>
 #include <raftkit/testing/trace/witness.hpp>
 #include <raftkit/transport/tcp_transport.hpp>
@@ -230,7 +231,7 @@ void codes() {
 #endif
 
 void takes_chrono(drive::loop<kv_node>& loop, testing::sim_seat& seat, testing::scheduler& time,
-                  std::chrono::seconds span) {
+                  testing::core_member& core, std::chrono::seconds span) {
     loop.stop(span);
     seat.kill({}, span);
     seat.close(span);
@@ -239,5 +240,6 @@ void takes_chrono(drive::loop<kv_node>& loop, testing::sim_seat& seat, testing::
     seat.sleep(span);
     seat.disturb({}, span);
     seat.slow_disk(span, span);
+    core.pause(span);
     time.after(span, 0, [] {});
 }

@@ -30,9 +30,9 @@ struct ghost_batch {
 struct ghost_disk {
     hard_state hard;
     ghost_log log;
-    std::vector<ghost_log> replaced;  // before each truncation and reset, oldest first
-    bool joined = false;              // it needs no further introduction
+    bool joined = false;  // it needs no further introduction
     std::vector<node_id> met;
+    std::vector<ghost_log> replaced{};  // before each truncation and reset, oldest first
 
     bool has_met(node_id who) const noexcept {
         return std::find(met.begin(), met.end(), who) != met.end();

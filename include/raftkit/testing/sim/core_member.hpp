@@ -49,6 +49,7 @@ public:
     void start();
     void crash();
     void pause(duration how_long) { paused_until_ = in_->time.now() + how_long; }
+    void pause(raftkit::detail::chrono_duration auto how_long) { pause(duration::from(how_long)); }
 
     // --- clients; requires up()
     void write(u32 key, u64 value, u32 padding);

@@ -1,0 +1,28 @@
+// Paths, names and orders of members that ac834ba had, although their text has changed its place.
+#include <doctest/doctest.h>
+
+#include <raftkit/snapshot/archive_job.hpp>
+#include <raftkit/snapshot/chunk_reuse.hpp>
+#include <raftkit/snapshot/store/coded_reader.hpp>
+#include <raftkit/snapshot/store/coded_writer.hpp>
+#include <raftkit/snapshot/store_queue.hpp>
+#include <raftkit/snapshot/work_job.hpp>
+#include <raftkit/testing/check/ghost_node.hpp>
+#include <raftkit/transport/tcp_connection.hpp>
+#include <raftkit/transport/tcp_peers.hpp>
+#include <raftkit/transport/wire_decode.hpp>
+#include <raftkit/transport/wire_encode.hpp>
+
+namespace names_of_moved_headers {
+// NOLINTBEGIN(misc-unused-using-decls): that they compile is the test
+using raftkit::archive_job, raftkit::chunk_reuse, raftkit::store_queue, raftkit::work_job;
+using raftkit::coded_reader, raftkit::coded_writer;
+using raftkit::decode_frame, raftkit::encode, raftkit::tcp_connection, raftkit::tcp_peer;
+// NOLINTEND(misc-unused-using-decls)
+}  // namespace names_of_moved_headers
+
+TEST_CASE("a ghost_disk takes its members in the order of ac834ba") {
+    const raftkit::testing::ghost_disk disk{{}, {}, true, {{7}}};
+    CHECK(disk.joined);
+    CHECK(disk.has_met({7}));
+}
