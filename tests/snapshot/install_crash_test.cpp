@@ -36,7 +36,7 @@ struct promise {
     bool stored = false, settled = false;
 };
 
-// Nothing, or what is wrong. The steps of requirements §5.4 "Install", as far as a store sees them.
+// Nothing, or what is wrong. The steps of an install, as far as a store sees them.
 std::string install(sim_disk& disk, promise& told) {
     store opened("snap", disk.files());
     if (!opened.recover(conform::store_owner)) return "does not open";

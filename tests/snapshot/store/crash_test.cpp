@@ -1,7 +1,7 @@
 // The file store on the simulated disk, cut off at every call of every operation. Whatever the
 // moment, the store that is opened afterwards has the state before the operation or the one after
 // it, every listed snapshot reads back, nothing is left over but an install that may be gone on
-// with (store_resume_test.cpp), and what it lists survives a power cut that follows at once.
+// with (resume_test.cpp), and what it lists survives a power cut that follows at once.
 #include <doctest/doctest.h>
 
 #include <string>

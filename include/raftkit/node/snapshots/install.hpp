@@ -251,8 +251,8 @@ void snapshot_manager<Parts>::restore_gone() {
     if (install_.restoring()) begin_restore(receiver_.offered());
 }
 
-// The leader is notified, and offers it again, or another one. A machine that was overwritten waits for
-// that: until then nobody applies, captures or reads.
+// The leader is notified, and offers it again, or another one. A machine that was overwritten waits
+// for that: until then nobody applies, captures or reads.
 template <class Parts>
 void snapshot_manager<Parts>::restore_failed(error how, std::string file) {
     if (in_place()) {

@@ -33,7 +33,7 @@ error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& du
         }
         log_base sound;
         bool saved = corrupt.size() < listing.size();
-        // A snapshot from before the beginning of such a log may be of any age, and so may its members.
+        // A snapshot from before such a log begins may be of any age, and so may its members.
         if (saved && cuts_log(parts_.machine))
             saved = listing[corrupt.size()].meta.id.at.index >= log.base.at.index;
         if (saved) {
