@@ -4,6 +4,7 @@
 
 #include <unistd.h>
 
+#include <raftkit/io/clock.hpp>
 #include <raftkit/policy/observe/log_lines.hpp>
 
 #include <support/errors_read.hpp>
@@ -94,6 +95,20 @@ TEST_CASE(
           "words[1] snapshot shipped index=51 to=4\n");
 }
 
+TEST_CASE("damage has an offset only where there is one") {
+    const errors_read errors;
+    log_lines log = of_node(1);
+    const damage missing{.first = {}, .last = {}, .where = "wal: the log is missing", .file = "a"};
+    damage torn = missing;
+    torn.where = "wal: a damaged frame";
+    torn.offset = 4096;
+    tell(log, damage_found{missing, damage_verdict::refuse});
+    tell(log, damage_found{torn, damage_verdict::refuse});
+    CHECK(said(errors) ==
+          "words[1] damage file=a: the log is missing\n"
+          "words[1] damage file=a offset=4096: a damaged frame\n");
+}
+
 TEST_CASE("what comes again and again is written once, then says how often") {
     const errors_read errors;
     log_lines log = of_node(1);
@@ -104,6 +119,46 @@ TEST_CASE("what comes again and again is written once, then says how often") {
     tell(log, disk_measured{});
     CHECK(said(errors) == "words[1] peer=2 connected (49 times since)\n");
     tell(log, disk_measured{});
+    CHECK(said(errors) == "");
+}
+
+TEST_CASE("a line that comes again more than a second later backs off, too") {
+    const errors_read errors;
+    log_lines log = of_node(1);
+    tell(log, peer_changed{{2}, false});
+    ::usleep(1'050'000);
+    const instant second = monotonic_now();
+    tell(log, peer_changed{{2}, false});
+    CHECK(said(errors) == "words[1] peer=2 lost\nwords[1] peer=2 lost\n");
+    ::usleep(1'050'000);
+    tell(log, peer_changed{{2}, false});
+    const bool overslept = monotonic_now() - second >= seconds(2);  // on a busy machine
+    CHECK((overslept || said(errors).empty()));
+}
+
+TEST_CASE("pauses double up to ten minutes, and begin anew after as long a quiet time") {
+    using presets::log_text::next_pause;
+    CHECK(next_pause({}, {}) == seconds(1));
+    CHECK(next_pause(seconds(4), minutes(9)) == seconds(8));
+    CHECK(next_pause(seconds(512), seconds(1)) == minutes(10));
+    CHECK(next_pause(minutes(10), minutes(10)) == seconds(1));
+}
+
+TEST_CASE("a program gets the lines of problems although the log is off, without how to do that") {
+    const errors_read errors;
+    log_lines log = of_node(1, log_lines::level::nothing);
+    std::string kept;
+    log.turned_off = "--log nothing turns these lines off";
+    log.keep_with = &kept;
+    log.keep = [](void* with, std::string_view line) noexcept {
+        static_cast<std::string*>(with)->append(line.substr(line.find(' ') + 1)).append("|");
+    };
+    tell(log, phase_changed{});
+    tell(log, prepare_failed{1});
+    log.line("advice");
+    CHECK(kept ==
+          "words[1] can't make the log's next file, tried=1: make room on its disk|"
+          "words[1] advice|");
     CHECK(said(errors) == "");
 }
 

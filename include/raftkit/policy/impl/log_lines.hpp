@@ -27,6 +27,14 @@ inline u64 key_of(char event, u64 peer = 0, const char* where = "") noexcept {
     return reinterpret_cast<std::uintptr_t>(where) ^ (peer * 256 + u64(event)) << 40;
 }
 
+inline constexpr duration pause_min = seconds(1), pause_max = minutes(10);
+
+// The pause after a line that is written `quiet` after its `last` pause ended; 0: it had none. It
+// also grows if nothing was held back, or a line that comes every two seconds would fill the log.
+constexpr duration next_pause(duration last, duration quiet) noexcept {
+    return quiet >= pause_max ? pause_min : std::clamp(last + last, pause_min, pause_max);
+}
+
 }  // namespace log_text
 
 RAFTKIT_INLINE void log_lines::on(const role_changed& now) noexcept {
@@ -124,8 +132,11 @@ RAFTKIT_INLINE void log_lines::on(const log_archived& now) noexcept {
 }
 RAFTKIT_INLINE void log_lines::on(const damage_found& now) noexcept {
     if (first_damage != nullptr && first_damage->file.empty()) *first_damage = now.what;
-    say(level::problems, 0, "damage file=%s offset=%llu: %s%s", now.what.file.c_str(),
-        log_text::n(now.what.offset), raftkit::detail::damage_words(now.what.where).c_str(),
+    char offset[32] = "";  // 0 is also what damage without an offset has
+    if (now.what.offset != 0)
+        std::snprintf(offset, sizeof offset, " offset=%llu", log_text::n(now.what.offset));
+    say(level::problems, 0, "damage file=%s%s: %s%s", now.what.file.c_str(), offset,
+        raftkit::detail::damage_words(now.what.where).c_str(),
         now.verdict == damage_verdict::repair ? ". What is missing comes from the other members"
                                               : "");
 }
@@ -163,7 +174,7 @@ RAFTKIT_INLINE void log_lines::slow_apply(const apply_batch& now) noexcept {
 }
 
 RAFTKIT_INLINE void log_lines::line(const char* format, ...) noexcept {
-    if (shows == level::nothing) return;
+    if (shows == level::nothing && keep == nullptr) return;
     char text[text_max];
     std::va_list values;
     va_start(values, format);
@@ -173,7 +184,8 @@ RAFTKIT_INLINE void log_lines::line(const char* format, ...) noexcept {
 }
 
 RAFTKIT_INLINE void log_lines::say(level least, u64 key, const char* format, ...) noexcept {
-    if (shows < least) return;
+    const bool problem = least == level::problems;
+    if (shows < least && !(problem && keep != nullptr)) return;
     char text[text_max];
     std::va_list values;
     va_start(values, format);
@@ -181,7 +193,6 @@ RAFTKIT_INLINE void log_lines::say(level least, u64 key, const char* format, ...
     va_end(values);
     const instant now = monotonic_now();
     if (held_back_ != 0) write_late(now);
-    const bool problem = least == level::problems;
     if (key == 0) return write(text, 0, problem);
 
     auto found = std::find_if(before_.begin(), before_.end(),
@@ -202,7 +213,7 @@ RAFTKIT_INLINE void log_lines::say(level least, u64 key, const char* format, ...
         ++held_back_;
         return;
     }
-    found->pause = seconds(1);
+    found->pause = log_text::next_pause(found->pause, now - found->until);
     found->until = now + found->pause;
     write(text, 0, problem);
 }
@@ -212,7 +223,7 @@ RAFTKIT_INLINE void log_lines::write_late(instant now) noexcept {
         if (each.held_back == 0 || now < each.until) continue;
         write(each.text, each.held_back, each.problem);
         held_back_ -= std::exchange(each.held_back, 0);
-        each.pause = std::min(each.pause + each.pause, minutes(10));
+        each.pause = log_text::next_pause(each.pause, {});
         each.until = now + each.pause;
     }
 }
@@ -223,15 +234,20 @@ RAFTKIT_INLINE void log_lines::write(const char* text, u64 times, bool problem) 
     if (left_out_ != 0)
         std::snprintf(left_out, sizeof left_out, " (log lines left out=%llu)",
                       log_text::n(left_out_));
-    const int size = std::snprintf(
-        all, sizeof all - 1, "%s %s[%llu] %s%s%s%s%s", raftkit::detail::utc_text(unix_ms()).data(),
-        program, log_text::n(id.value), text, since, left_out, turned_off != nullptr ? ". " : "",
-        turned_off != nullptr ? turned_off : "");
-    const std::size_t length =
-        std::min(static_cast<std::size_t>(std::max(size, 0)), sizeof all - 2);
+    std::size_t length = 0;
+    const auto add = [&](int size) {
+        length = std::min(length + static_cast<std::size_t>(std::max(size, 0)), sizeof all - 2);
+    };
+    add(std::snprintf(all, sizeof all - 1, "%s %s[%llu] %s%s%s",
+                      raftkit::detail::utc_text(unix_ms()).data(), program, log_text::n(id.value),
+                      text, since, left_out));
+    const std::size_t kept = length;
+    if (turned_off != nullptr)
+        add(std::snprintf(all + length, sizeof all - 1 - length, ". %s", turned_off));
     std::replace_if(
         all, all + length, [](char each) { return each >= 0 && each < ' '; }, '?');
-    if (problem && keep != nullptr) keep(keep_with, {all, length});
+    if (problem && keep != nullptr) keep(keep_with, {all, kept});
+    if (shows == level::nothing) return;
     all[length] = '\n';
     if (!raftkit::detail::write_error_output({all, length + 1})) {
         ++left_out_;

@@ -25,8 +25,8 @@ public:
     node_id id{};
     damage* first_damage = nullptr;    // filled in, for the last line of a node that refuses
     const char* turned_off = nullptr;  // how: told behind the first line
-    // Also gets every line of a problem, and those of line(), as they are written; without their
-    // end. For programs that show the last ones elsewhere.
+    // Also gets every line of a problem, and those of line(), whatever `shows` says; without
+    // their end. For programs that show the last ones elsewhere.
     void (*keep)(void* with, std::string_view line) noexcept = nullptr;
     void* keep_with = nullptr;
 
@@ -63,8 +63,8 @@ private:
     static constexpr duration long_snapshot = seconds(10);
     static constexpr std::size_t text_max = 900;
 
-    // A line that came before. The newest one is written when `pause` is over, which doubles as
-    // long as more come.
+    // A line that came before. The newest one is written when `pause` is over, which doubles with
+    // each one that is written, until none has come for ten minutes.
     struct repeated {
         u64 key = 0, held_back = 0;
         instant until{};
