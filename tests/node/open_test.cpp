@@ -8,11 +8,13 @@
 
 #include <raftkit/node/witness.hpp>
 #include <raftkit/open.hpp>
+#include <raftkit/policy/observe/tee.hpp>
 #include <raftkit/snapshot/store/file_published.hpp>
 #include <raftkit/snapshot/store/impl/file.hpp>
 #include <raftkit/testing/conform/snapshot_store.hpp>
 
 #include <node/support/loop_cluster.hpp>
+#include <support/errors_read.hpp>
 
 using namespace node_tests;
 
@@ -91,6 +93,28 @@ TEST_CASE("the numbers of log, connections and node are set, and checked, throug
     CHECK(node->reconfigure(asked.node));
     asked.node.heartbeat_interval = seconds(-1);
     CHECK(node->reconfigure(asked.node).why().code == errc::invalid_option);
+}
+
+TEST_CASE("a log of the program's own is told of the first start, and knows its node") {
+    directory files;
+    open_options asked = alone(files.path);
+    asked.member(2, free_address());
+    const testing_support::errors_read errors;
+    const auto node = open<words>(asked.with(presets::log_lines{}));
+    REQUIRE(node);
+    std::string log;
+    CHECK(loop_cluster::eventually([&] {
+        log += errors.text();
+        return log.find("raftkit[1] first start: waits for node 2") != std::string::npos;
+    }));
+    CHECK(log.find("raftkit[1] first start: " + files.path + " is new\n") != std::string::npos);
+}
+
+TEST_CASE("open() finds a log in a tee, and none in other observers") {
+    auto both = presets::with(raftkit::tee<null_observer, presets::log_lines>{});
+    CHECK(detail::added_log(both) == &std::get<1>(both.observer.observers));
+    default_policies plain;
+    CHECK(detail::added_log(plain) == nullptr);
 }
 
 TEST_CASE("a new cluster begins with the snapshot that another one left") {

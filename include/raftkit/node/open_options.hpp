@@ -7,6 +7,7 @@
 
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -30,7 +31,7 @@ struct open_options {
     std::string begin_with;
     damage* found = nullptr;  // filled if open() fails for a damaged file: which, and where
     // Problems, and the first start, on the standard error output. Policies of one's own have the
-    // observer that they name instead.
+    // observer that they name instead; a presets::log_lines there is told of the first start, too.
     bool log = true;
     // Numbers of the log's files and of the connections between nodes; null: the defaults. Read
     // while open() runs. Directory, addresses and the limits of messages are those from above.
@@ -57,15 +58,28 @@ struct logged_policies : default_policies {
 };
 // Takes `rules`.
 logged_policies add_log(node_id self, bool log, default_policies& rules);
-// The log that open() added; null where the program has an observer of its own.
-template <class Policies>
-presets::log_lines* added_log(Policies& rules) noexcept {
-    using added = decltype(&logged_policies::observer);
-    if constexpr (requires { requires std::is_same_v<decltype(&Policies::observer), added>; }) {
-        return &rules.observer;
+
+// A tee is known by its shape: to declare it here would make the C library's tee() ambiguous.
+template <class Observer, std::size_t At>
+concept tee_reaches = (std::tuple_size<decltype(Observer::observers)>::value > At);
+
+// The log that an observer is, or the first one in its tee from `At` on; null: there is none.
+template <std::size_t At = 0, class Observer>
+presets::log_lines* log_in(Observer& observer) noexcept {
+    if constexpr (std::is_convertible_v<Observer*, presets::log_lines*>) {
+        return &observer;
+    } else if constexpr (tee_reaches<Observer, At>) {
+        using std::get;
+        presets::log_lines* const found = detail::log_in(get<At>(observer.observers));
+        return found != nullptr ? found : detail::log_in<At + 1>(observer);
     } else {
         return nullptr;
     }
+}
+// Where the lines of the first start go: to the log that open() added, or to the program's own.
+template <class Policies>
+presets::log_lines* added_log(Policies& rules) noexcept {
+    return detail::log_in(rules.observer);
 }
 
 template <class Policies>
@@ -81,6 +95,8 @@ auto open_options::with(Policy... each) const {
     default_policies defaults;
     auto chosen = detail::override_policies(detail::add_log(node.who.self, log, defaults),
                                             std::move(each)...);
+    presets::log_lines* const lines = detail::added_log(chosen);
+    if (lines != nullptr && !lines->id) lines->id = node.who.self;
     return detail::options_with<decltype(chosen)>{*this, std::move(chosen)};
 }
 
