@@ -43,6 +43,35 @@ std::optional<snapshot_meta> newest_of(posix_files& files, const std::string& di
     return whole.empty() ? std::nullopt : std::optional(whole.front().meta);
 }
 
+// The frame that holds an entry. A catalog knows only some frames: `from` is the last one before.
+u64 offset_of(posix_files& files, const std::string& segment, u64 from, index_t entry) {
+    const auto header = head_of(files, segment);
+    auto file = files.open(segment, {});
+    if (!header || !file) return from;
+    wal_disk::file_window<posix_files> window(files, *file, header->bytes);
+    wal_disk::chain_place at{wal_disk::segment_header_bytes, header->last_frame, header->chain};
+    for (;;) {
+        const auto seen = wal_disk::read_frame(window, *header, at);
+        if (!seen || seen->verdict != wal_disk::frame_verdict::valid) return from;
+        if (at.offset >= from && seen->header.last.index >= entry) return at.offset;
+        at.offset += seen->header.sectors_bytes();
+        at.number = seen->header.number;
+        at.chain = seen->header.header_crc;
+    }
+}
+
+// Where terms contradict each other: the entry that has one of them, and the snapshot.
+void locate_terms(posix_files& files, const std::string& directory, const core::start_plan& plan,
+                  const wal_disk::log_point* near, log_state& into) {
+    const std::optional<snapshot_meta>& snapshot = into.log.snapshot;
+    if (snapshot && snapshot->id.at.index == plan.first)
+        into.contradicts = store_of(directory) + "/snap-" + snapshot_disk::name_of(snapshot->id);
+    if (near == nullptr) return;
+    damage& found = *into.refused;
+    found.file = wal_disk::path_of(directory, {wal_disk::file_kind::segment, near->segment});
+    found.offset = offset_of(files, found.file, near->offset, plan.first);
+}
+
 result<log_state> judge(posix_files& files, const std::string& directory, const places& names) {
     const auto known = identity_store<posix_files>(files, directory, 0).read();
     if (!known) return known.why();
@@ -68,6 +97,7 @@ result<log_state> judge(posix_files& files, const std::string& directory, const 
     if (plan.action != core::start_action::damaged) return made;
     made.refused = damage_of(plan);
     made.refused->file = directory;
+    if (plan.seen) locate_terms(files, directory, plan, log->log.places().find(plan.first), made);
     return made;
 }
 
@@ -87,6 +117,8 @@ bool report_start(const log_state& seen, const request& asked) {
     const damage& found = *seen.refused;
     if (found.part != damaged_part::no_snapshot) {
         complain(found.file, found.offset, found.where);
+        if (!seen.contradicts.empty())
+            std::printf("    the snapshot is %s\n", seen.contradicts.c_str());
         return false;
     }
     if (!asked.durable_machine) {

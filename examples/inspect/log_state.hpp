@@ -21,7 +21,8 @@ struct log_state {
     identity owner;
     bool joined = false;  // it has met all members of its first start
     core::recovered log;
-    std::vector<u64> stale;  // segments that nothing is read from
+    std::vector<u64> stale;     // segments that nothing is read from
+    std::string contradicts{};  // the snapshot that does not fit the log, if that is the damage
 };
 
 // `names`: of the files there.

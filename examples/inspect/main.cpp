@@ -39,18 +39,24 @@ constexpr command_row commands[] = {
      "looks"},
 };
 
-int usage() {
+void print_usage(std::FILE* to) {
     std::fputs("usage: inspect COMMAND ...; SNAPSHOT: its directory, or a node's: its state now\n",
-               stderr);
+               to);
     std::fputs("  DIR                         what a node's data directory knows, on one screen\n",
-               stderr);
-    for (const command_row& each : commands) std::fprintf(stderr, "  %s\n", each.usage);
+               to);
+    for (const command_row& each : commands) std::fprintf(to, "  %s\n", each.usage);
     std::fputs(
         "  --durable-machine           after DIR: the state machine's own files have what is "
         "before the log\n",
-        stderr);
+        to);
+}
+
+int bad_arguments(const std::string& why) {
+    remark(why + ". inspect --help lists the commands and options");
     return 2;
 }
+
+std::string in_quotes(const std::string& word) { return "'" + printable(word) + "'"; }
 
 bool take_word(request& into, int count, char** words, int& at) {
     const char* word = words[at];
@@ -79,21 +85,52 @@ int exit_code_of(error (*command)(const request&), const request& asked) {
     return why.code == errc::corrupt ? 1 : 3;
 }
 
+int run_command(const command_row& command, const request& asked) {
+    if (asked.words.size() == command.words) return exit_code_of(command.run, asked);
+    remark(std::string(command.name) + " takes " + std::to_string(command.words) +
+           (command.words == 1 ? " argument" : " arguments") + ", not " +
+           std::to_string(asked.words.size()) + ":\n  " + command.usage);
+    return 2;
+}
+
+// A word alone that is no command is a path.
+int run_summary(const request& asked) {
+    const std::string& place = asked.words[0];
+    std::error_code why;
+    const std::filesystem::file_status found = std::filesystem::status(place, why);
+    if (why) {
+        remark(in_quotes(place) + " is no command, and can't be read as a directory: " +
+               why.message() + ". Check the path; inspect --help lists the commands");
+        return 3;
+    }
+    if (!std::filesystem::is_directory(found)) {
+        remark(in_quotes(place) +
+               " is a file. Name a node's data directory, or use inspect show FILE");
+        return 3;
+    }
+    if (asked.entries) return bad_arguments("--entries needs the command show");
+    if (asked.yes || !asked.learners.empty())
+        return bad_arguments("--yes and --learner need the command recover");
+    return exit_code_of(summary, asked);
+}
+
 }  // namespace
 
 int main(int count, char** words) {
     request asked;
-    for (int at = 2; at < count; ++at) {
-        if (!take_word(asked, count, words, at)) return usage();
+    for (int at = 1; at < count; ++at) {
+        const std::string word = words[at];
+        if (word == "--help" || word == "-h") return print_usage(stdout), 0;
+        if (take_word(asked, count, words, at)) continue;
+        return bad_arguments(word == "--learner" ? "--learner needs a value, ID=ADDRESS"
+                                                 : "unknown option " + in_quotes(word));
     }
+    if (asked.words.empty()) return print_usage(stderr), 2;
     for (const command_row& each : commands) {
-        if (count < 2 || std::strcmp(words[1], each.name) != 0) continue;
-        return asked.words.size() == each.words ? exit_code_of(each.run, asked) : usage();
+        if (asked.words[0] != each.name) continue;
+        asked.words.erase(asked.words.begin());
+        return run_command(each, asked);
     }
-    std::error_code ignored;
-    if (count != (asked.durable_machine ? 3 : 2) ||
-        !std::filesystem::is_directory(words[1], ignored))
-        return usage();
-    asked.words.push_back(words[1]);
-    return exit_code_of(summary, asked);
+    if (asked.words.size() == 1) return run_summary(asked);
+    return bad_arguments("unknown command " + in_quotes(asked.words[0]));
 }

@@ -7,6 +7,8 @@
 #include <cstring>
 #include <ctime>
 
+#include <serving/damage_place.hpp>
+
 namespace inspect {
 
 namespace {
@@ -19,7 +21,7 @@ bool is_damage(const error& why) {
 }  // namespace
 
 void complain(const std::string& path, u64 offset, const char* what) {
-    std::printf("  DAMAGED %s at offset %llu: %s\n", path.c_str(), n(offset),
+    std::printf("  DAMAGED %s: %s\n", serving::damage_place(path, offset, what).c_str(),
                 detail::damage_words(what).c_str());
     damaged = true;
 }

@@ -39,7 +39,8 @@ std::vector<std::byte> image_of(const persistent_map& map) {
 }
 
 // A member of a cluster of one: a log of 8 entries, snapshots at 3 and 6 with a map and a file.
-void make_data(const std::string& directory) {
+// The entries are of term 1; with another `term` the newest snapshot contradicts them.
+void make_data(const std::string& directory, u64 term) {
     wal_options numbers;
     numbers.directory = directory;
     numbers.segment_bytes = 16u << 10;
@@ -48,7 +49,7 @@ void make_data(const std::string& directory) {
     basic_wal<posix_files, inline_runner> log(numbers);
     REQUIRE(log.open({0x1234, 1, {1}, 0x50000}, {&unheard}));
     const configuration alone = conform::captured_manifest(1, 1, 1, 64).meta.members;
-    const hard_state hard{{1}, {1}, {}};
+    const hard_state hard{{term}, {1}, {}};
     const log_base start{{}, alone};
     persist_batch batch;
     batch.hard = &hard;
@@ -76,7 +77,8 @@ void make_data(const std::string& directory) {
         map.erase("at 3\n" + std::string(index == 3 ? "?" : ""));
         all[0] = image_of(map);
         all[1][100] = static_cast<std::byte>(index);
-        REQUIRE(conform::save(store, conform::captured_manifest(index, 1, index, 64), all, 64));
+        const auto manifest = conform::captured_manifest(index, index == 6 ? term : 1, index, 64);
+        REQUIRE(conform::save(store, manifest, all, 64));
     }
 }
 
@@ -101,7 +103,8 @@ TEST_CASE("every command of inspect prints what it always printed") {
         fs::temp_directory_path() / ("raftkit-inspect-" + std::to_string(getpid()));
     fs::remove_all(place);
     fs::create_directory(place);
-    make_data((place / "data").string());
+    make_data((place / "data").string(), 1);
+    make_data((place / "conflict").string(), 2);
     const std::string golden = read(golden_path);
     std::string now;
     u64 commands = 0;
