@@ -8,11 +8,16 @@
 //   aws_secret_access_key = ...
 //   aws_session_token = ...
 
+#include <algorithm>
+#include <cctype>
 #include <cstdlib>
 #include <fstream>
+#include <sstream>
 #include <string>
+#include <string_view>
 
 #include <raftkit/adapters/s3_client.hpp>
+#include <raftkit/base/error_text.hpp>
 
 namespace backup {
 
@@ -23,27 +28,52 @@ inline std::string from_environment(const char* name, const std::string& otherwi
     return value != nullptr ? value : otherwise;
 }
 
-// What stands in the part [profile] of such a file.
-inline s3_options::login login_in(std::istream& file, const std::string& profile) {
-    const auto trimmed = [](const std::string& text) {
-        const std::size_t first = text.find_first_not_of(" \t\r");
-        return first == text.npos ? ""
-                                  : text.substr(first, text.find_last_not_of(" \t\r") + 1 - first);
+// Without blanks, or the quotes that a shell would have taken, around it.
+inline std::string trimmed(const std::string& text) {
+    constexpr const char* around = " \t\"'";
+    const std::size_t first = text.find_first_not_of(around);
+    if (first == std::string::npos) return {};
+    return text.substr(first, text.find_last_not_of(around) + 1 - first);
+}
+
+// Without what editors and web pages put in: byte order marks, no-break spaces, other line ends.
+inline std::string plain_text(std::string text) {
+    for (const std::string_view unseen : {"\xef\xbb\xbf", "\xc2\xa0"}) {
+        for (std::size_t at = 0; (at = text.find(unseen, at)) != std::string::npos;)
+            text.replace(at, unseen.size(), " ");
+    }
+    std::replace(text.begin(), text.end(), '\r', '\n');
+    return text;
+}
+
+// What stands in the part [profile] of `text`, which was read from `path`.
+inline result<s3_options::login> login_in(const std::string& text, const std::string& path,
+                                          const std::string& profile) {
+    const auto refused = [&](const std::string& why) {
+        return error{errc::invalid_option, 0,
+                     raftkit::detail::kept_text("the credentials file " + path + why)};
     };
+    if (text.find('\0') != std::string::npos)  // as half of the bytes of UTF-16 are
+        return refused(" is UTF-16, or no text. Save it as UTF-8");
+    std::istringstream file(plain_text(text));
     s3_options::login found;
     bool here = false;
     for (std::string line; std::getline(file, line);) {
         line = trimmed(line);
         if (line.starts_with('[')) here = trimmed(line.substr(1, line.find(']') - 1)) == profile;
         const std::size_t equals = line.find('=');
-        if (!here || equals == line.npos) continue;
-        const std::string name = trimmed(line.substr(0, equals));
+        if (!here || equals == std::string::npos) continue;
+        std::string name = trimmed(line.substr(0, equals));
+        for (char& each : name)
+            each = static_cast<char>(std::tolower(static_cast<unsigned char>(each)));
         const std::string value = trimmed(line.substr(equals + 1));
         if (name == "aws_access_key_id") found.access_key = value;
         if (name == "aws_secret_access_key") found.secret_key = value;
         if (name == "aws_session_token") found.session_token = value;
     }
-    return found;
+    if (text.empty() || !found.access_key.empty()) return found;
+    return refused(" has no aws_access_key_id under [" + profile +
+                   "]. Add the keys there, or name another part with AWS_PROFILE");
 }
 
 // Without any, S3 says what it lacks; a server for tests may not ask.
@@ -52,9 +82,11 @@ inline result<s3_options::login> login_now() {
                                 from_environment("AWS_SECRET_ACCESS_KEY"),
                                 from_environment("AWS_SESSION_TOKEN")};
     if (!set.access_key.empty()) return set;
-    std::ifstream file(from_environment("AWS_SHARED_CREDENTIALS_FILE",
-                                        from_environment("HOME") + "/.aws/credentials"));
-    return login_in(file, from_environment("AWS_PROFILE", "default"));
+    const std::string path = from_environment("AWS_SHARED_CREDENTIALS_FILE",
+                                              from_environment("HOME") + "/.aws/credentials");
+    std::ostringstream text;
+    text << std::ifstream(path, std::ios::binary).rdbuf();
+    return login_in(text.str(), path, from_environment("AWS_PROFILE", "default"));
 }
 
 }  // namespace backup

@@ -8,6 +8,10 @@
 
 #include <unistd.h>
 
+#ifdef BACKUP_S3
+#include <backup/credentials.hpp>
+#endif
+
 namespace {
 
 namespace fs = std::filesystem;
@@ -93,6 +97,34 @@ TEST_CASE("words that mean nothing are refused, and so are days that never were"
 }
 
 #ifdef BACKUP_S3
+TEST_CASE("a credentials file gives the same keys however an editor saved it") {
+    for (const char* text :
+         {"\xef\xbb\xbf[default]\r\naws_access_key_id = id\r\naws_secret_access_key = s/+=\r\n",
+          "[default]\raws_access_key_id = id\raws_secret_access_key = s/+=\r",
+          "[default]\naws_access_key_id\xc2\xa0= id\xc2\xa0\naws_secret_access_key = s/+=",
+          "[default]\nAWS_ACCESS_KEY_ID=\"id\"\nAWS_SECRET_ACCESS_KEY='s/+='\n"}) {
+        CAPTURE(text);
+        const auto found = backup::login_in(text, "keys", "default");
+        REQUIRE(found);
+        CHECK(found->access_key == "id");
+        CHECK(found->secret_key == "s/+=");
+    }
+}
+
+TEST_CASE("a credentials file that gives no keys says why, and no file is no error") {
+    const auto refusal = [](const std::string& text) {
+        return raftkit::to_string(backup::login_in(text, "keys", "default").why());
+    };
+    std::string utf16 = "\xff\xfe";
+    for (const char each : std::string("[default]\r\naws_access_key_id = id\r\n"))
+        utf16 += {each, '\0'};
+    CHECK(refusal(utf16).find("file keys is UTF-16, or no text. Save it as UTF-8") !=
+          std::string::npos);
+    CHECK(refusal("[other]\naws_access_key_id = id\n")
+              .find("file keys has no aws_access_key_id under [default]") != std::string::npos);
+    CHECK(backup::login_in("", "keys", "default"));
+}
+
 TEST_CASE("the keys for S3 are in the environment, or in the file that AWS's tools share") {
     shell here;
     const std::string said = here.run(
