@@ -1,6 +1,7 @@
 #include "addresses.hpp"
 
 #include <serving/client_address.hpp>
+#include <serving/client_advice.hpp>
 
 #include "session.hpp"
 
@@ -25,18 +26,20 @@ std::string session::own_port() const {
 
 std::string session::moved(raftkit::node_id leader, unsigned slot) const {
     if (!leader || leader == server_->values().id) {
-        return "CLUSTERDOWN " +
-               (server_->removed() ? server_->removal_text() : "no leader elected");
+        if (server_->removed()) return "CLUSTERDOWN " + server_->removal_text();
+        return "CLUSTERDOWN no leader elected" +
+               serving::first_start_note(server_->values(), server_->status());
     }
     const address there = address_of(leader);
-    if (!there.known()) return "CLUSTERDOWN " + unknown_address(leader);
+    if (!there.known()) return "CLUSTERDOWN " + unknown_address(*server_, leader);
     return "MOVED " + std::to_string(slot) + " " + there.text();
 }
 
-std::string unknown_address(raftkit::node_id leader) {
+std::string unknown_address(const server& here, raftkit::node_id leader) {
     const std::string id = std::to_string(leader.value);
     return "node " + id + " leads, and this node was not told where clients reach it: add " + id +
-           "=HOST:PORT to its --client-peers, or to the list of CONFIG SET client-peers";
+           "=HOST:PORT to its --client-peers, or to the list of CONFIG SET client-peers" +
+           serving::cluster_note(here.values(), leader, here.peer_address(leader));
 }
 
 }  // namespace kvd

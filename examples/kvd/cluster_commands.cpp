@@ -22,7 +22,7 @@ std::int64_t port_number(const shown_member& of) {
 
 void slots(session& self, raftkit::node_id leader) {
     if (leader && !self.address_of(leader).known())
-        return self.answer().error("CLUSTERDOWN " + unknown_address(leader));
+        return self.answer().error("CLUSTERDOWN " + unknown_address(self.host(), leader));
     reply_writer reply = self.answer();
     if (!leader) return reply.array(0);
     const std::vector<shown_member> all = usable_members(self);  // clients read from any of them
@@ -41,7 +41,7 @@ void slots(session& self, raftkit::node_id leader) {
 
 void shards(session& self, raftkit::node_id leader) {
     if (leader && !self.address_of(leader).known())
-        return self.answer().error("CLUSTERDOWN " + unknown_address(leader));
+        return self.answer().error("CLUSTERDOWN " + unknown_address(self.host(), leader));
     reply_writer reply = self.answer();
     std::vector<shown_member> all = all_members(self);
     std::erase_if(all, [](const auto& each) { return !each.at.known(); });

@@ -125,7 +125,8 @@ void do_sentinel(session& self, words args) {
     }
     if (asks("ckquorum")) return check_quorum(self, all);
     if (asks_leader) {
-        if (!leader->at.known()) return self.answer().error("ERR " + unknown_address(leader->id));
+        if (!leader->at.known())
+            return self.answer().error("ERR " + unknown_address(self.host(), leader->id));
         reply_writer reply = self.answer();
         if (!asks_address) return write(reply, master_fields(self, *leader));
         reply.array(2);

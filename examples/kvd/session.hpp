@@ -22,7 +22,7 @@
 namespace kvd {
 
 inline constexpr const char* loading = "LOADING Redis is loading the dataset in memory";
-std::string unknown_address(raftkit::node_id leader);  // what to do about it
+std::string unknown_address(const server& here, raftkit::node_id leader);  // what to do about it
 
 struct queued_command {
     const command_row* row = nullptr;

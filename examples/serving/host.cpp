@@ -1,9 +1,10 @@
 #include "host.hpp"
 
 #include <cstdarg>
-#include <filesystem>
 
 #include <raftkit/io/error_output.hpp>
+
+#include "damage_place.hpp"
 
 namespace serving {
 
@@ -18,14 +19,28 @@ void say(const char* format, ...) noexcept {
     std::vsnprintf(text.data(), text.size() + 1, format, again);
     va_end(again);
     va_end(values);
-    (void)raftkit::detail::write_error_output(text);
+    const std::string time = raftkit::detail::utc_text(raftkit::unix_ms()).data();
+    (void)raftkit::detail::write_error_output(time + " " + text);
+}
+
+void say_ready(raftkit::node_id self, const std::string& client, const std::string& peer) {
+    (void)raftkit::detail::write_error_output("ready id=" + std::to_string(self.value) +
+                                              " client=" + client + " peer=" + peer + "\n");
+}
+
+void set_level(raftkit::presets::log_lines& lines, log_level wanted) {
+    using level = raftkit::presets::log_lines::level;
+    lines.shows = wanted == log_level::all        ? level::all
+                  : wanted == log_level::problems ? level::problems
+                                                  : level::nothing;
+    lines.turned_off = wanted == log_level::all
+                           ? "--log problems writes fewer lines, --log nothing turns them off"
+                           : "--log nothing turns these lines off, --log all writes more";
 }
 
 int say_damaged(const char* program, const std::string& file, raftkit::u64 offset,
                 const char* what) {
-    std::error_code ignored;
-    const bool has_offset = offset != 0 || std::filesystem::is_regular_file(file, ignored);
-    const std::string place = has_offset ? file + " at offset " + std::to_string(offset) : file;
+    const std::string place = damage_place(file, offset, what);
     say("%s: data directory damaged: %s: %s. Check the disk. If a majority of the members is well, "
         "remove this one and add it again with an empty --data and --join; if not, restore a "
         "backup with --begin-with\n",

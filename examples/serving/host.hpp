@@ -61,8 +61,11 @@ template <class Machine, class Policies = policies>
 using node_of =
     raftkit::node<log, raftkit::tcp_transport, Machine, raftkit::file_snapshots, Policies>;
 
-// What is no event of the node, as printf(): that it is ready, and why it does not start or go on.
+// Why a server does not start or go on, as printf(), after the time. --log does not hide it.
 [[gnu::format(printf, 1, 2)]] void say(const char* format, ...) noexcept;
+// Scripts wait for a line that begins with "ready", so it has no time, and is always written.
+void say_ready(raftkit::node_id self, const std::string& client, const std::string& peer);
+void set_level(raftkit::presets::log_lines& lines, log_level wanted);
 // The last line of a program that does not start, or that stopped; the exit code.
 int say_damaged(const char* program, const std::string& file, raftkit::u64 offset,
                 const char* what);
@@ -147,6 +150,7 @@ private:
     void stop_now();
     void turn_end();
     void tell_ignored();
+    void log_first_start();
     void note_leader(raftkit::node_id now);
     void look_after_clients(raftkit::instant now);
     void evict(raftkit::instant now);
@@ -192,6 +196,7 @@ typename Node::policies_type host<Node, Server, Session>::with_options(
     auto& [lines, metrics, view, sends] = rules.observer.observers;
     lines.program = program_;
     lines.id = options_->id;
+    set_level(lines, options_->log);
     lines.first_damage = &first_damage_;
     lines.keep = &recent_lines::take;
     lines.keep_with = &problems_;
@@ -260,13 +265,12 @@ int host<Node, Server, Session>::open() {
             options_->data.c_str(), data_socket_name, done.why().where,
             std::strerror(done.why().os));
     }
-    first_start_.to = &lines();
     loop.on_turn_end([](void* with) noexcept { static_cast<host*>(with)->turn_end(); }, this);
     const auto bound = raftkit::local_address(listener_);
     const std::string& peer =
         options_->listen.empty() ? options_->cluster.at(options_->id) : options_->listen;
-    say("ready id=%llu client=%s peer=%s\n", static_cast<unsigned long long>(options_->id.value),
-        bound ? raftkit::text_of(*bound).c_str() : options_->client.c_str(), peer.c_str());
+    say_ready(options_->id, bound ? raftkit::text_of(*bound) : options_->client, peer);
+    log_first_start();
     return 0;
 }
 
@@ -401,6 +405,15 @@ void host<Node, Server, Session>::tell_refused(int os) {
         static_cast<unsigned long long>(std::exchange(refused_, 0)), sessions_.size(),
         os != 0 ? std::strerror(os) : "the node keeps the other descriptors for its files",
         limit_.limit());
+}
+
+// That a directory is new is no warning, so the status page does not get that line.
+template <class Node, class Server, class Session>
+void host<Node, Server, Session>::log_first_start() {
+    first_start_.to = &lines();
+    const auto keep = std::exchange(lines().keep, nullptr);
+    (void)first_start_.begin(status(), options_->data);
+    lines().keep = keep;
 }
 
 // Service files keep the options of the first start, and a state that is there wins over them.

@@ -9,6 +9,8 @@
 #include <new>
 
 #include <raftkit/config.hpp>
+#include <raftkit/io/clock.hpp>
+#include <raftkit/io/error_output.hpp>
 
 #include "data_place.hpp"
 #include "options.hpp"
@@ -23,9 +25,9 @@ int main_of(const program& of, const parsed& asked, const Options& values) {
     static std::atomic<Server*> running{nullptr};
     std::set_new_handler([] {
         std::fprintf(stderr,
-                     "%s: stopped: out of memory. Give it more (MemoryMax=, ulimit -v) or lower "
+                     "%s %s: stopped: out of memory. Give it more (MemoryMax=, ulimit -v) or lower "
                      "--max-client-memory, and start it again\n",
-                     name);
+                     raftkit::detail::utc_text(raftkit::unix_ms()).data(), name);
         std::_Exit(1);
     });
     switch (asked.want) {
@@ -35,7 +37,9 @@ int main_of(const program& of, const parsed& asked, const Options& values) {
         case wish::run: break;
     }
     if (const std::string why = why_no_data_directory(values.data); !why.empty()) {
-        std::fprintf(stderr, "%s: --data %s: %s\n", name, values.data.c_str(), why.c_str());
+        std::fprintf(stderr, "%s %s: --data %s: %s\n",
+                     raftkit::detail::utc_text(raftkit::unix_ms()).data(), name,
+                     values.data.c_str(), why.c_str());
         return 3;
     }
     // Where stdin, stdout or stderr was closed, no file of the log may take its number.

@@ -181,6 +181,15 @@ std::string take_cluster(const std::string& text, u64& into) {
     return "give the cluster id that a member's status page (/overview) shows, " + not_this(text);
 }
 
+std::string take_level(const std::string& text, log_level& into) {
+    if (text != "all" && text != "problems" && text != "nothing")
+        return "give all, problems or nothing, " + not_this(text);
+    into = text == "all"        ? log_level::all
+           : text == "problems" ? log_level::problems
+                                : log_level::nothing;
+    return {};
+}
+
 // The widest row of help says what the default is.
 constexpr option_row common[] = {
     {"id", "N", "this node's id in --cluster (required)",
@@ -235,6 +244,8 @@ constexpr option_row common[] = {
      [](options& o, const std::string& t) { return take_milliseconds(t, 1, o.request); }},
     {"allowed-hosts", "LIST", "names by which a browser may ask for this server, beside local ones",
      [](options& o, const std::string& t) { return take_names(t, o.allowed_hosts); }},
+    {"log", "LEVEL", "what is written on stderr: all, problems or nothing (all)",
+     [](options& o, const std::string& t) { return take_level(t, o.log); }},
 };
 
 const option_row* find(const program& of, const std::string& name) {
@@ -383,7 +394,7 @@ std::string check(options& values) {
     for (const auto& [id, address] : values.client_peers) {
         if (values.cluster.count(id) == 0) {
             return "--client-peers names id " + std::to_string(id.value) +
-                   ", which is not in --cluster";
+                   ", which is not in --cluster: add its peer address there, or leave it out here";
         }
     }
     if (values.heartbeat.ns == 0) {

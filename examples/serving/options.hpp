@@ -14,6 +14,8 @@
 
 namespace serving {
 
+enum class log_level { nothing, problems, all };
+
 struct options {
     raftkit::node_id id;
     std::map<raftkit::node_id, std::string> cluster;       // peer addresses
@@ -35,6 +37,7 @@ struct options {
     raftkit::u64 idle_seconds = 0, keepalive_seconds = 300;  // 0: never
     std::string advice;                                      // a line for the log; empty: none
     std::vector<std::string> allowed_hosts;  // names by which browsers may ask (browser_rules.hpp)
+    log_level log = log_level::all;
 };
 
 struct option_row {

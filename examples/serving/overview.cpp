@@ -46,6 +46,23 @@ std::string start_text(const raftkit::node_status& now) {
     return text;
 }
 
+// A member with another list does answer, and waiting for it would not help.
+std::string first_start_text(const raftkit::node_status& now) {
+    std::vector<u64> missing;
+    for (raftkit::u32 at = 0; at < now.waits_for_count; ++at) {
+        if (now.waits_for[at] != now.differs) missing.push_back(now.waits_for[at].value);
+    }
+    std::string text = "This cluster starts for the first time, and needs every member once. ";
+    if (!missing.empty()) text += list_of(missing) + " did not answer yet. ";
+    if (!now.differs) return text;
+    text += list_of({now.differs.value}) + " was started with other members";
+    if (now.members_there != 0 && now.members_there != now.members_here)
+        text += " (" + number(now.members_there) + " instead of " + number(now.members_here) + ")";
+    return text +
+           ": give all nodes the same --cluster, and an empty --data to those that had a wrong "
+           "one. ";
+}
+
 // What a leader knows of the votes that are left.
 std::string spare_text(const raftkit::node_status& now) {
     if (now.spare_voters == 0) return "If one more voter fails, nothing can be written. ";
@@ -148,12 +165,7 @@ verdict judge(const overview& of) {
         installs |= what == "receive" || what == "restore";
     }
     if (now.waits_for_count != 0) {
-        std::vector<u64> missing;
-        for (raftkit::u32 at = 0; at < now.waits_for_count; ++at)
-            missing.push_back(now.waits_for[at].value);
-        add(health::problem,
-            "This cluster starts for the first time, and needs every member once. " +
-                list_of(missing) + " did not answer yet. ");
+        add(health::problem, first_start_text(now));
     } else if (of.removed) {
         add(health::problem,
             "Node " + number(now.self.value) +

@@ -163,8 +163,11 @@ std::string members_part(const overview& of) {
         "class=\"number\">Lag</th><th scope=\"col\" class=\"number\">Has up to</th><th "
         "scope=\"col\">Peer address</th><th scope=\"col\">Clients</th></tr></thead>\n<tbody>\n";
     for (const overview::member& each : of.members) {
+        // Of itself a node knows more: that it asks for votes.
+        const bool own_vote = each.id == of.now.self && each.voter;
+        const char* const role = own_vote ? name_of(of.now.role) : role_of(of, each);
         text += "<tr><td>" + link_to(of, each) + "</td><td>" +
-                (each.silent ? "<b>silent</b>" : "answers") + "</td><td>" + role_of(of, each) +
+                (each.silent ? "<b>silent</b>" : "answers") + "</td><td>" + role +
                 "</td><td class=\"number\">" + or_dash(each.lag) +
                 "</td><td class=\"number\" data-name=\"Has up to\">" + or_dash(each.match) +
                 "</td><td data-name=\"Peer address\">" + html_text(each.address) +
@@ -196,10 +199,10 @@ std::string node_part(const overview& of) {
 std::string words_of(const overview::transfer& of) {
     const std::string_view what = of.what;
     const std::string peer = "node " + number(of.peer.value);
-    if (what == "send") return (of.waits ? "waits to be sent to " : "sent to ") + peer;
-    if (what == "receive") return "received from " + peer;
-    if (what == "restore") return "loaded into this node";
-    return what == "wait" ? "waits to be saved" : "saved here";
+    if (what == "send") return (of.waits ? "waits to be sent to " : "being sent to ") + peer;
+    if (what == "receive") return "being received from " + peer;
+    if (what == "restore") return "being loaded into this node";
+    return what == "wait" ? "waits to be saved" : "being saved here";
 }
 
 std::string snapshots_part(const overview& of) {

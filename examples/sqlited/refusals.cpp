@@ -1,6 +1,7 @@
 #include "refusals.hpp"
 
 #include <raftkit/base/error_text.hpp>
+#include <serving/client_advice.hpp>
 
 #include "statements.hpp"
 
@@ -12,8 +13,10 @@ using raftkit::error;
 void redirect(session& to, const request& asked, raftkit::node_id leader) {
     if (!leader && to.host().removed()) return to.answer(503, error_json(to.host().removal_text()));
     if (!leader) {
-        return to.answer(503, error_json("no leader is known. Try again in a moment; if that "
-                                         "lasts, /overview shows which members are missing"));
+        return to.answer(
+            503, error_json("no leader is known. Try again in a moment; if that "
+                            "lasts, /overview shows which members are missing" +
+                            serving::first_start_note(to.host().values(), to.host().status())));
     }
     const std::string address = to.address_of(leader);
     if (address.empty()) {

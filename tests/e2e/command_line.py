@@ -2,14 +2,17 @@
 
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
 import time
+import urllib.request
 
 from support import (FAULTS, KVD, SLOW, Closed, Cluster, Connection, Error, NotRun, encode, folder,
                      free_port, run, spawn, tests_of, wait_until)
 
+TIME = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z "
 GOOD = {"--id": "1", "--cluster": "1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3",
         "--client": "127.0.0.1:4", "--data": "data"}
 
@@ -42,6 +45,7 @@ BAD = [
     (line(election_ms="a-b"), "--election-ms"), (line(heartbeat_ms="0"), "--heartbeat-ms"),
     (line(heartbeat_ms="201"), "--heartbeat-ms"), (line(request_ms="0"), "--request-ms"),
     (line(request_ms="soon"), "--request-ms"), (line(max_memory="1G"), "--max-memory"),
+    (line(log="quiet"), "--log: give all, problems or nothing"),
     (line(value_bytes_max="0"), "--value-bytes-max"), (line(follower="lazy"), "--follower"),
     (line(join="0"), "--join"), (line(join="12x"), "--join"),
     (line(join="12", begin_with="x"), "--begin-with"), (line(config="missing.conf"), "missing.conf"), (line(config=""), "configuration file"),
@@ -133,11 +137,47 @@ def test_help_and_version():
     for name in ("id cluster client data client-peers cluster-name listen snapshot-entries trailing "
                  "max-client-memory timeout tcp-keepalive "
                  "segment-bytes election-ms heartbeat-ms request-ms max-memory value-bytes-max follower join "
-                 "config version help").split():
+                 "log config version help").split():
         assert "--" + name in shown.stdout, name
     version = kvd(["--version"], cwd)
     assert version.returncode == 0 and version.stdout.startswith("kvd 0."), version
     assert os.listdir(cwd) == []
+
+
+def test_log_levels():
+    """--log chooses the lines, and the first of them names it; ready comes before, and the page has the warnings"""
+    for level in ("all", "problems", "nothing"):
+        with Cluster(2, ["--log", level], start=False) as cluster:
+            node = cluster.nodes[0].start()
+
+            def page():
+                with urllib.request.urlopen("http://127.0.0.1:%d/overview.json" % node.client) as answer:
+                    return answer.read().decode()
+            wait_until(lambda: "first start: waits for node 2" in page(), what="a warning on the page")
+            assert "is new" not in page() and "--log" not in page(), page()
+            cluster.nodes[1].start()
+            cluster.leader()
+            assert node.stop() == 0
+            ready, *lines = node.log_text().splitlines()
+            assert ready.startswith("ready id=1 ") and all(re.match(TIME, each) for each in lines), (ready, lines)
+            assert any(" role=" in each for each in lines) == (level == "all"), lines
+            if level == "nothing":
+                assert lines == []
+                continue
+            assert "kvd[1] first start: %s is new. " % node.data in lines[0] and "--log nothing" in lines[0], lines
+            node.start()
+            assert node.stop() == 0 and node.log_text().count(" is new") == 1
+
+
+def test_last_lines():
+    """a start that fails says when and why, even with --log nothing"""
+    with Cluster(1) as cluster:
+        node = cluster.nodes[0]
+        for data in (node.data, os.path.join(node.data, "inside")):
+            words = node.words("--log", "nothing")[1:]
+            words[words.index("--data") + 1] = data
+            done = kvd(words, cluster.folder)
+            assert done.returncode == 3 and re.match(TIME + "kvd: --data ", done.stderr), done
 
 
 def test_port_in_use():
@@ -426,7 +466,9 @@ def test_flipped_bytes():  # scenario I120
                     last = node.log_text().rstrip("\n").split("\n")[-1]
                     assert node.process.returncode == 3, (where, node.process.returncode, said)
                     assert node.data in last and ("wal-" in last or "snap" in last or "node." in last), last
-                    assert ("offset" in last or "wal-" not in name) and "--join" in last, (where, last)
+                    in_frame = "wal-" in name and spot >= 4096  # a file without its header counts as missing
+                    assert ("offset" in last or not in_frame) and "--join" in last, (where, last)
+                    assert "offset 0" not in last or "header" in last or "chunk" in last, (where, last)
                     refused += 1
                     continue
                 wait_until(lambda: serves(node), what="a leader after " + where)
@@ -519,7 +561,7 @@ def test_failed_sync():  # scenario I128
                 assert reply == "closed" or reply.startswith("UNKNOWN"), (call, reply)
             assert node.process.wait(5) == 1, (call, node.process.returncode)
             assert time.monotonic() - begun < 1.5 * SLOW
-            last = [text for text in node.log_text().split("\n") if text.startswith("kvd: stopped")]
+            last = [text for text in node.log_text().split("\n") if re.match(TIME + "kvd: stopped", text)]
             assert len(last) == 1, node.log_text()
             node.start()
             cluster.leader()

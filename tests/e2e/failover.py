@@ -1,6 +1,7 @@
 """Nodes that die, come back, were wiped, or wait for one another: nothing acknowledged is lost, and
 every reply keeps its place."""
 
+import json
 import os
 import re
 import shutil
@@ -9,6 +10,7 @@ import socket
 import subprocess
 import threading
 import time
+import urllib.request
 
 from support import (Closed, Cluster, Error, Node, SLOW, encode, run, take_in, tests_of,
                      wait_until)
@@ -74,8 +76,8 @@ def test_first_start_waits_for_all():
         two.start()
         wait_until(lambda: "3" in waited_for(one) and "2" not in waited_for(one), what="the name of node 3")
         for node in (one, two):
-            reply = node.ask("SET", "k", "v")
-            assert reply == "CLUSTERDOWN no leader elected", reply
+            wait_until(lambda: node.ask("SET", "k", "v") == "CLUSTERDOWN no leader elected (first start: waits for "
+                       "node 3: every member must be started once)", what="an answer that names node 3")
             assert node.ask("PING") == "PONG"
             seen = node.raft()
             assert seen["role"] == "follower" and seen["leader_id"] == 0 and seen["members"] == "1,2,3", seen
@@ -83,6 +85,19 @@ def test_first_start_waits_for_all():
                        what="a line that says why node 3 is missing")
         three.start()
         assert cluster.leader().ask("SET", "k", "v") == "OK"
+
+
+def test_first_start_with_other_members():
+    """clients and the status page are told who was started with another list of members"""
+    with Cluster(start=False) as cluster:
+        one, _, three = cluster.nodes
+        one.start()
+        cluster.nodes.append(Node(cluster, 4))
+        three.start()
+        said = "Node 3 was started with other members (4 instead of 3)"
+        wait_until(lambda: said in one.ask("SET", "k", "v"), what="an answer that names node 3")
+        with urllib.request.urlopen("http://127.0.0.1:%d/overview.json" % one.client) as page:
+            assert "Node 2 did not answer yet. " + said in json.load(page)["summary"]
 
 
 def waited_for(node):

@@ -79,6 +79,16 @@ def fill(node, rows, size=1000):
                      "INSERT INTO t(a) SELECT randomblob(%d) FROM n" % (min(500, rows - begin), size))
 
 
+def test_first_start():
+    """during the first start clients are told who is missing, and the log that the directory is new"""
+    with SqlCluster(2, ["--log", "problems"], start=False) as cluster:
+        node = cluster.nodes[0].start()
+        status, said = node.post("/db/execute", ["CREATE TABLE t(a)"])
+        assert status == 503 and said["error"].startswith("no leader is known. "), said
+        assert "first start: waits for node 2" in said["error"], said
+        assert "sqlited[1] first start: %s is new. --log nothing" % node.data in node.log_text()
+
+
 def test_life():
     """what was acknowledged is there once on every node, over a killed leader, an install and a restart"""
     with SqlCluster(options=["--trailing", 20, "--segment-bytes", 16384, "--snapshot-entries", 0]) as cluster:

@@ -131,7 +131,7 @@ TEST_CASE("a snapshot on its way says to whom, and how far it is") {
         now.add_progress(sends);
         CHECK(has(overview_json(now),
                   R"([{"what":"send","peer":3,"index":40,"bytes":500,"bytes_total":2000}])"));
-        CHECK(has(overview_page(now, "n"), "aria-label=\"sent to node 3\"></progress> 25 %"));
+        CHECK(has(overview_page(now, "n"), "aria-label=\"being sent to node 3\"></progress> 25 %"));
         sends.on(raftkit::snapshot_shipped{{3}, {}, 2000, {}});
         CHECK(sends.find({3}) == nullptr);
     }
@@ -224,4 +224,27 @@ TEST_CASE("a node that gets no entries and is on no list of members was removed"
     seen.removed = true;
     CHECK(judge(seen).how == health::problem);
     CHECK(has(judge(seen).text, "Node 1 was removed from the cluster"));
+}
+
+TEST_CASE("a first start names who is missing, and who was started with other members") {
+    overview seen = healthy();
+    seen.now.role = raftkit::role_kind::follower;
+    seen.now.leader = {};
+    seen.now.waits_for_count = 2;
+    seen.now.waits_for[0] = {2};
+    seen.now.waits_for[1] = {3};
+    CHECK(has(judge(seen).text, "needs every member once. Nodes 2 and 3 did not answer yet."));
+    seen.now.differs = {3};
+    seen.now.members_there = 4;
+    seen.now.members_here = 3;
+    CHECK(has(judge(seen).text,
+              "Node 2 did not answer yet. Node 3 was started with other members (4 instead of 3): "
+              "give all nodes the same --cluster"));
+}
+
+TEST_CASE("a node that asks for votes is no follower in its own row of the page") {
+    overview seen = healthy();
+    seen.now.role = raftkit::role_kind::candidate;
+    seen.now.leader = {};
+    CHECK(has(overview_page(seen, "n"), "node 1 (here)</td><td>answers</td><td>candidate</td>"));
 }
