@@ -1,6 +1,8 @@
 """How clients find the leader and the other members: every answer that names one names where clients
 reach it, in the form that client libraries read."""
 
+import re
+import shutil
 import socket
 import subprocess
 import sys
@@ -214,10 +216,19 @@ def test_subscriptions():
             one.close()
 
 
+def python_with_redis():
+    """The words that start one. Debian's package is for /usr/bin/python3, whichever python3 runs this test; -I keeps
+    that other one's PYTHONHOME and PYTHONPATH from it."""
+    for words in (["/usr/bin/python3", "-I"], [sys.executable]):
+        if shutil.which(words[0]) and subprocess.run(words + ["-c", "import redis.sentinel"],
+                                                     stderr=subprocess.DEVNULL, check=False).returncode == 0:
+            return words
+    return None
+
+
 def test_redis_py():
     """redis-py's sentinel mode finds the leader, follows the next one, and leaves a dead member out"""
-    python = next((each for each in (sys.executable, "/usr/bin/python3") if subprocess.run(
-        [each, "-c", "import redis"], stderr=subprocess.DEVNULL, check=False).returncode == 0), None)
+    python = python_with_redis()
     if python is None:
         raise NotRun("redis-py was not found (apt install python3-redis)")
     program = """if True:
@@ -228,8 +239,11 @@ def test_redis_py():
         sentinel = Sentinel(nodes, min_other_sentinels=2)
         master = sentinel.master_for("kvd")
         print(master.set("k", 0), len(sentinel.discover_slaves("kvd")), flush=True)
-        for line in sys.stdin:  # the lead has passed on
-            end, errors = time.monotonic() + 10, 0
+        for line in sys.stdin:
+            if line == "replicas\\n":
+                print(*(port for _, port in sentinel.discover_slaves("kvd")), flush=True)
+                continue
+            end, errors = time.monotonic() + 10, 0  # the lead has passed on
             while time.monotonic() < end:
                 try:
                     print(master.incr("k"), flush=True)
@@ -239,7 +253,7 @@ def test_redis_py():
                     print(type(why).__name__, why, file=sys.stderr)
                     time.sleep(0.05)"""
     with Cluster() as cluster:
-        user = subprocess.Popen([python, "-c", program] + [str(node.client) for node in cluster.nodes], text=True,
+        user = subprocess.Popen(python + ["-c", program] + [str(node.client) for node in cluster.nodes], text=True,
                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         assert user.stdout.readline() == "True 2\n"
         for turn in range(1, 4):
@@ -248,6 +262,15 @@ def test_redis_py():
             user.stdin.write("go\n")
             user.stdin.flush()
             assert user.stdout.readline() == "%d\n" % turn
+
+        def replicas():
+            user.stdin.write("replicas\n")
+            user.stdin.flush()
+            return sorted(int(port) for port in user.stdout.readline().split())
+        dead, alive = cluster.followers()
+        wait_until(lambda: replicas() == sorted([dead.client, alive.client]), what="both replicas")
+        dead.kill()
+        wait_until(lambda: replicas() == [alive.client], what="the living replica alone")
         user.stdin.close()
         assert user.wait(20) == 0
 
@@ -270,6 +293,25 @@ def test_joined_member():
             assert node.ask("CONFIG", "SET", "client-peers", listed) == "OK"
             assert node.ask("CONFIG", "GET", "client-peers") == [b"client-peers", listed.encode()]
         check_named(cluster, lambda node: "127.0.0.1:%d" % node.client)
+
+
+def test_advice_for_a_joined_member():
+    """who does what the answer advises about a leader that joined later can start the node again"""
+    with Cluster() as cluster:
+        leader, old = cluster.leader(), cluster.nodes[0]
+        words = old.words()
+        new = Node(cluster, 4)
+        cluster.nodes.append(new)
+        take_in(new, leader)
+        assert leader.ask("RAFT", "TRANSFER", 4) == "OK"
+        assert cluster.leader() is new
+        advice = old.ask("SET", "k", "v")
+        for entry, option in re.findall(r"add (4=\S+) to (?:its )?(--[a-z-]+)", advice):
+            words[words.index(option) + 1] += "," + entry.replace("HOST:PORT", "127.0.0.1:%d" % new.client)
+        assert old.stop() == 0
+        old.words = lambda: words
+        old.start()
+        wait_until(lambda: old.ask("SET", "k", "v").endswith(" 127.0.0.1:%d" % new.client), what="a redirect")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,7 @@
-"""The guide examples/kvd/operating.md: its commands, run from top to bottom in one shell."""
+"""The guide examples/kvd/operating.md: its commands, run from top to bottom in one shell.
+
+"Disk full" meets a node whose files can't grow (faults.cpp). "Upgrade" restarts the same program one node at a time:
+that tests the commands, and not two versions in one cluster."""
 
 import contextlib
 import itertools
@@ -10,7 +13,7 @@ import signal
 import subprocess
 import sys
 
-from support import HERE, KVD, SLOW, folder, free_port, run, spawn, tests_of
+from support import FAULTS, HERE, KVD, SLOW, folder, free_port, run, spawn, tests_of
 
 # Each section, and the voters after it.
 SECTIONS = {"A cluster to practise on": "1 2 3", "Add a member": "1 2 3 4", "Remove a member": "1 2 3",
@@ -20,12 +23,35 @@ SECTIONS = {"A cluster to practise on": "1 2 3", "Add a member": "1 2 3 4", "Rem
 # Only time-outs and the size of files differ from what a reader gets.
 BEFORE = r"""
 set -e
-kvd() { exec "$KVD" --election-ms %d-%d --segment-bytes 65536 "$@"; }
+kvd() {  # as start() calls it: $4 is the id. A directory that was moved to the larger disk is a link.
+    [ -L data$4 ] || export LD_PRELOAD=$KVD_FAULTS_LIBRARY KVD_FAULTS=$PWD/full$4
+    exec "$KVD" --election-ms %d-%d --segment-bytes 65536 "$@"
+}
 inspect() { "$KVD_INSPECT" "$@"; }
 has_voters() { [ "$(ask $1 RAFT MEMBERS | grep -v learner | cut -d' ' -f1 | xargs)" = "$2" ]; }
 has_value() { [ "$(printf 'READONLY\nGET done\n' | ask $1 | tail -1)" = "$2" ]; }
 check() { for member in $1; do retry has_voters $member "$1"; retry has_value $member "$2"; done; }
 """ % (300 * SLOW, 600 * SLOW)
+
+# Node 2 leads when its disk fills up, and hands over, as the guide says.
+FILL = r"""
+leads() { [ "$(ask 1 RAFT LEADER)" = $1 ]; }
+has_handed_over() { leads 1 || leads 3; }
+is_refused() { ask 2 SET filler $(printf %020000d 0) 2>&1 | grep -q 'ERR no space for the log'; }
+finds_no_room() { "$@" 2>&1 | grep -E '^ERR .*(space|room)'; }
+leads 2 || retry ask 1 RAFT TRANSFER 2
+retry leads 2
+echo 'extend 28' > full2
+retry is_refused
+retry has_handed_over
+retry ask 1 GET greeting
+"""
+
+
+def on_a_full_disk(commands):
+    """There is no room for the snapshot either, so the guide's second remedy has to help."""
+    assert "\nask 2 SNAPSHOT" in commands
+    return FILL + commands.replace("\nask 2 SNAPSHOT", "\nfinds_no_room ask 2 SNAPSHOT") + "retry leads 2; rm full2"
 
 
 def port_prefix():
@@ -41,6 +67,10 @@ def script():
         sections = {text.split("\n")[0]: "".join(re.findall("```sh\n(.*?)```", text, re.S))
                     for text in guide.read().split("\n## ")}
     assert [title for title in sections if sections[title]] == list(SECTIONS)
+    if FAULTS:
+        sections["Disk full"] = on_a_full_disk(sections["Disk full"])
+    else:
+        print("no library of faults in this build: the commands of 'Disk full' run on a disk that has room")
     ports = {"610": port_prefix(), "710": port_prefix()}
     lines, written, backed_up = [BEFORE], "", None
     for title, voters in SECTIONS.items():
@@ -59,7 +89,8 @@ def test_guide():
     place = folder()
     with open(os.path.join(place, "output"), "w+") as output:
         shell = spawn(["bash", "-c", script()], cwd=place, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
-                      env=dict(os.environ, KVD=os.path.abspath(KVD), no_proxy="127.0.0.1"), start_new_session=True)
+                      env=dict(os.environ, KVD=os.path.abspath(KVD), KVD_FAULTS_LIBRARY=FAULTS and os.path.abspath(FAULTS),
+                               no_proxy="127.0.0.1"), start_new_session=True)
         try:
             shell.wait(150 * SLOW)
         finally:
