@@ -79,7 +79,11 @@ presets::log_lines* log_in(Observer& observer) noexcept {
 // Where the lines of the first start go: to the log that open() added, or to the program's own.
 template <class Policies>
 presets::log_lines* added_log(Policies& rules) noexcept {
-    return detail::log_in(rules.observer);
+    if constexpr (requires { detail::log_in(rules.observer); }) {
+        return detail::log_in(rules.observer);
+    } else {
+        return nullptr;  // no second error after the sentence about such policies
+    }
 }
 
 template <class Policies>
