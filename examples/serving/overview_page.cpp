@@ -163,9 +163,10 @@ std::string members_part(const overview& of) {
         "class=\"number\">Lag</th><th scope=\"col\" class=\"number\">Has up to</th><th "
         "scope=\"col\">Peer address</th><th scope=\"col\">Clients</th></tr></thead>\n<tbody>\n";
     for (const overview::member& each : of.members) {
-        // Of itself a node knows more: that it asks for votes.
-        const bool own_vote = each.id == of.now.self && each.voter;
-        const char* const role = own_vote ? name_of(of.now.role) : role_of(of, each);
+        // Of itself a node knows that it asks for votes. "precandidate" is too wide for a phone.
+        const bool asks = of.now.role == raftkit::role_kind::candidate ||
+                          of.now.role == raftkit::role_kind::pre_candidate;
+        const char* const role = asks && each.id == of.now.self ? "candidate" : role_of(of, each);
         text += "<tr><td>" + link_to(of, each) + "</td><td>" +
                 (each.silent ? "<b>silent</b>" : "answers") + "</td><td>" + role +
                 "</td><td class=\"number\">" + or_dash(each.lag) +

@@ -244,7 +244,7 @@ TEST_CASE("a first start names who is missing, and who was started with other me
 
 TEST_CASE("a node that asks for votes is no follower in its own row of the page") {
     overview seen = healthy();
-    seen.now.role = raftkit::role_kind::candidate;
+    seen.now.role = raftkit::role_kind::pre_candidate;
     seen.now.leader = {};
     CHECK(has(overview_page(seen, "n"), "node 1 (here)</td><td>answers</td><td>candidate</td>"));
 }
