@@ -1,11 +1,12 @@
-// A durable cluster of three processes over TCP on loopback: 128-byte proposals from a client
-// inside the leader's loop, W of them in flight. In turn with the bare quorum probe, which is the
-// limit, and with cowsql's C-Raft where it was found, all on one file system:
+// A durable cluster of processes over TCP on loopback: proposals from a client inside the leader's
+// loop, W of them in flight. In turn with the bare quorum probe, which is the limit, and with
+// cowsql's C-Raft where it was found, all on one file system:
 //
-//   durable_cluster --rounds 5 --seconds 2 --in-flight 1,64,1024 --directory .
+//   durable_cluster --rounds 8 --seconds 2 --in-flight 1,64,1024 --directory .
+//                   --systems probe,probe-direct,raftkit,cowsql --nodes 3 --payload 128
 
-#include <memory>
-
+#include "support/cluster_report.hpp"
+#include "support/quiet.hpp"
 #include "support/quorum_probe.hpp"
 #include "support/raftkit_member.hpp"
 #if defined(BENCH_HAS_COWSQL)
@@ -16,157 +17,206 @@ using namespace bench;
 
 namespace {
 
-constexpr double probe_p99_us_max = 2000;  // above it the machine was busy with something else
-constexpr double cowsql_factor_min = 8, probe_p999_factor_max = 3;
+struct system_kind {
+    std::string_view name;
+    cluster::body member;
+    write_mode writes;
+    unsigned spares;
+};
+#if defined(BENCH_HAS_COWSQL)
+constexpr cluster::body cowsql_member = cowsql::member;
+#else
+constexpr cluster::body cowsql_member = nullptr;
+#endif
+constexpr std::array<system_kind, 6> known_systems{{
+    {"probe", probe::member, write_mode::buffered, 0},
+    {"probe-direct", probe::member, write_mode::direct, 0},
+    {"raftkit", kit::member, write_mode::automatic, spare_segments},
+    {"raftkit-direct", kit::member, write_mode::direct, spare_segments},
+    {"raftkit-buffered", kit::member, write_mode::buffered, spare_segments},
+    {"cowsql", cowsql_member, write_mode::automatic, 0},
+}};
 
-struct row {
-    std::vector<double> a_second, p50, p99, p999, cpu_us;
-    void add(const outcome& said) {
-        a_second.push_back(said.a_second);
-        p50.push_back(said.p50);
-        p99.push_back(said.p99);
-        p999.push_back(said.p999);
-        cpu_us.push_back(said.cpu_us);
-    }
+struct settings {
+    unsigned rounds = 0;
+    double seconds = 0;
+    double probe_p99_us_max = 0;  // above it the machine was busy with something else; 0: no limit
+    std::uint64_t segment_bytes = 0;
+    std::vector<unsigned> in_flight, payloads;
+    std::vector<system_kind> systems;
 };
 
-void print(const char* name, const row& of) {
-    const spread rate = spread_of(of.a_second), p50 = spread_of(of.p50), p99 = spread_of(of.p99),
-                 p999 = spread_of(of.p999), cpu = spread_of(of.cpu_us);
-    std::printf(
-        "  %-8s %8.0f / %8.0f / %8.0f   %6.0f / %6.0f / %6.0f   %6.0f / %6.0f / %6.0f   "
-        "%6.0f / %6.0f / %6.0f   %6.2f\n",
-        name, rate.low, rate.middle, rate.high, p50.low, p50.middle, p50.high, p99.low, p99.middle,
-        p99.high, p999.low, p999.middle, p999.high, cpu.middle);
-}
-
-// The median of the quotients of one round each.
-spread quotient(const std::vector<double>& of, const std::vector<double>& by) {
-    std::vector<double> made;
-    for (std::size_t k = 0; k < of.size() && k < by.size(); ++k) {
-        if (by[k] > 0) made.push_back(of[k] / by[k]);
-    }
-    return spread_of(made);
-}
-void print_quotient(const char* what, const spread& of, const char* verdict) {
-    std::printf("  %-30s %6.2f / %6.2f / %6.2f   %s\n", what, of.low, of.middle, of.high, verdict);
+// Null if it can run here.
+const char* obstacle(const system_kind& kind, const std::string& directory) {
+    if (kind.member == nullptr)
+        return "it was not found at configure time; apt install libraft-dev libuv1-dev";
+    if (kind.name.starts_with("raftkit-") && !kit::has_write_mode<raftkit::wal_options>)
+        return "this raftkit has no wal_options::writes; choose the system raftkit";
+    if (kind.writes == write_mode::direct && !probe::allows_direct_writes(directory))
+        return "the file system refuses O_DIRECT; give another --directory";
+    return nullptr;
 }
 
 class comparison {
 public:
-    comparison(std::vector<unsigned> in_flight, double seconds, const std::string& where)
-        : in_flight_(std::move(in_flight)), seconds_(seconds), rows_(in_flight_.size()) {
-        systems_.push_back(std::make_unique<trio>("probe", probe::member, where));
-        systems_.push_back(std::make_unique<trio>("raftkit", kit::member, where));
-#if defined(BENCH_HAS_COWSQL)
-        systems_.push_back(std::make_unique<trio>("cowsql", cowsql::member, where));
-#else
-        std::printf(
-            "cowsql's C-Raft was not there at configure time and is left out "
-            "(apt install libraft-dev libuv1-dev)\n");
-#endif
-        for (auto& each : rows_) each.resize(systems_.size());
-        lost_.resize(in_flight_.size());
+    comparison(const settings& given, unsigned nodes, const std::string& parent)
+        : given_(given), directory_(parent) {
+        std::vector<system_rounds> empty;
+        for (const system_kind& kind : given.systems) {
+            const cluster_layout layout{nodes, given.segment_bytes, kind.writes, kind.spares};
+            clusters_.push_back(std::make_unique<cluster>(std::string(kind.name), kind.member,
+                                                          layout, directory_.path()));
+            empty.push_back({clusters_.back()->name()});
+        }
+        for (const unsigned payload : given.payloads) {
+            for (const unsigned in_flight : given.in_flight)
+                cases_.push_back({{nodes, payload, in_flight}, empty});
+        }
     }
-    bool ready() {
-        for (const auto& each : systems_) {
-            if (each->wait_for_leader(30)) continue;
-            std::fprintf(stderr, "%s: nobody leads\n", each->name());
+    // Returns false if a system failed; a disturbed round is no failure.
+    bool run() {
+        for (const auto& each : clusters_) {
+            if (each->wait_for_leader(120)) continue;
+            std::fprintf(stderr, "%s: no node leads after 120 s; see its errors above\n",
+                         each->name().c_str());
             return false;
         }
-        for (int k = 0; k < 600 && !kit::prepared(*systems_[1]); ++k) usleep(100'000);
-        return true;
-    }
-    void round(unsigned number) {
-        for (std::size_t at = 0; at < in_flight_.size(); ++at) {
-            std::vector<outcome> said;
-            // The order turns, so that none always runs behind the same neighbour.
-            said.resize(systems_.size());
-            for (std::size_t k = 0; k < systems_.size(); ++k) {
-                const std::size_t which = (k + number) % systems_.size();
-                said[which] = systems_[which]->run({in_flight_[at], seconds_ / 4, seconds_});
+        settle(60);
+        // Rounds that did not count are made up for, within a bound.
+        for (unsigned number = 0; number < given_.rounds + given_.rounds / 2; ++number) {
+            for (case_rounds& each : cases_) {
+                if (each.systems[0].a_second.size() < given_.rounds) round(each, number);
             }
-            take(at, said);
         }
-    }
-    void report() const {
-        for (std::size_t at = 0; at < in_flight_.size(); ++at) {
-            std::printf(
-                "\n%u in flight: entries/s; p50, p99, p99.9 in us (each min / median / max "
-                "of %zu rounds); CPU us an entry, all three nodes\n",
-                in_flight_[at], rows_[at][0].a_second.size());
-            for (std::size_t k = 0; k < systems_.size(); ++k)
-                print(systems_[k]->name(), rows_[at][k]);
-            if (lost_[at] != 0) {
-                std::printf(
-                    "  %u rounds are not counted (probe p99 above %.0f us, or a failed "
-                    "run)\n",
-                    lost_[at], probe_p99_us_max);
-            }
-            quotients(at);
-        }
-        std::fflush(stdout);
+        for (const case_rounds& each : cases_) report(each);
+        return !failed_;
     }
 
 private:
-    void take(std::size_t at, const std::vector<outcome>& said) {
-        bool counts = said[0].p99 <= probe_p99_us_max;
-        std::printf("%5u in flight:", in_flight_[at]);
-        for (std::size_t k = 0; k < said.size(); ++k) {
-            counts = counts && said[k].good;
-            std::printf("  %s %.0f/s p99 %.0f p99.9 %.0f us cpu %.2f us%s", systems_[k]->name(),
-                        said[k].a_second, said[k].p99, said[k].p999, said[k].cpu_us,
-                        said[k].good ? "" : " FAILED");
+    struct case_rounds {
+        cluster_case which;
+        std::vector<system_rounds> systems;
+        unsigned lost = 0;
+    };
+
+    void settle(double seconds) const {
+        if (wait_until_quiet(clusters_, seconds)) return;
+        std::printf("files in %s still change after %.0f s: the next figure may be too low\n",
+                    directory_.path().c_str(), seconds);
+    }
+    void round(case_rounds& into, unsigned number) {
+        const cluster_case& which = into.which;
+        std::vector<outcome> results(clusters_.size());
+        // The order turns, so that none always runs after the same neighbour.
+        for (std::size_t k = 0; k < clusters_.size(); ++k) {
+            const std::size_t next = (k + number) % clusters_.size();
+            settle(15);
+            results[next] = clusters_[next]->run(
+                {which.in_flight, given_.seconds / 4, given_.seconds, which.payload_bytes});
+        }
+        bool counts = !disturbed(which, results);
+        std::printf("%s:", which.name().c_str());
+        for (std::size_t k = 0; k < results.size(); ++k) {
+            const outcome& each = results[k];
+            counts = counts && each.good;
+            failed_ = failed_ || !each.good;
+            std::printf("  %s %.0f/s p99 %.0f p99.9 %.0f us cpu %.2f us%s",
+                        clusters_[k]->name().c_str(), each.a_second, each.latency_us[at_p99],
+                        each.latency_us[at_p999], each.cpu_us, each.good ? "" : " FAILED");
         }
         std::printf("%s\n", counts ? "" : "  (not counted)");
         std::fflush(stdout);
-        if (!counts) {
-            ++lost_[at];
-            return;
-        }
-        for (std::size_t k = 0; k < said.size(); ++k) rows_[at][k].add(said[k]);
+        if (!counts) ++into.lost;
+        for (std::size_t k = 0; counts && k < results.size(); ++k) into.systems[k].add(results[k]);
     }
-    void quotients(std::size_t at) const {
-        const auto& rows = rows_[at];
-        if (rows[0].a_second.empty()) return;
-        print_quotient("raftkit / probe, entries/s", quotient(rows[1].a_second, rows[0].a_second),
-                       "");
-        const spread tail = quotient(rows[1].p999, rows[0].p999);
-        const bool judged = in_flight_[at] == 1024;
-        print_quotient("raftkit / probe, p99.9", tail,
-                       !judged                                ? ""
-                       : tail.middle <= probe_p999_factor_max ? "at most 3: met"
-                                                              : "at most 3: MISSED");
-        if (rows.size() < 3) return;
-        const spread rate = quotient(rows[1].a_second, rows[2].a_second);
-        print_quotient("raftkit / cowsql, entries/s", rate,
-                       !judged                            ? ""
-                       : rate.middle >= cowsql_factor_min ? "at least 8: met"
-                                                          : "at least 8: MISSED");
+    // The limit is meant for three nodes with 1,024 usual commands; more bytes may take longer.
+    double probe_p99_us_max(const cluster_case& which) const {
+        const double bytes = 1.0 * which.nodes * which.in_flight * which.payload_bytes;
+        return given_.probe_p99_us_max * std::max(1.0, bytes / (3.0 * 1024 * command_bytes));
+    }
+    // One probe may be slow by its way of writing; the machine was busy only if all were.
+    bool disturbed(const cluster_case& which, const std::vector<outcome>& results) const {
+        bool slow = false;
+        for (std::size_t k = 0; given_.probe_p99_us_max > 0 && k < results.size(); ++k) {
+            if (!clusters_[k]->name().starts_with("probe")) continue;
+            if (results[k].latency_us[at_p99] <= probe_p99_us_max(which)) return false;
+            slow = true;
+        }
+        return slow;
+    }
+    void report(const case_rounds& of) const {
+        cluster_report(of.which, of.systems).print();
+        if (of.lost != 0) {
+            std::printf("  %u rounds are not counted (probe p99 above %.0f us, or a failed run)\n",
+                        of.lost, probe_p99_us_max(of.which));
+        }
+        if (of.systems[0].a_second.empty()) {
+            record_not_run(of.which.name(),
+                           "every round was disturbed or failed; run it on a quiet machine, or "
+                           "count all rounds with --probe-p99-max 0");
+        }
+        std::fflush(stdout);
     }
 
-    std::vector<unsigned> in_flight_;
-    double seconds_;
-    std::vector<std::unique_ptr<trio>> systems_;
-    std::vector<std::vector<row>> rows_;  // by in flight, by system
-    std::vector<unsigned> lost_;
+    const settings& given_;
+    scratch directory_;
+    std::vector<std::unique_ptr<cluster>> clusters_;
+    std::vector<case_rounds> cases_;
+    bool failed_ = false;
 };
+
+bool choose_systems(const std::vector<std::string>& names, const std::string& parent,
+                    std::vector<system_kind>& chosen) {
+    const scratch directory(parent);
+    for (const std::string& name : names) {
+        if (std::ranges::count(known_systems, name, &system_kind::name) != 0) continue;
+        std::fprintf(stderr, "--systems: '%s' is unknown; choose among", name.c_str());
+        for (const system_kind& each : known_systems) std::fprintf(stderr, " %s", each.name.data());
+        std::fprintf(stderr, "\n");
+        return false;
+    }
+    for (const system_kind& kind : known_systems) {
+        if (std::ranges::count(names, kind.name) == 0) continue;
+        if (const char* why = obstacle(kind, directory.path())) {
+            record_not_run(std::string(kind.name), why);
+        } else {
+            chosen.push_back(kind);
+        }
+    }
+    return !chosen.empty();
+}
+
+bool within(const char* option, const std::vector<unsigned>& values, unsigned low, unsigned high) {
+    const auto fits = [&](unsigned each) { return each >= low && each <= high; };
+    if (!values.empty() && std::ranges::all_of(values, fits)) return true;
+    std::fprintf(stderr, "%s is out of range: give numbers from %u to %u\n", option, low, high);
+    return false;
+}
 
 }  // namespace
 
 int main(int count, char** words) {
     arguments given(count, words);
-    const auto rounds = static_cast<unsigned>(given.number("--rounds", 5));
-    const double seconds = given.number("--seconds", 2);
-    const std::vector<unsigned> in_flight = given.list("--in-flight", "1,64,1024");
+    settings chosen;
+    chosen.rounds = static_cast<unsigned>(given.number("--rounds", 8));
+    chosen.seconds = given.number("--seconds", 2);
+    chosen.probe_p99_us_max = given.number("--probe-p99-max", 2000);
+    chosen.in_flight = given.list("--in-flight", "1,64,1024");
+    chosen.payloads = given.list("--payload", "128");
+    const auto segment_mib = static_cast<unsigned>(given.number("--segment-mib", 64));
+    chosen.segment_bytes = std::uint64_t{segment_mib} << 20;
+    const std::vector<unsigned> nodes = given.list("--nodes", "3");
+    const auto systems = given.names("--systems", "probe,probe-direct,raftkit,cowsql");
     const std::string where = given.text("--directory", ".");
-    if (!given.all_known()) return 2;
+    if (!given.all_known() || !within("--in-flight", chosen.in_flight, 1, in_flight_max) ||
+        !within("--payload", chosen.payloads, 8, 65'536) || !within("--nodes", nodes, 1, 9) ||
+        !within("--segment-mib", {segment_mib}, 1, 1024) ||
+        !choose_systems(systems, where, chosen.systems))
+        return 2;
     print_machine();
     print_load("before");
-    const scratch directory(where);
-    comparison all(in_flight, seconds, directory.path());
-    if (!all.ready()) return 1;
-    for (unsigned k = 0; k < rounds; ++k) all.round(k);
-    all.report();
+    bool good = true;
+    for (const unsigned each : nodes) good = comparison(chosen, each, where).run() && good;
     print_load("after");
+    return good ? 0 : 1;
 }

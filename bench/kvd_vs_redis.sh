@@ -81,8 +81,7 @@ echo "$(redis-server --version | cut -d' ' -f1-3); $("$kvd" --version); $request
 echo "load average before: $(cat /proc/loadavg)"
 for shape in "-c 50" "-c 50 -P 16"; do
     read -ra words <<<"$shape"
-    target=0.9
-    [ "$shape" = "-c 50" ] || target=0.6
+    target=1
     : >"$data/kvd" && : >"$data/redis_rates" && : >"$data/ratios"
     spent=0
     for round in $(seq "$rounds"); do

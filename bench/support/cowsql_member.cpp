@@ -37,7 +37,7 @@ public:
         check(raft_init(&raft_, &io_, &machine_, mine_.id, address.c_str()));
         raft_configuration members;
         raft_configuration_init(&members);
-        for (unsigned id = 1; id <= 3; ++id)
+        for (unsigned id = 1; id <= mine_.layout.nodes; ++id)
             check(raft_configuration_add(&members, id, mine_.address(id).c_str(), RAFT_VOTER));
         check(raft_bootstrap(&raft_, &members));
         raft_configuration_close(&members);
@@ -77,6 +77,7 @@ private:
     void take_order() {
         order wanted;
         if (!mine_.take(wanted)) _exit(0);
+        payload_bytes_ = wanted.payload_bytes;
         client_.begin(wanted, now_ns());
         slots_ = std::vector<slot>(wanted.in_flight);
         for (std::uint32_t k = 0; k < wanted.in_flight; ++k) {
@@ -87,9 +88,9 @@ private:
     }
     void propose(slot& one) {
         raft_buffer command;
-        command.len = command_bytes;
-        command.base = raft_malloc(command_bytes);
-        std::memset(command.base, 0, command_bytes);
+        command.len = payload_bytes_;
+        command.base = raft_malloc(payload_bytes_);
+        std::memset(command.base, 0, payload_bytes_);
         std::memcpy(command.base, &one.number, sizeof one.number);
         one.request.data = &one;
         client_.proposed(one.number, now_ns());
@@ -116,6 +117,7 @@ private:
     raft_fsm machine_{};
     struct raft raft_ {};
     load client_;
+    std::uint32_t payload_bytes_ = 0;
     std::vector<slot> slots_;
 };
 

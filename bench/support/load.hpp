@@ -1,6 +1,6 @@
 #pragma once
 // The client of the cluster benches. It lives inside the leader's loop and keeps `in_flight`
-// proposals of 128 bytes open: what ends is proposed again. One stamp a turn: everything that ends
+// proposals open: what ends is proposed again. One stamp a turn: everything that ends
 // in a turn ends at its first end, and what is proposed again begins there, for every system alike.
 
 #include <vector>
@@ -10,16 +10,19 @@
 namespace bench {
 
 inline constexpr std::uint32_t command_bytes = 128;
+inline constexpr std::uint32_t in_flight_max = 16'384;
 
 struct order {
     std::uint32_t in_flight = 0;
     double warm = 0, seconds = 0;
+    std::uint32_t payload_bytes = command_bytes;
 };
 struct outcome {
     bool good = false;
     std::uint64_t entries = 0, all_entries = 0;  // in the measured time; with warming up
-    double a_second = 0, p50 = 0, p99 = 0, p999 = 0, max = 0;  // microseconds
-    double cpu_us = 0;                                         // an entry, all three processes
+    double a_second = 0;
+    latency_curve latency_us{};
+    double cpu_us = 0;  // an entry, all processes
 };
 
 class load {
@@ -59,10 +62,7 @@ public:
         made.all_entries = all_;
         made.a_second =
             static_cast<double>(made.entries) * 1e9 / static_cast<double>(until_ - from_);
-        made.p50 = seen_.quantile_us(0.5);
-        made.p99 = seen_.quantile_us(0.99);
-        made.p999 = seen_.quantile_us(0.999);
-        made.max = seen_.max_us();
+        made.latency_us = seen_.curve_us();
         return made;
     }
 

@@ -18,6 +18,8 @@
 #include <string_view>
 #include <vector>
 
+#include "support/record.hpp"
+
 namespace bench {
 
 inline std::int64_t now_ns() {
@@ -33,6 +35,11 @@ inline std::int64_t cpu_ns(pid_t of) {
     if (clock_getcpuclockid(of, &clock) != 0 || clock_gettime(clock, &at) != 0) return 0;
     return std::int64_t{at.tv_sec} * 1'000'000'000 + at.tv_nsec;
 }
+
+inline constexpr std::array<double, 5> curve_quantiles{0.5, 0.9, 0.99, 0.999, 0.9999};
+inline constexpr std::array<const char*, 5> curve_names{"p50", "p90", "p99", "p99.9", "p99.99"};
+inline constexpr std::size_t at_p50 = 0, at_p99 = 2, at_p999 = 3;
+using latency_curve = std::array<double, curve_quantiles.size()>;
 
 // Nanoseconds in buckets of 1/32 of a power of two: a quantile is at most 3 % too high.
 class histogram {
@@ -53,6 +60,11 @@ public:
             if (seen > wanted) return static_cast<double>(std::min(upper(at), largest_)) / 1e3;
         }
         return max_us();
+    }
+    latency_curve curve_us() const {
+        latency_curve made{};
+        for (std::size_t k = 0; k < made.size(); ++k) made[k] = quantile_us(curve_quantiles[k]);
+        return made;
     }
     void clear() { *this = histogram(); }
 
@@ -84,6 +96,24 @@ inline spread spread_of(std::vector<double> of) {
     return {of.front(), of.size() % 2 != 0 ? of[half] : (of[half - 1] + of[half]) / 2, of.back()};
 }
 inline double middle_of(const std::vector<double>& of) { return spread_of(of).middle; }
+
+// Prints min / median / max of the rounds' ratios and whether the median is what is wanted, and
+// records the figure.
+inline void print_and_record(const figure& one) {
+    record(one);
+    const std::vector<double> ratios = ratios_of(one);
+    if (ratios.empty()) return;
+    const spread seen = spread_of(ratios);
+    const std::string what = one.of.system + " / " + one.beside.system + ", " + one.metric;
+    std::printf("  %-44s %6.2f / %6.2f / %6.2f", what.c_str(), seen.low, seen.middle, seen.high);
+    if (one.wanted) {
+        const bool higher = one.is == better::higher;
+        const bool met = higher ? seen.middle >= *one.wanted : seen.middle <= *one.wanted;
+        std::printf("   at %s %g: %s", higher ? "least" : "most", *one.wanted,
+                    met ? "met" : "MISSED");
+    }
+    std::printf("\n");
+}
 
 inline std::string first_line(const char* path, std::string_view key = {}) {
     std::ifstream in(path);
@@ -128,6 +158,17 @@ public:
             char* end = nullptr;
             made.push_back(static_cast<unsigned>(std::strtoul(at, &end, 10)));
             at = *end == ',' ? end + 1 : end + std::strlen(end);
+        }
+        return made;
+    }
+    std::vector<std::string> names(const char* name, const char* otherwise) {
+        std::vector<std::string> made(1);
+        for (const char each : text(name, otherwise)) {
+            if (each == ',') {
+                made.emplace_back();
+            } else {
+                made.back() += each;
+            }
         }
         return made;
     }

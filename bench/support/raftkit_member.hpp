@@ -8,13 +8,9 @@
 #include <raftkit/storage/wal/wal.hpp>
 #include <raftkit/transport/tcp_transport.hpp>
 
-#include <filesystem>
-
-#include "support/trio.hpp"
+#include "support/cluster.hpp"
 
 namespace bench::kit {
-
-inline constexpr raftkit::u32 spare_segments = 4;
 
 class counter {
 public:
@@ -61,7 +57,7 @@ inline raftkit::node_options numbers(const seat& mine) {
     made.who.self = {mine.id};
     made.cluster_name = "bench";
     raftkit::configuration members;
-    for (unsigned id = 1; id <= 3; ++id) {
+    for (unsigned id = 1; id <= mine.layout.nodes; ++id) {
         raftkit::member each;
         each.id = {id};
         each.address = mine.address(id);
@@ -70,16 +66,33 @@ inline raftkit::node_options numbers(const seat& mine) {
     made.bootstrap = members;
     return made;
 }
+template <class Options>
+inline constexpr bool has_write_mode = requires(Options options) { options.writes; };
+
+template <class Options>
+void set_write_mode([[maybe_unused]] Options& options, [[maybe_unused]] write_mode writes) {
+    if constexpr (has_write_mode<Options>) {
+        if (writes == write_mode::direct) options.writes = Options::write_mode::direct;
+        if (writes == write_mode::buffered) options.writes = Options::write_mode::buffered;
+    }
+}
+inline rules rules_for(const seat& mine) {
+    rules made;
+    made.trigger = raftkit::trigger::bytes{segments_a_snapshot * mine.layout.segment_bytes};
+    return made;
+}
 inline raftkit::wal_options log_numbers(const seat& mine) {
     raftkit::wal_options made;
     made.directory = mine.directory;
+    made.segment_bytes = mine.layout.segment_bytes;
     made.spare_segments = spare_segments;
+    set_write_mode(made, mine.layout.writes);
     return made;
 }
 inline raftkit::tcp_options wire_numbers(const seat& mine) {
     raftkit::tcp_options made;
     made.listen = mine.address(mine.id);
-    for (unsigned id = 1; id <= 3; ++id)
+    for (unsigned id = 1; id <= mine.layout.nodes; ++id)
         made.addresses.emplace_back(raftkit::node_id{id}, mine.address(id));
     return made;
 }
@@ -90,10 +103,10 @@ public:
         : mine_(mine),
           node_(numbers(mine), raftkit::wal(log_numbers(mine)),
                 raftkit::tcp_transport(wire_numbers(mine)), counter(),
-                raftkit::file_snapshots(mine.directory + "/snap"), rules()),
+                raftkit::file_snapshots(mine.directory + "/snap"), rules_for(mine)),
           loop_(node_) {
-        slots_.reserve(slots_max);
-        for (std::uint32_t k = 0; k < slots_max; ++k)
+        slots_.reserve(in_flight_max);
+        for (std::uint32_t k = 0; k < in_flight_max; ++k)
             slots_.push_back(std::make_unique<slot>(this, k));
     }
     void run() {
@@ -111,7 +124,6 @@ public:
     }
 
 private:
-    static constexpr std::uint32_t slots_max = 16'384;
     struct slot : raftkit::operation {
         slot(member_loop* home, std::uint32_t at) : operation(&slot::end), of(home), number(at) {}
         static void end(operation& self, raftkit::error how, raftkit::byte_span) noexcept {
@@ -131,6 +143,7 @@ private:
     void take_order() {
         order wanted;
         if (!mine_.take(wanted)) _exit(0);
+        command_.assign(wanted.payload_bytes, std::byte{});
         stamp_ = now_ns();
         client_.begin(wanted, stamp_);
         for (std::uint32_t k = 0; k < wanted.in_flight; ++k) propose(*slots_[k]);
@@ -162,7 +175,7 @@ private:
     load client_;
     order_watcher orders_;
     std::vector<std::unique_ptr<slot>> slots_;
-    std::array<std::byte, command_bytes> command_{};
+    std::vector<std::byte> command_;
     std::int64_t stamp_ = 0, look_at_ = 0;
     bool stamped_ = false;
 };
@@ -170,19 +183,6 @@ private:
 inline void member(seat& mine) {
     const auto here = std::make_unique<member_loop>(mine);
     here->run();
-}
-
-// Its spare segments are filled: what a log that runs for long has.
-inline bool prepared(const trio& of) {
-    for (unsigned k = 0; k < 3; ++k) {
-        unsigned ready = 0;
-        for (const auto& each : std::filesystem::directory_iterator(of.directory(k))) {
-            const std::string name = each.path().filename();
-            ready += name.starts_with("spare-") && name.ends_with(".log");
-        }
-        if (ready < spare_segments) return false;
-    }
-    return true;
 }
 
 }  // namespace bench::kit

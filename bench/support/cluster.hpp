@@ -1,5 +1,5 @@
 #pragma once
-// Three processes of one system, and how the bench talks to them: orders go down a pipe to the one
+// The processes of one system, and how the bench talks to them: orders go down a pipe to the one
 // that leads, outcomes come back up. The processes live through all rounds and sleep while another
 // system is measured.
 
@@ -15,16 +15,32 @@
 #include <sys/wait.h>
 
 #include <atomic>
+#include <memory>
 
 #include "support/load.hpp"
 
 namespace bench {
 
+// A snapshot is due after two segments of log, so a third is being written while it is saved.
+inline constexpr unsigned segments_a_snapshot = 2;
+inline constexpr unsigned live_segments = segments_a_snapshot + 1;
+inline constexpr unsigned spare_segments = 4;
+
+enum class write_mode { automatic, direct, buffered };
+
+struct cluster_layout {
+    unsigned nodes = 3;
+    std::uint64_t segment_bytes = 64u << 20;
+    write_mode writes = write_mode::automatic;
+    unsigned spares = 0;  // the files named spare-*.log that a node has when it is idle
+};
+
 // A member's own end.
 struct seat {
-    unsigned id = 0;  // 1 to 3
+    unsigned id = 0;  // from 1
     std::string directory;
-    std::array<unsigned, 3> ports{};
+    cluster_layout layout;
+    std::vector<unsigned> ports;
     int orders = -1, outcomes = -1;
     std::atomic<bool>* leads = nullptr;
 
@@ -50,52 +66,60 @@ inline unsigned free_port() {
     return ntohs(at.sin_port);
 }
 
-class trio {
+class cluster {
 public:
     using body = void (*)(seat& mine);
 
-    trio(const char* name, body live, const std::string& parent) : name_(name) {
+    cluster(std::string name, body live, const cluster_layout& layout, const std::string& parent)
+        : name_(std::move(name)), layout_(layout) {
         leads_ = static_cast<std::atomic<bool>*>(
             mmap(nullptr, 4096, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0));
-        std::array<unsigned, 3> ports{};
-        for (unsigned& each : ports) each = free_port();
-        for (unsigned k = 0; k < 3; ++k) {
+        std::vector<unsigned> ports;
+        while (ports.size() < layout.nodes) {
+            const unsigned port = free_port();
+            if (std::find(ports.begin(), ports.end(), port) == ports.end()) ports.push_back(port);
+        }
+        for (unsigned k = 0; k < layout.nodes; ++k) {
             seat made;
             made.id = k + 1;
+            made.layout = layout;
             made.ports = ports;
-            made.directory = parent + "/" + name + std::to_string(k + 1);
+            made.directory = parent + "/" + name_ + std::to_string(k + 1);
             made.leads = leads_ + k;
             if (mkdir(made.directory.c_str(), 0750) != 0) std::perror(made.directory.c_str());
-            directories_[k] = made.directory;
-            start(k, made, live);
+            directories_.push_back(made.directory);
+            start(made, live);
         }
     }
-    trio(const trio&) = delete;
-    ~trio() {
+    cluster(const cluster&) = delete;
+    ~cluster() {
         for (const pid_t each : pids_) kill(each, SIGKILL);
         for (const pid_t each : pids_) waitpid(each, nullptr, 0);
     }
 
-    const char* name() const { return name_; }
-    const std::string& directory(unsigned k) const { return directories_[k]; }
+    const std::string& name() const { return name_; }
+    const std::vector<std::string>& directories() const { return directories_; }
+    unsigned spares() const { return layout_.spares; }
     bool wait_for_leader(double seconds) const {
         for (const std::int64_t until = now_ns() + static_cast<std::int64_t>(seconds * 1e9);
              now_ns() < until; usleep(20'000)) {
-            if (leader() < 3) return true;
+            if (leader() < layout_.nodes) return true;
         }
         return false;
     }
     outcome run(const order& wanted) {
         if (!wait_for_leader(20)) return {};
         const unsigned at = leader();
-        if (at >= 3) return {};
+        if (at >= layout_.nodes) return {};
         const std::int64_t before = cpu();
         if (write(orders_[at], &wanted, sizeof wanted) < 0) return {};
         pollfd waits{outcomes_[at], POLLIN, 0};
         outcome said;
         const int patience = static_cast<int>((wanted.warm + wanted.seconds + 20) * 1000);
         if (poll(&waits, 1, patience) != 1 || read(outcomes_[at], &said, sizeof said) <= 0) {
-            std::fprintf(stderr, "%s: no answer\n", name_);
+            std::fprintf(stderr,
+                         "%s: its leader gave no result within %d s; see its errors above\n",
+                         name_.c_str(), patience / 1000);
             return {};
         }
         if (said.all_entries != 0) {
@@ -106,14 +130,18 @@ public:
     }
 
 private:
-    void start(unsigned k, seat made, body live) {
+    void start(seat made, body live) {
         int down[2], up[2];
         if (pipe2(down, O_CLOEXEC) != 0 || pipe2(up, O_CLOEXEC) != 0) std::exit(1);
         made.orders = down[0];
         made.outcomes = up[1];
         std::fflush(nullptr);
-        pids_[k] = fork();
-        if (pids_[k] == 0) {
+        const pid_t child = fork();
+        if (child < 0) {
+            std::perror("cannot start a node: fork");
+            std::exit(1);
+        }
+        if (child == 0) {
             prctl(PR_SET_PDEATHSIG, SIGKILL);
             signal(SIGPIPE, SIG_IGN);
             live(made);
@@ -121,12 +149,13 @@ private:
         }
         close(down[0]);
         close(up[1]);
-        orders_[k] = down[1];
-        outcomes_[k] = up[0];
+        pids_.push_back(child);
+        orders_.push_back(down[1]);
+        outcomes_.push_back(up[0]);
     }
     unsigned leader() const {
         unsigned at = 0;
-        while (at < 3 && !leads_[at].load()) ++at;
+        while (at < layout_.nodes && !leads_[at].load()) ++at;
         return at;
     }
     std::int64_t cpu() const {
@@ -135,11 +164,12 @@ private:
         return sum;
     }
 
-    const char* name_;
+    std::string name_;
+    cluster_layout layout_;
     std::atomic<bool>* leads_ = nullptr;
-    std::array<pid_t, 3> pids_{};
-    std::array<int, 3> orders_{}, outcomes_{};
-    std::array<std::string, 3> directories_;
+    std::vector<pid_t> pids_;
+    std::vector<int> orders_, outcomes_;
+    std::vector<std::string> directories_;
 };
 
 }  // namespace bench

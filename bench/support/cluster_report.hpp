@@ -1,0 +1,150 @@
+#pragma once
+// The rounds of one case of `durable_cluster`: their table, and raftkit's ratios to the probe and
+// to its peer with what is wanted of them.
+
+#include "support/load.hpp"
+
+namespace bench {
+
+struct cluster_case {
+    unsigned nodes = 3, payload_bytes = command_bytes, in_flight = 1;
+
+    std::string name() const {
+        return std::to_string(nodes) + (nodes == 1 ? " node, " : " nodes, ") +
+               std::to_string(payload_bytes) + " B, " + std::to_string(in_flight) + " in flight";
+    }
+};
+
+struct system_rounds {
+    std::string system;
+    std::vector<double> a_second{}, cpu_us{};
+    std::array<std::vector<double>, curve_quantiles.size()> latency_us{};
+
+    void add(const outcome& result) {
+        a_second.push_back(result.a_second);
+        cpu_us.push_back(result.cpu_us);
+        for (std::size_t k = 0; k < latency_us.size(); ++k)
+            latency_us[k].push_back(result.latency_us[k]);
+    }
+};
+
+class cluster_report {
+public:
+    cluster_report(const cluster_case& which, const std::vector<system_rounds>& systems)
+        : case_(which), systems_(systems) {}
+
+    void print() const {
+        std::printf(
+            "\n%s: entries/s; p50, p99, p99.9 in us (each min / median / max of %zu rounds); "
+            "CPU us an entry, all nodes\n",
+            case_.name().c_str(), systems_[0].a_second.size());
+        if (systems_[0].a_second.empty()) return;
+        for (const system_rounds& each : systems_) print_row(each);
+        const system_rounds* probe = faster_probe();
+        if (probe != nullptr) std::printf("  the limit is %s\n", probe->system.c_str());
+        for (const system_rounds& each : systems_) {
+            if (!each.system.starts_with("raftkit")) continue;
+            if (probe != nullptr) compare_with_probe(each, *probe);
+            for (const system_rounds& peer : systems_) {
+                if (peer.system == "cowsql") compare_with_peer(each, peer);
+            }
+        }
+    }
+
+private:
+    static constexpr const char* rate_metric = "entries/s";
+    static constexpr const char* cpu_metric = "CPU us an entry";
+
+    std::vector<parameter> parameters() const {
+        return {{"nodes", static_cast<double>(case_.nodes)},
+                {"payload bytes", static_cast<double>(case_.payload_bytes)},
+                {"in flight", static_cast<double>(case_.in_flight)}};
+    }
+    // Only three nodes with commands of the usual size are judged.
+    std::optional<double> wanted_at(unsigned in_flight, double value) const {
+        if (case_.nodes != 3 || case_.payload_bytes != command_bytes) return {};
+        return case_.in_flight == in_flight ? std::optional(value) : std::nullopt;
+    }
+    const system_rounds* faster_probe() const {
+        const system_rounds* best = nullptr;
+        for (const system_rounds& each : systems_) {
+            if (!each.system.starts_with("probe")) continue;
+            if (best == nullptr || middle_of(each.a_second) > middle_of(best->a_second))
+                best = &each;
+        }
+        return best;
+    }
+    void print_row(const system_rounds& of) const {
+        const spread rate = spread_of(of.a_second);
+        std::printf("  %-16s %8.0f / %8.0f / %8.0f", of.system.c_str(), rate.low, rate.middle,
+                    rate.high);
+        for (const std::size_t k : {at_p50, at_p99, at_p999}) {
+            const spread took = spread_of(of.latency_us[k]);
+            std::printf("   %6.0f / %6.0f / %6.0f", took.low, took.middle, took.high);
+        }
+        std::printf("   %6.2f\n", middle_of(of.cpu_us));
+        record({case_.name(),
+                rate_metric,
+                better::higher,
+                {of.system, of.a_second},
+                {},
+                {},
+                parameters()});
+        record({case_.name(),
+                cpu_metric,
+                better::lower,
+                {of.system, of.cpu_us},
+                {},
+                {},
+                parameters()});
+        for (std::size_t k = 0; k < curve_quantiles.size(); ++k) {
+            std::vector<parameter> at = parameters();
+            at.push_back({"quantile", curve_quantiles[k]});
+            record({case_.name() + ", " + curve_names[k],
+                    "latency us",
+                    better::lower,
+                    {of.system, of.latency_us[k]},
+                    {},
+                    {},
+                    at});
+        }
+    }
+    // The limit keeps one name whichever way it wrote, so that two runs can be compared.
+    void compare_with_probe(const system_rounds& kit, const system_rounds& probe) const {
+        const std::string limit = "faster probe";
+        std::optional<double> rate = wanted_at(1024, 0.85);
+        if (!rate) rate = wanted_at(64, 0.95);
+        if (!rate) rate = wanted_at(1, 0.95);
+        print_and_record({case_.name(),
+                          rate_metric,
+                          better::higher,
+                          {kit.system, kit.a_second},
+                          {limit, probe.a_second},
+                          rate});
+        print_and_record({case_.name(),
+                          "p99.9 us",
+                          better::lower,
+                          {kit.system, kit.latency_us[at_p999]},
+                          {limit, probe.latency_us[at_p999]},
+                          wanted_at(1024, 1.3)});
+        print_and_record({case_.name(),
+                          cpu_metric,
+                          better::lower,
+                          {kit.system, kit.cpu_us},
+                          {limit, probe.cpu_us},
+                          wanted_at(1024, 1.3)});
+    }
+    void compare_with_peer(const system_rounds& kit, const system_rounds& peer) const {
+        print_and_record({case_.name(),
+                          rate_metric,
+                          better::higher,
+                          {kit.system, kit.a_second},
+                          {peer.system, peer.a_second},
+                          wanted_at(1024, 8)});
+    }
+
+    cluster_case case_;
+    const std::vector<system_rounds>& systems_;
+};
+
+}  // namespace bench

@@ -1,0 +1,104 @@
+#pragma once
+// The disk side of the quorum probe: as many zero-filled files as raftkit's log goes through in
+// this bench, none of them in the page cache at first, written one after the other in a circle.
+// One file that is rewritten would stay in the cache, which no log can count on.
+
+#include <span>
+
+#include "support/cluster.hpp"
+
+namespace bench::probe {
+
+inline constexpr std::size_t sector_bytes = 512, page_bytes = 4096;
+
+constexpr std::size_t round_up(std::size_t bytes, std::size_t unit) {
+    return (bytes + unit - 1) / unit * unit;
+}
+
+[[noreturn]] inline void fail(const char* what, const std::string& where) {
+    std::fprintf(stderr, "probe: cannot %s %s: %s; give another --directory\n", what, where.c_str(),
+                 std::strerror(errno));
+    _exit(1);
+}
+
+// Whole pages at the address of a page, so that a direct write needs no copy.
+class page_buffer {
+public:
+    std::byte* data() { return reinterpret_cast<std::byte*>(pages_.data()); }
+    std::size_t size() const { return pages_.size() * page_bytes; }
+    void grow_to(std::size_t bytes) {
+        if (bytes > size()) pages_.resize(round_up(bytes, page_bytes) / page_bytes);
+    }
+
+private:
+    struct alignas(page_bytes) page {
+        std::array<std::byte, page_bytes> bytes;
+    };
+    std::vector<page> pages_;
+};
+
+inline bool allows_direct_writes(const std::string& directory) {
+    const std::string path = directory + "/direct";
+    page_buffer page;
+    page.grow_to(page_bytes);
+    const int file = open(path.c_str(), O_WRONLY | O_CREAT | O_DIRECT | O_CLOEXEC, 0640);
+    const bool written = file >= 0 && pwrite(file, page.data(), page_bytes, 0) > 0;
+    if (file >= 0) close(file);
+    unlink(path.c_str());
+    return written;
+}
+
+class log_files {
+public:
+    explicit log_files(const seat& mine)
+        : directory_(mine.directory),
+          file_bytes_(mine.layout.segment_bytes),
+          direct_(mine.layout.writes == write_mode::direct) {
+        for (unsigned k = 0; k < live_segments + spare_segments; ++k)
+            files_.push_back(zero_filled(directory_ + "/log-" + std::to_string(k)));
+    }
+    // A direct write takes the rest of its last page along; the next batch begins on a new one.
+    void append(page_buffer& from, std::size_t bytes) {
+        const std::size_t taken = round_up(bytes, direct_ ? page_bytes : sector_bytes);
+        if (offset_ + taken > file_bytes_) {
+            current_ = (current_ + 1) % files_.size();
+            offset_ = 0;
+        }
+        const std::size_t written = direct_ ? taken : bytes;
+        if (pwrite(files_[current_], from.data(), written, static_cast<off_t>(offset_)) !=
+                static_cast<ssize_t>(written) ||
+            fdatasync(files_[current_]) != 0)
+            fail("write the log in", directory_);
+        offset_ += taken;
+    }
+
+private:
+    int zero_filled(const std::string& path) const {
+        // Past the page cache where that is allowed, as the log fills its spares.
+        constexpr int flags = O_RDWR | O_CREAT | O_CLOEXEC;
+        int file = open(path.c_str(), flags | O_DIRECT, 0640);
+        if (file < 0) file = open(path.c_str(), flags, 0640);
+        if (file < 0) fail("create", path);
+        page_buffer zeros;
+        zeros.grow_to(std::size_t{1} << 20);
+        for (std::uint64_t at = 0; at < file_bytes_; at += zeros.size()) {
+            if (pwrite(file, zeros.data(), zeros.size(), static_cast<off_t>(at)) < 0)
+                fail("fill", path);
+        }
+        if (fsync(file) != 0) fail("sync", path);
+        (void)posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+        close(file);
+        file = open(path.c_str(), direct_ ? flags | O_DIRECT : flags, 0640);
+        if (file < 0) fail("open", path);
+        return file;
+    }
+
+    std::string directory_;
+    std::uint64_t file_bytes_;
+    bool direct_;
+    std::vector<int> files_;
+    std::size_t current_ = 0;
+    std::uint64_t offset_ = 0;
+};
+
+}  // namespace bench::probe

@@ -1,0 +1,100 @@
+#pragma once
+// The one form in which a bench hands its rounds to `run.sh`: a line of JSON a figure, appended to
+// the file that BENCH_RECORDS names. `record.py` writes the same form for the scripts.
+
+#include <cmath>
+#include <cstdio>
+#include <cstdlib>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace bench {
+
+enum class better { higher, lower };
+
+// What one system gave in each round.
+struct series {
+    std::string system;
+    std::vector<double> rounds;
+};
+
+// Figures that differ in one parameter alone become a curve.
+struct parameter {
+    std::string name;
+    double value = 0;
+};
+
+struct figure {
+    std::string name;    // the case; with the metric and the systems it identifies the figure
+    std::string metric;  // with its unit
+    better is = better::higher;
+    series of;
+    series beside{};                 // the limit or the peer, round by round; may be empty
+    std::optional<double> wanted{};  // of the ratio, or of the value if nothing is beside it
+    std::vector<parameter> at{};
+};
+
+// The quotient of each round, or the plain values if nothing is beside them.
+inline std::vector<double> ratios_of(const figure& one) {
+    if (one.beside.system.empty()) return one.of.rounds;
+    std::vector<double> made;
+    for (std::size_t k = 0; k < one.of.rounds.size() && k < one.beside.rounds.size(); ++k) {
+        if (one.beside.rounds[k] > 0) made.push_back(one.of.rounds[k] / one.beside.rounds[k]);
+    }
+    return made;
+}
+
+namespace json {
+
+inline std::string text(const std::string& of) {
+    std::string made = "\"";
+    for (const char each : of) {
+        if (each == '"' || each == '\\') made += '\\';
+        made += static_cast<unsigned char>(each) < ' ' ? ' ' : each;
+    }
+    return made + '"';
+}
+inline std::string number(double of) {
+    if (!std::isfinite(of)) return "null";
+    char digits[32];
+    std::snprintf(digits, sizeof digits, "%.9g", of);
+    return digits;
+}
+inline std::string object(const series& of) {
+    if (of.system.empty()) return "null";
+    std::string rounds;
+    for (const double each : of.rounds) rounds += (rounds.empty() ? "" : ",") + number(each);
+    return R"({"system":)" + text(of.system) + R"(,"rounds":[)" + rounds + "]}";
+}
+inline void append(const std::string& line) {
+    const char* path = std::getenv("BENCH_RECORDS");
+    if (path == nullptr) return;
+    std::FILE* file = std::fopen(path, "ae");
+    if (file != nullptr && std::fprintf(file, "%s\n", line.c_str()) > 0 && std::fclose(file) == 0)
+        return;
+    std::fprintf(stderr, "cannot append to %s: set BENCH_RECORDS to a file that can be written\n",
+                 path);
+    std::exit(1);
+}
+
+}  // namespace json
+
+inline void record(const figure& one) {
+    std::string at;
+    for (const parameter& each : one.at)
+        at += (at.empty() ? "" : ",") + json::text(each.name) + ":" + json::number(each.value);
+    json::append(R"({"name":)" + json::text(one.name) + R"(,"metric":)" + json::text(one.metric) +
+                 R"(,"better":)" + json::text(one.is == better::higher ? "higher" : "lower") +
+                 R"(,"of":)" + json::object(one.of) + R"(,"beside":)" + json::object(one.beside) +
+                 R"(,"wanted":)" + (one.wanted ? json::number(*one.wanted) : "null") +
+                 R"(,"at":{)" + at + "}}");
+}
+
+// A system that should have been measured and was not is named, so that nobody takes it as beaten.
+inline void record_not_run(const std::string& system, const std::string& why) {
+    std::printf("%s is not run: %s\n", system.c_str(), why.c_str());
+    json::append(R"({"not_run":)" + json::text(system) + R"(,"why":)" + json::text(why) + "}");
+}
+
+}  // namespace bench
