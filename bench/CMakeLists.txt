@@ -1,6 +1,14 @@
 # Every bench/*_bench.cpp is a program on google-benchmark, every other bench/*.cpp a plain program
 # (probes). Build them with the release preset: a number from another build means nothing.
 
+option(RAFTKIT_BENCHES_SMOKE
+    "Build the benches only to see that they run: at -O0, with the compiled part" OFF)
+set(library raftkit::raftkit)
+if(RAFTKIT_BENCHES_SMOKE)
+    set(library raftkit::compiled)
+    add_compile_options(-O0)
+endif()
+
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp")
 find_package(benchmark CONFIG QUIET)
 if(NOT benchmark_FOUND)
@@ -8,11 +16,18 @@ if(NOT benchmark_FOUND)
     message(NOTICE "raftkit: the benches are left out: google-benchmark was not found (apt install libbenchmark-dev).")
 endif()
 
+add_custom_target(raftkit_benches)  # those that run.sh runs
 foreach(source IN LISTS sources)
     cmake_path(GET source STEM program)
     add_executable(${program} "${source}")
-    target_link_libraries(${program} PRIVATE raftkit::raftkit)
+    target_link_libraries(${program} PRIVATE ${library})
     target_include_directories(${program} PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
+    if(program STREQUAL "sim_bench")
+        # It compares nothing, and its nodes have simulated parts, which the compiled part lacks.
+        set_target_properties(${program} PROPERTIES LINK_LIBRARIES raftkit::raftkit)
+    else()
+        add_dependencies(raftkit_benches ${program})
+    endif()
     if(program MATCHES "_bench$")
         target_link_libraries(${program} PRIVATE benchmark::benchmark)
     endif()

@@ -2,13 +2,13 @@
 """What thousands of clients cost a node of kvd: 10,000 idle connections, then 2,000 new ones within a second, while
 50 clients are busy; and what happens where only 1,024 files may be open.
 
-   bench/connections.py [--idle 10000] [--new 2000] [--rounds 5] [--directory DIR]     KVD=path
+   bench/connections.py [--idle 10000] [--new 2000] [--rounds 8] [--directory DIR] [--report-only]     KVD=path
 
 The limit of open files is that of examples/systemd/kvd.service, 65536, or as far as it may be raised.
 
 Wanted: every new client has its answer within 3 s; less than 8 KiB of memory for an idle one; p99 of the busy ones
 at most 1.5 times that of a round without the others. With 1,024 files: clients are refused with a reason, and the node
-goes on.
+goes on. With --report-only a time or a size that is missed does not change the exit status.
 """
 
 import argparse
@@ -24,7 +24,15 @@ import sys
 import tempfile
 import time
 
-PEER, CLIENT = 27701, 27801
+from support.record import record
+
+
+def free_ports():
+    with socket.create_server(("127.0.0.1", 0)) as one, socket.create_server(("127.0.0.1", 0)) as other:
+        return one.getsockname()[1], other.getsockname()[1]
+
+
+PEER, CLIENT = free_ports()
 PONG = b"+PONG\r\n"
 
 
@@ -121,20 +129,22 @@ def main():
     ask = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     ask.add_argument("--idle", type=int, default=10000)
     ask.add_argument("--new", type=int, default=2000)
-    ask.add_argument("--rounds", type=int, default=5)
+    ask.add_argument("--rounds", type=int, default=8)
     ask.add_argument("--requests", type=int, default=50000)
     ask.add_argument("--directory")
+    ask.add_argument("--report-only", action="store_true")
     asked = ask.parse_args()
     limit = files_max(65536)
     print("open files: at most %d; load average %.2f" % (limit, os.getloadavg()[0]))
     if limit < asked.idle + asked.new + 200:
         sys.exit("too few for %d clients: give fewer, or raise the hard limit (ulimit -Hn)" % (asked.idle + asked.new))
     place = tempfile.mkdtemp(prefix="connections-", dir=asked.directory)
-    good = True
+    good = met = True
+    node = None
     try:
         node = Node(place)
         busy(asked.requests // 10)
-        ratios, alone, among = [], [], []
+        ratios, alone, among, bursts, sizes = [], [], [], [], []
         for turn in range(asked.rounds):
             alone.append(busy(asked.requests))
             before = node.memory()
@@ -145,7 +155,10 @@ def main():
             new, burst, answers = connect(asked.new)
             greeted = answers.count(PONG)
             ratios.append([a / b for a, b in zip(among[-1], alone[-1])])
-            good &= answered == asked.idle and greeted == asked.new and burst < 3 and each < 8192
+            good &= answered == asked.idle and greeted == asked.new
+            met &= burst < 3 and each < 8192
+            bursts.append(burst)
+            sizes.append(each / 1024)
             print("round %d: %d idle clients after %.2f s, %.1f KiB each; %d new ones answered after %.2f s; p99 of GET %.2f ms, "
                   "alone %.2f, of SET %.2f ms, alone %.2f" % (turn + 1, answered, took, each / 1024, greeted, burst,
                                                              among[-1][0], alone[-1][0], among[-1][1], alone[-1][1]), flush=True)
@@ -154,15 +167,22 @@ def main():
             time.sleep(1)
         node.stop()
         shutil.rmtree(os.path.join(place, "data"))
-        for name, some in zip(("GET", "SET"), zip(*ratios)):
+        case = "%d idle clients" % asked.idle
+        for at, (name, some) in enumerate(zip(("GET", "SET"), zip(*ratios))):
+            record(case, "p99 ms of " + name, "lower", ("among them", [one[at] for one in among]),
+                   ("alone", [one[at] for one in alone]), 1.5)
             ratio = statistics.median(some)
-            good &= ratio <= 1.5
+            met &= ratio <= 1.5
             print("p99 of %s among %d idle clients: %.2f times that without them (wanted: 1.5)" % (name, asked.idle, ratio))
+        record(case + ", worst round", "KiB an idle client", "lower", ("kvd", [max(sizes)]), wanted=8)
+        record(case + ", worst round", "s to answer %d new clients" % asked.new, "lower", ("kvd", [max(bursts)]), wanted=3)
         good &= few_files(place)
     finally:
+        if node is not None:
+            node.stop()
         shutil.rmtree(place, ignore_errors=True)
-    print("load average %.2f; %s" % (os.getloadavg()[0], "as wanted" if good else "NOT as wanted"))
-    sys.exit(0 if good else 1)
+    print("load average %.2f; %s" % (os.getloadavg()[0], "as wanted" if good and met else "NOT as wanted"))
+    sys.exit(0 if good and (met or asked.report_only) else 1)
 
 
 if __name__ == "__main__":

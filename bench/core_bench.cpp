@@ -181,6 +181,17 @@ void floor_copy(benchmark::State& state) {
 BENCHMARK(core_commit)->Name("core")->Arg(1)->Arg(16)->Arg(256);
 BENCHMARK(floor_copy)->Name("floor")->Arg(1)->Arg(16)->Arg(256);
 
+bench::figure describe(const std::string&, int batch) {
+    const double times_the_floor_max = batch == 1 ? 3 : batch == 16 ? 1.6 : 1.3;
+    return {"batch of " + std::to_string(batch),
+            "ns an entry",
+            bench::better::lower,
+            {},
+            {},
+            times_the_floor_max,
+            {{"batch", static_cast<double>(batch)}}};
+}
+
 }  // namespace
 
 int main(int count, char** words) {
@@ -190,7 +201,8 @@ int main(int count, char** words) {
     all.insert(all.begin() + 1, {interleave.data(), rounds.data(), time.data()});
     int given = static_cast<int>(all.size());
     benchmark::Initialize(&given, all.data());
-    bench::ratio_reporter reporter;
+    bench::ratio_reporter reporter(describe);
     benchmark::RunSpecifiedBenchmarks(&reporter);
     benchmark::Shutdown();
+    return reporter.exit_status();
 }

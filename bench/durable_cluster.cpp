@@ -63,9 +63,11 @@ public:
         : given_(given), directory_(parent) {
         std::vector<system_rounds> empty;
         for (const system_kind& kind : given.systems) {
-            const cluster_layout layout{nodes, given.segment_bytes, kind.writes, kind.spares};
+            const cluster_layout layout{nodes, given.segment_bytes, kind.writes};
             clusters_.push_back(std::make_unique<cluster>(std::string(kind.name), kind.member,
                                                           layout, directory_.path()));
+            for (const std::string& path : clusters_.back()->directories())
+                logs_.push_back({path, kind.spares});
             empty.push_back({clusters_.back()->name()});
         }
         for (const unsigned payload : given.payloads) {
@@ -81,7 +83,7 @@ public:
                          each->name().c_str());
             return false;
         }
-        settle(60);
+        wait_until_quiet(logs_, 60);
         // Rounds that did not count are made up for, within a bound.
         for (unsigned number = 0; number < given_.rounds + given_.rounds / 2; ++number) {
             for (case_rounds& each : cases_) {
@@ -99,18 +101,13 @@ private:
         unsigned lost = 0;
     };
 
-    void settle(double seconds) const {
-        if (wait_until_quiet(clusters_, seconds)) return;
-        std::printf("files in %s still change after %.0f s: the next figure may be too low\n",
-                    directory_.path().c_str(), seconds);
-    }
     void round(case_rounds& into, unsigned number) {
         const cluster_case& which = into.which;
         std::vector<outcome> results(clusters_.size());
         // The order turns, so that none always runs after the same neighbour.
         for (std::size_t k = 0; k < clusters_.size(); ++k) {
             const std::size_t next = (k + number) % clusters_.size();
-            settle(15);
+            wait_until_quiet(logs_, 15);
             results[next] = clusters_[next]->run(
                 {which.in_flight, given_.seconds / 4, given_.seconds, which.payload_bytes});
         }
@@ -161,6 +158,7 @@ private:
     const settings& given_;
     scratch directory_;
     std::vector<std::unique_ptr<cluster>> clusters_;
+    std::vector<log_directory> logs_;
     std::vector<case_rounds> cases_;
     bool failed_ = false;
 };
@@ -184,13 +182,6 @@ bool choose_systems(const std::vector<std::string>& names, const std::string& pa
         }
     }
     return !chosen.empty();
-}
-
-bool within(const char* option, const std::vector<unsigned>& values, unsigned low, unsigned high) {
-    const auto fits = [&](unsigned each) { return each >= low && each <= high; };
-    if (!values.empty() && std::ranges::all_of(values, fits)) return true;
-    std::fprintf(stderr, "%s is out of range: give numbers from %u to %u\n", option, low, high);
-    return false;
 }
 
 }  // namespace

@@ -175,6 +175,13 @@ int main(int count, char** words) {
         const bench::spread ratio = bench::spread_of(each.ratios);
         std::printf("%-24s %9.0f   %.2f / %.2f / %.2f\n", each.name, bench::middle_of(each.ns),
                     ratio.low, ratio.middle, ratio.high);
+        const way& beside = ways[each.beside];
+        if (&beside == &each) continue;
+        bench::record({log.sync == wal_sync::none_unsafe ? "without sync" : "durable",
+                       "ns a command",
+                       bench::better::lower,
+                       {each.name, each.ns},
+                       {beside.name, beside.ns}});
     }
     bench::print_load("after");
 }

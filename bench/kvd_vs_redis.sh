@@ -6,7 +6,7 @@
 #   bench/kvd_vs_redis.sh [ROUNDS] [REQUESTS]      KVD=path/to/kvd  DIR=where/the/data/goes
 set -euo pipefail
 
-rounds=${1:-5}
+rounds=${1:-8}
 requests=${2:-200000}
 here=$(cd "$(dirname "$0")/.." && pwd)
 kvd=${KVD:-$(find "$here"/build* -type f -name kvd -perm -u+x 2>/dev/null | head -n 1)}
@@ -56,8 +56,17 @@ find_leader() {
     exit 1
 }
 field() { cli "$leader" info raft | sed -n "s/^$1://p"; }
+# A spare that is being filled, or a rewrite of redis's file, would take the disk from the other one.
+wait_until_quiet() {
+    for _ in $(seq 150); do
+        if [ -z "$(find "$data" -name 'spare-*.tmp' -o -name 'temp-rewriteaof-*' 2>/dev/null)" ]; then return; fi
+        sleep 0.1
+    done
+    echo "files in $data still change after 15 s: the next figure may be too low" >&2
+}
 # requests a second
 measure() {
+    wait_until_quiet
     redis-benchmark -p "$1" -t set -d 128 -n "$requests" -r 100000 -q "${@:2}" 2>"$data/errors" |
         tr '\r' '\n' | sed -n 's/^SET: \([0-9.]*\) requests per second.*/\1/p' | tail -n 1
 }
@@ -76,22 +85,24 @@ for _ in $(seq 200); do
 done
 
 failed=0
+target=1
 echo "machine: $(nproc) x $(sed -n 's/^model name.*: //p' /proc/cpuinfo | head -n 1), $(uname -sr)"
 echo "$(redis-server --version | cut -d' ' -f1-3); $("$kvd" --version); $requests requests a round"
 echo "load average before: $(cat /proc/loadavg)"
 for shape in "-c 50" "-c 50 -P 16"; do
     read -ra words <<<"$shape"
-    target=1
     : >"$data/kvd" && : >"$data/redis_rates" && : >"$data/ratios"
     spent=0
     for round in $(seq "$rounds"); do
         find_leader
-        theirs=$(measure "$redis_port" "${words[@]}")
+        # The order turns, so that neither always runs after the other.
+        if ((round % 2)); then theirs=$(measure "$redis_port" "${words[@]}"); fi
         before=$(field commit_index)
         ticks=$(cpu "${children[@]:1}")
         ours=$(measure "$leader" "${words[@]}")
         spent=$((spent + $(cpu "${children[@]:1}") - ticks))
         rose=$(($(field commit_index) - before))
+        if ! ((round % 2)); then theirs=$(measure "$redis_port" "${words[@]}"); fi
         note=""
         if [ "$rose" -lt "$requests" ]; then
             note="  FAILED: commit_index rose by $rose only"
@@ -102,6 +113,10 @@ for shape in "-c 50" "-c 50 -P 16"; do
         echo "$theirs" >>"$data/redis_rates"
         echo "$shape round $round: kvd $ours/s, redis $theirs/s, ratio $(tail -n 1 "$data/ratios")$note"
     done
+    if [ -n "${BENCH_RECORDS:-}" ]; then
+        "$here/bench/support/record.py" "SET $shape" requests/s higher "$target" \
+            kvd "$(cat "$data/kvd")" redis "$(cat "$data/redis_rates")"
+    fi
     read -r low middle high < <(spread <"$data/kvd")
     echo "$shape: kvd   $low / $middle / $high requests a second (min / median / max)"
     read -r low middle high < <(spread <"$data/redis_rates")

@@ -72,7 +72,7 @@ int main(int count, char** words) {
     arguments given(count, words);
     const auto mib = static_cast<u64>(given.number("--mib", 1024));
     const double percent = given.number("--percent", 1);
-    const auto rounds = static_cast<unsigned>(given.number("--rounds", 5));
+    const auto rounds = static_cast<unsigned>(given.number("--rounds", 8));
     const std::string where = given.text("--directory", ".");
     if (!given.all_known() || mib == 0 || rounds == 0 || percent <= 0 || percent > 50) return 2;
     print_machine();
@@ -114,6 +114,12 @@ int main(int count, char** words) {
     const double most = spread_of(parts).high;
     std::printf("\nat most %.2f %% written for %.1f %% changed, wanted %.1f: %s\n", most, percent,
                 percent * 1.5, most <= percent * 1.5 ? "met" : "MISSED");
+    record({std::to_string(mib) + " MiB, worst round",
+            "% of the bytes of a whole save",
+            better::lower,
+            {"delta", {most}},
+            {},
+            percent * 1.5});
     print_load("after");
     return restored.digest() == map.digest() && most <= percent * 1.5 ? 0 : 1;
 }

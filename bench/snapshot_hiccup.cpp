@@ -5,6 +5,7 @@
 // and applied. `--busy-mib`: what the throttle lets a save write in a second.
 //
 //   snapshot_hiccup --mib 1024 --rounds 5 --seconds 5 --in-flight 16 --busy-mib 200 --directory .
+//                   --settle 4
 
 #include <memory>
 
@@ -12,7 +13,11 @@
 #include <raftkit/snapshot/capture/map_image.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/storage/wal/wal.hpp>
+#if defined(RAFTKIT_COMPILED)
+#include <raftkit/transport/tcp_transport.hpp>
+#else
 #include <raftkit/transport/inproc.hpp>
+#endif
 
 #include "support/measure.hpp"
 
@@ -72,15 +77,22 @@ struct rules : raftkit::default_policies {
     raftkit::compaction::to_snapshot compaction{};
     raftkit::retention::newest retention{1};
 };
-using node = raftkit::node<raftkit::wal, raftkit::inproc_transport, map_machine,
-                           raftkit::file_snapshots, rules>;
+// A single node sends nothing. A smoke build takes the transport that the compiled part has already.
+#if defined(RAFTKIT_COMPILED)
+using transport = raftkit::tcp_transport;
+using network = raftkit::tcp_options;
+#else
+using transport = raftkit::inproc_transport;
+using network = raftkit::inproc_hub;
+#endif
+using node = raftkit::node<raftkit::wal, transport, map_machine, raftkit::file_snapshots, rules>;
 
 class bench_node {
 public:
     bench_node(const std::string& where, std::uint64_t mib, unsigned in_flight,
                std::uint64_t busy_mib)
         : keys_(mib * 1024),
-          node_(numbers(), raftkit::wal(log_numbers(where)), raftkit::inproc_transport(hub_),
+          node_(numbers(), raftkit::wal(log_numbers(where)), transport(network_),
                 filled(keys_, now_in_), raftkit::file_snapshots(where + "/snap"),
                 paced(busy_mib << 20)),
           loop_(node_) {
@@ -95,7 +107,8 @@ public:
                           this);
         return true;
     }
-    void run(unsigned rounds, double seconds) {
+    void run(unsigned rounds, double seconds, double settle_seconds) {
+        settle_ns_ = static_cast<std::int64_t>(settle_seconds * 1e9);
         rounds_ = rounds;
         phase_ns_ = static_cast<std::int64_t>(seconds * 1e9);
         loop_.run_here();
@@ -180,7 +193,7 @@ private:
                 seen.phase != raftkit::node_phase::serving) {
                 return;
             }
-            settle_until_ = settle_until_ == 0 ? now + 4'000'000'000 : settle_until_;
+            settle_until_ = settle_until_ == 0 ? now + settle_ns_ : settle_until_;
             if (now < settle_until_) return;  // spares are filled
             for (auto& each : slots_) propose(*each);
             enter(state::warming, now);
@@ -224,7 +237,7 @@ private:
         state_ = next;
         began_ = now;
         phase_end_ =
-            now + (next == state::resting || next == state::warming ? 1'000'000'000 : phase_ns_);
+            now + (next == state::resting || next == state::warming ? settle_ns_ / 4 : phase_ns_);
         now_in_ = {};
         last_ = 0;
     }
@@ -235,7 +248,7 @@ private:
 
     std::uint64_t keys_;
     phase now_in_;
-    raftkit::inproc_hub hub_;
+    network network_;
     node node_;
     raftkit::drive::loop<node> loop_;
     std::vector<std::unique_ptr<slot>> slots_;
@@ -244,31 +257,54 @@ private:
     std::uint64_t next_key_ = 0;
     state state_ = state::waiting;
     std::int64_t last_ = 0, began_ = 0, phase_end_ = 0, settle_until_ = 0, phase_ns_ = 0;
+    std::int64_t settle_ns_ = 0;
     unsigned rounds_ = 0;
     bool ending_ = false, stamped_ = false;
 };
 
-spread tail_of(const std::vector<phase>& of, histogram phase::*what, double quantile) {
+std::vector<double> quantiles_of(const std::vector<phase>& of, histogram phase::*what,
+                                 double quantile) {
     std::vector<double> made;
     for (const phase& each : of) made.push_back((each.*what).quantile_us(quantile));
-    return spread_of(made);
+    return made;
+}
+spread tail_of(const std::vector<phase>& of, histogram phase::*what, double quantile) {
+    return spread_of(quantiles_of(of, what, quantile));
 }
 // How much larger a quantile is while a state is saved, round by round.
-spread ratio_of(const std::vector<phase>& with, const std::vector<phase>& without,
-                histogram phase::*what, double quantile) {
-    std::vector<double> made;
-    for (std::size_t k = 0; k < with.size(); ++k) {
-        made.push_back((with[k].*what).quantile_us(quantile) /
-                       (without[k].*what).quantile_us(quantile));
+void compare_phases(const bench_node& of, const std::string& name) {
+    const auto compare = [&](const char* metric, histogram phase::*what, double quantile,
+                             double most) {
+        print_and_record({name,
+                          metric,
+                          better::lower,
+                          {"saving", quantiles_of(of.with, what, quantile)},
+                          {"quiet", quantiles_of(of.without, what, quantile)},
+                          most});
+    };
+    compare("gap between applies, p99 us", &phase::gaps, 0.99, gap_ratio_max);
+    compare("durable commit, p99.9 us", &phase::commits, 0.999, commit_ratio_max);
+    for (std::size_t k = 0; k < curve_quantiles.size(); ++k) {
+        const double quantile = curve_quantiles[k];
+        for (const series& each :
+             {series{"saving", quantiles_of(of.with, &phase::commits, quantile)},
+              series{"quiet", quantiles_of(of.without, &phase::commits, quantile)}}) {
+            record({name + ", " + curve_names[k],
+                    "durable commit us",
+                    better::lower,
+                    each,
+                    {},
+                    {},
+                    {{"quantile", quantile}}});
+        }
     }
-    return spread_of(made);
 }
 // In as much time as the save took.
-spread stalls_of(const std::vector<phase>& of, const std::vector<phase>& time) {
+std::vector<double> stalls_of(const std::vector<phase>& of, const std::vector<phase>& time) {
     std::vector<double> made;
     for (std::size_t k = 0; k < of.size(); ++k)
         made.push_back(static_cast<double>(of[k].stalls) * time[k].seconds / of[k].seconds);
-    return spread_of(made);
+    return made;
 }
 
 }  // namespace
@@ -276,10 +312,11 @@ spread stalls_of(const std::vector<phase>& of, const std::vector<phase>& time) {
 int main(int count, char** words) {
     arguments given(count, words);
     const auto mib = static_cast<std::uint64_t>(given.number("--mib", 1024));
-    const auto rounds = static_cast<unsigned>(given.number("--rounds", 5));
+    const auto rounds = static_cast<unsigned>(given.number("--rounds", 8));
     const double seconds = given.number("--seconds", 5);
     const auto in_flight = static_cast<unsigned>(given.number("--in-flight", 16));
     const auto busy_mib = static_cast<std::uint64_t>(given.number("--busy-mib", 200));
+    const double settle_seconds = given.number("--settle", 4);
     const std::string where = given.text("--directory", ".");
     if (!given.all_known() || mib == 0 || rounds == 0 || in_flight == 0 || busy_mib == 0) return 2;
     print_machine();
@@ -287,12 +324,12 @@ int main(int count, char** words) {
     const scratch directory(where);
     const auto here = std::make_unique<bench_node>(directory.path(), mib, in_flight, busy_mib);
     if (!here->open()) return 1;
-    here->run(rounds, seconds);
+    here->run(rounds, seconds, settle_seconds);
 
     const spread quiet = tail_of(here->without, &phase::gaps, 0.999),
                  saving = tail_of(here->with, &phase::gaps, 0.999);
-    const spread quiet_stalls = stalls_of(here->without, here->with),
-                 stalls = stalls_of(here->with, here->with),
+    const spread quiet_stalls = spread_of(stalls_of(here->without, here->with)),
+                 stalls = spread_of(stalls_of(here->with, here->with)),
                  rate = spread_of(here->save_mb_a_second);
     const double tail_max = std::max(p999_us_max, 2 * quiet.middle);
     const double stalls_max = stalls_more_max + 2 * quiet_stalls.middle;
@@ -308,14 +345,20 @@ int main(int count, char** words) {
         "%.0f / %.0f; at most %.1f: %s\n",
         quiet_stalls.low, quiet_stalls.middle, quiet_stalls.high, stalls.low, stalls.middle,
         stalls.high, stalls_max, stalls.middle <= stalls_max ? "met" : "MISSED");
-    const auto tell = [](const char* name, const spread& ratio, double most) {
-        std::printf("  %s, saving / quiet: %.2f / %.2f / %.2f; at most %.1f: %s\n", name, ratio.low,
-                    ratio.middle, ratio.high, most, ratio.middle <= most ? "met" : "MISSED");
-    };
-    tell("gap between applies, p99", ratio_of(here->with, here->without, &phase::gaps, 0.99),
-         gap_ratio_max);
-    tell("durable commit, p99.9", ratio_of(here->with, here->without, &phase::commits, 0.999),
-         commit_ratio_max);
+    const std::string name = std::to_string(mib) + " MiB";
+    record({name,
+            "gap between applies, p99.9 us",
+            better::lower,
+            {"saving", quantiles_of(here->with, &phase::gaps, 0.999)},
+            {},
+            tail_max});
+    record({name,
+            "stalls above 3 ms",
+            better::lower,
+            {"saving", stalls_of(here->with, here->with)},
+            {},
+            stalls_max});
+    compare_phases(*here, name);
     std::printf("  one command in apply(), p99: quiet %.1f us, saving %.1f us\n",
                 tail_of(here->without, &phase::applies, 0.99).middle,
                 tail_of(here->with, &phase::applies, 0.99).middle);

@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <raftkit/node/drive/loop.hpp>
+#include <raftkit/node/typed.hpp>
 #include <raftkit/storage/wal/wal.hpp>
 #include <raftkit/transport/tcp_transport.hpp>
 
@@ -151,7 +152,7 @@ private:
 int main(int count, char** words) {
     arguments given(count, words);
     const auto mib = static_cast<std::uint64_t>(given.number("--mib", 1024));
-    const auto rounds = static_cast<unsigned>(given.number("--rounds", 5));
+    const auto rounds = static_cast<unsigned>(given.number("--rounds", 8));
     const std::string where = given.text("--directory", ".");
     if (!given.all_known() || mib == 0 || rounds == 0 || rounds > 30) return 2;
     print_machine();
@@ -206,18 +207,15 @@ int main(int count, char** words) {
         100 * static_cast<double>(counting_wire::sent) / static_cast<double>(bytes);
     std::printf("\n%lu MiB; ratio of each round, min / median / max\n",
                 static_cast<unsigned long>(mib));
-    const auto tell = [](const char* name, const std::vector<double>& ours,
-                         const std::vector<double>& limit, double wanted) {
-        std::vector<double> ratios;
-        for (std::size_t k = 0; k < ours.size(); ++k) ratios.push_back(ours[k] / limit[k]);
-        const spread is = spread_of(ratios);
-        std::printf("  %s: %.2f / %.2f / %.2f, at least %.1f: %s\n", name, is.low, is.middle,
-                    is.high, wanted, is.middle >= wanted ? "met" : "MISSED");
-    };
-    tell("saved / written", saved, written, 0.8);
-    tell("loaded / read", loaded, read, 0.8);
-    tell("shipped / sent", shipped, sent, 0.7);
-    std::printf("  sent after a change of 1 %% in one place: %.2f %%, at most 1.5: %s\n", again,
-                again <= 1.5 ? "met" : "MISSED");
+    const std::string name = std::to_string(mib) + " MiB";
+    print_and_record({name, "MB/s", better::higher, {"saved", saved}, {"written", written}, 0.8});
+    print_and_record({name, "MB/s", better::higher, {"loaded", loaded}, {"read", read}, 0.8});
+    print_and_record({name, "MB/s", better::higher, {"shipped", shipped}, {"sent", sent}, 0.7});
+    print_and_record({name,
+                      "% sent after 1 % changed in one place",
+                      better::lower,
+                      {"shipped", {again}},
+                      {},
+                      1.5});
     print_load("after");
 }

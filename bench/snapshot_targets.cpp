@@ -1,7 +1,7 @@
 // The targets that systems with Raft snapshots publish, and what they say against a low threshold
 // of entries, tried here: one report.
 //
-//   snapshot_targets --rounds 20 --keys 10000000 --directory .
+//   snapshot_targets --rounds 20 --keys 10000000 --mib 128 --directory .
 
 #include <cinttypes>
 
@@ -39,16 +39,25 @@ timing time_size(shelf& store, std::uint64_t mib, unsigned rounds) {
     return made;
 }
 
-void report_times(const std::string& where, unsigned rounds) {
+void report_times(const std::string& where, unsigned rounds, unsigned mib_max) {
     shelf store(where + "/store");
     std::uint64_t saves_upto = 0, loads_upto = 0;
     double saved = 0, loaded = 0;
     std::printf("\n   MiB    saved, ms p50 / most    loaded, ms p50 / most\n");
-    for (std::uint64_t mib = 1; mib <= 128; mib *= 2) {
+    for (std::uint64_t mib = 1; mib <= mib_max; mib *= 2) {
         const timing seen = time_size(store, mib, rounds);
         const spread save = spread_of(seen.save_ms), load = spread_of(seen.load_ms);
         std::printf("  %4" PRIu64 "      %8.1f / %-8.1f      %8.1f / %-8.1f\n", mib, save.middle,
                     save.high, load.middle, load.high);
+        for (const series& each : {series{"save", seen.save_ms}, series{"load", seen.load_ms}}) {
+            record({std::to_string(mib) + " MiB",
+                    "ms",
+                    better::lower,
+                    each,
+                    {},
+                    {},
+                    {{"state MiB", static_cast<double>(mib)}}});
+        }
         if (save.middle < save_ms_max) saves_upto = mib;
         if (load.middle < load_ms_max) loads_upto = mib;
         saved = static_cast<double>(mib << 20) / 1e3 / save.middle;
@@ -155,6 +164,12 @@ void report_pause(std::uint64_t keys) {
             put((round * 7919 + each * 104'729) % keys);
     }
     const double most = pauses.quantile_us(1);
+    record({std::to_string(keys) + " keys, worst of 1000",
+            "us",
+            better::lower,
+            {"capture", {most}},
+            {},
+            1000});
     std::printf("\na capture of %" PRIu64 " keys:   %.1f us, at most %.1f; less than 1 ms: %s\n",
                 keys, pauses.quantile_us(0.5), most, most < 1000 ? "met" : "MISSED");
 }
@@ -165,12 +180,14 @@ int main(int count, char** words) {
     arguments given(count, words);
     const auto rounds = static_cast<unsigned>(given.number("--rounds", 20));
     const auto keys = static_cast<std::uint64_t>(given.number("--keys", 10'000'000));
+    const auto mib_max = static_cast<unsigned>(given.number("--mib", 128));
     const std::string where = given.text("--directory", ".");
-    if (!given.all_known() || rounds == 0 || keys == 0) return 2;
+    if (!given.all_known() || rounds == 0 || keys == 0 || !within("--mib", {mib_max}, 1, 65'536))
+        return 2;
     print_machine();
     print_load("before");
     const scratch directory(where);
-    report_times(directory.path(), rounds);
+    report_times(directory.path(), rounds, mib_max);
     report_costs();
     report_pause(keys);
     print_load("after");

@@ -4,7 +4,7 @@ clients that write all the time. Measured in turn, a follower being away: while 
 leader saves, and while the follower comes back, gets the snapshot over the wire and installs it; then once more
 while nothing else happens, for three nodes on one disk sync more than two.
 
-   bench/sqlited_snapshot.py [--mib 1024] [--rounds 5] [--clients 4] [--directory DIR] [--away DIR]     SQLITED=path
+   bench/sqlited_snapshot.py [--mib 1024] [--rounds 8] [--seconds 8] [--clients 4] [--directory DIR] [--away DIR]     SQLITED=path
 
 --away: where the follower has its data that is away, if its disk is another one, as it is on another machine.
 
@@ -22,6 +22,8 @@ import sys
 import tempfile
 import threading
 import time
+
+from support.record import record
 
 MIB = 1 << 20
 
@@ -99,6 +101,7 @@ class Load:
         """p99 of the writes in milliseconds, and the seconds that it took."""
         self.times, begin = [], time.monotonic()
         what()
+        wait_for(lambda: self.times, 60)  # a small save may end before any write does
         seen, took = sorted(self.times), time.monotonic() - begin
         return seen[int(len(seen) * 0.99)], seen[-1], len(seen) / took, took
 
@@ -111,7 +114,8 @@ class Load:
 def main():
     given = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     given.add_argument("--mib", type=int, default=1024)
-    given.add_argument("--rounds", type=int, default=5)
+    given.add_argument("--rounds", type=int, default=8)
+    given.add_argument("--seconds", type=float, default=8, help="of each phase in which nothing else happens")
     given.add_argument("--clients", type=int, default=4)
     given.add_argument("--directory", default=".")
     given.add_argument("--away")
@@ -154,7 +158,7 @@ def main():
             goal = leader.status()["commit_index"]
             wait_for(lambda: away.status()["applied_index"] >= goal)
 
-        load.during(lambda: time.sleep(3))
+        load.during(lambda: time.sleep(min(3, given.seconds)))
         for turn in range(given.rounds):
             away.process.kill()
             away.process.wait()
@@ -162,12 +166,12 @@ def main():
             others = [node for node in nodes if node is not away]
             for node in others:
                 node.forget_highest()
-            quiet.append(load.during(lambda: time.sleep(8)))
+            quiet.append(load.during(lambda: time.sleep(given.seconds)))
             saves.append(load.during(save))
             save()  # the log goes back to the older of two snapshots, and the follower must need one
             wait_for(lambda: leader.status()["first_log_index"] > has)
             installs.append(load.during(install))
-            whole.append(load.during(lambda: time.sleep(8)))
+            whole.append(load.during(lambda: time.sleep(given.seconds)))
             highest.append(max(node.highest_mib() for node in nodes))
             for name, seen in (("nothing else, two", quiet), ("saving", saves), ("shipping, installing", installs),
                                ("nothing else, three", whole)):
@@ -175,11 +179,14 @@ def main():
                       flush=True)
         load.end()
         size = os.path.getsize(os.path.join(leader.data, "sqlite/state.sqlite")) / MIB
-        median = lambda seen: statistics.median(one[0] for one in seen)
+        case = "%d MiB" % given.mib
         print("\n%d MiB, %d clients, median of %d rounds" % (size, given.clients, given.rounds))
         for name, seen, without in (("saving", saves, quiet), ("shipping, installing", installs, whole)):
-            ratio = median(seen) / median(without)
+            ratio = statistics.median(one[0] / other[0] for one, other in zip(seen, without))
+            record(case, "p99 ms of a write", "lower", (name, [one[0] for one in seen]),
+                   ("nothing else", [one[0] for one in without]), 1.5)
             print("  %-21s p99 %.2f times that without; at most 1.5: %s" % (name, ratio, "met" if ratio <= 1.5 else "MISSED"))
+        record(case + ", worst round", "MiB of memory of a node", "lower", ("sqlited", [max(highest)]), wanted=64)
         print("  highest memory of a node %.0f MiB; at most 64: %s" % (max(highest), "met" if max(highest) <= 64 else "MISSED"))
         print("load average after:", open("/proc/loadavg").read().strip())
     finally:

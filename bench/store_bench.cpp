@@ -80,6 +80,13 @@ BENCHMARK_CAPTURE(run, nested, retrying(metered(throttled(bare(), throttle::none
     ->Arg(1);
 BENCHMARK_CAPTURE(run, verifying, verifying(bare()))->Name("verifying")->Arg(0)->Arg(1);
 
+bench::figure describe(const std::string& store, int loads) {
+    bench::figure made{loads == 1 ? "load" : "save", "ns a KiB", bench::better::lower, {}};
+    // A save through `verifying` reads back what it wrote.
+    if (store != "verifying" || loads == 1) made.wanted = 1.1;
+    return made;
+}
+
 }  // namespace
 
 int main(int count, char** words) {
@@ -89,7 +96,8 @@ int main(int count, char** words) {
     all.insert(all.begin() + 1, {interleave.data(), rounds.data(), time.data()});
     int given = static_cast<int>(all.size());
     benchmark::Initialize(&given, all.data());
-    bench::ratio_reporter reporter;
+    bench::ratio_reporter reporter(describe);
     benchmark::RunSpecifiedBenchmarks(&reporter);
     benchmark::Shutdown();
+    return reporter.exit_status();
 }

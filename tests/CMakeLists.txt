@@ -190,7 +190,7 @@ else()
 endif()
 
 # Folders with tests of another kind bring their own CMakeLists.txt.
-foreach(folder IN ITEMS compat compile_fail e2e examples mutants node packaging kvd prometheus testing)
+foreach(folder IN ITEMS bench compat compile_fail e2e examples mutants node packaging kvd prometheus testing)
     if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt")
         add_subdirectory(${folder})
     endif()

@@ -6,7 +6,7 @@
 
 #include <raftkit/concepts/state_machine.hpp>
 
-#include "support/measure.hpp"
+#include "measure.hpp"
 
 namespace bench {
 

@@ -12,7 +12,7 @@
 #include <raftkit/base/checksum.hpp>
 #include <raftkit/io/socket.hpp>
 
-#include "support/measure.hpp"
+#include "measure.hpp"
 
 namespace bench::bulk {
 

@@ -17,7 +17,7 @@
 #include <atomic>
 #include <memory>
 
-#include "support/load.hpp"
+#include "load.hpp"
 
 namespace bench {
 
@@ -32,7 +32,6 @@ struct cluster_layout {
     unsigned nodes = 3;
     std::uint64_t segment_bytes = 64u << 20;
     write_mode writes = write_mode::automatic;
-    unsigned spares = 0;  // the files named spare-*.log that a node has when it is idle
 };
 
 // A member's own end.
@@ -99,7 +98,6 @@ public:
 
     const std::string& name() const { return name_; }
     const std::vector<std::string>& directories() const { return directories_; }
-    unsigned spares() const { return layout_.spares; }
     bool wait_for_leader(double seconds) const {
         for (const std::int64_t until = now_ns() + static_cast<std::int64_t>(seconds * 1e9);
              now_ns() < until; usleep(20'000)) {

@@ -2,7 +2,7 @@
 // The rounds of one case of `durable_cluster`: their table, and raftkit's ratios to the probe and
 // to its peer with what is wanted of them.
 
-#include "support/load.hpp"
+#include "load.hpp"
 
 namespace bench {
 

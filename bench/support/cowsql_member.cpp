@@ -13,7 +13,7 @@ extern "C" {
 
 #include <memory>
 
-#include "support/cowsql_member.hpp"
+#include "cowsql_member.hpp"
 
 namespace bench::cowsql {
 

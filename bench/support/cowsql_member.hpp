@@ -1,7 +1,7 @@
 #pragma once
 // One member of a durable cluster of cowsql's C-Raft; in a file of its own, because it is optional.
 
-#include "support/cluster.hpp"
+#include "cluster.hpp"
 
 namespace bench::cowsql {
 

@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include "support/measure.hpp"
+#include "measure.hpp"
 
 namespace bench {
 

@@ -18,7 +18,7 @@
 #include <string_view>
 #include <vector>
 
-#include "support/record.hpp"
+#include "record.hpp"
 
 namespace bench {
 
@@ -104,7 +104,8 @@ inline void print_and_record(const figure& one) {
     const std::vector<double> ratios = ratios_of(one);
     if (ratios.empty()) return;
     const spread seen = spread_of(ratios);
-    const std::string what = one.of.system + " / " + one.beside.system + ", " + one.metric;
+    const std::string beside = one.beside.system.empty() ? "" : " / " + one.beside.system;
+    const std::string what = one.of.system + beside + ", " + one.metric;
     std::printf("  %-44s %6.2f / %6.2f / %6.2f", what.c_str(), seen.low, seen.middle, seen.high);
     if (one.wanted) {
         const bool higher = one.is == better::higher;
@@ -190,6 +191,14 @@ public:
 private:
     std::vector<std::string> words_, used_;
 };
+
+inline bool within(const char* option, const std::vector<unsigned>& values, unsigned low,
+                   unsigned high) {
+    const auto fits = [&](unsigned each) { return each >= low && each <= high; };
+    if (!values.empty() && std::all_of(values.begin(), values.end(), fits)) return true;
+    std::fprintf(stderr, "%s is out of range: give numbers from %u to %u\n", option, low, high);
+    return false;
+}
 
 // A directory of this run, gone with all it holds at the end.
 class scratch {

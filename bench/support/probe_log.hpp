@@ -5,7 +5,7 @@
 
 #include <span>
 
-#include "support/cluster.hpp"
+#include "cluster.hpp"
 
 namespace bench::probe {
 

@@ -5,35 +5,38 @@
 #include <filesystem>
 #include <map>
 
-#include "support/cluster.hpp"
+#include "measure.hpp"
 
 namespace bench {
 
-struct file_listing {
-    std::map<std::string, std::uintmax_t> sizes;
-    bool filling = false;         // a spare is being made
-    bool spares_missing = false;  // a log has fewer than it is set to keep
+struct log_directory {
+    std::string path;
+    unsigned spares = 0;  // the files named spare-*.log that it has when it is idle
 };
 
-inline void list_files(const cluster& of, file_listing& into) {
-    for (const std::string& directory : of.directories()) {
+struct file_listing {
+    std::map<std::string, std::uintmax_t> sizes;
+    bool filling = false;
+    bool spares_missing = false;
+
+    void add(const log_directory& directory) {
         unsigned spares = 0;
         // Files come and go meanwhile; an error only shows as one more change.
         std::error_code ignored;
-        for (std::filesystem::directory_iterator each(directory, ignored), end; each != end;
+        for (std::filesystem::directory_iterator each(directory.path, ignored), end; each != end;
              each.increment(ignored)) {
             const std::string name = each->path().filename();
-            into.sizes[each->path()] = each->file_size(ignored);
+            sizes[each->path()] = each->file_size(ignored);
             if (!name.starts_with("spare-")) continue;
-            if (name.ends_with(".tmp")) into.filling = true;
+            if (name.ends_with(".tmp")) filling = true;
             if (name.ends_with(".log")) ++spares;
         }
-        if (spares < of.spares()) into.spares_missing = true;
+        if (spares < directory.spares) spares_missing = true;
     }
-}
+};
 
-// Returns false if files were still changing when the time was up.
-inline bool wait_until_quiet(const std::vector<std::unique_ptr<cluster>>& all, double seconds) {
+// Gives up after `seconds`, and says so.
+inline void wait_until_quiet(const std::vector<log_directory>& all, double seconds) {
     constexpr std::int64_t moment_ns = 100'000'000;
     // A log may choose to stay below its number of spares; then it starts no fill for this long.
     constexpr std::int64_t spares_missing_ns = 1'000'000'000;
@@ -41,13 +44,13 @@ inline bool wait_until_quiet(const std::vector<std::unique_ptr<cluster>>& all, d
     file_listing before;
     for (std::int64_t changed = now_ns(); now_ns() < until; usleep(20'000)) {
         file_listing seen;
-        for (const auto& each : all) list_files(*each, seen);
+        for (const log_directory& each : all) seen.add(each);
         if (seen.filling || seen.sizes != before.sizes) changed = now_ns();
-        if (now_ns() - changed >= (seen.spares_missing ? spares_missing_ns : moment_ns))
-            return true;
+        if (now_ns() - changed >= (seen.spares_missing ? spares_missing_ns : moment_ns)) return;
         before = std::move(seen);
     }
-    return false;
+    std::printf("the logs' files still change after %.0f s: the next figure may be too low\n",
+                seconds);
 }
 
 }  // namespace bench

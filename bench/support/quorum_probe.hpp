@@ -11,7 +11,7 @@
 
 #include <raftkit/core/record.hpp>
 
-#include "support/probe_log.hpp"
+#include "probe_log.hpp"
 
 namespace bench::probe {
 

@@ -8,7 +8,7 @@
 #include <raftkit/storage/wal/wal.hpp>
 #include <raftkit/transport/tcp_transport.hpp>
 
-#include "support/cluster.hpp"
+#include "cluster.hpp"
 
 namespace bench::kit {
 

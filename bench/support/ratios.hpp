@@ -7,13 +7,13 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <fstream>
 #include <limits>
 #include <map>
 #include <string>
 #include <vector>
 
-#include "support/neighbour.hpp"
+#include "measure.hpp"
+#include "neighbour.hpp"
 
 namespace bench {
 
@@ -24,8 +24,16 @@ inline double median(std::vector<double> of) {
 
 class ratio_reporter : public benchmark::ConsoleReporter {
 public:
+    // Gives the figure of <kind>/<argument> without its rounds: name, metric and what is wanted.
+    using describer = figure (*)(const std::string& kind, int argument);
+    explicit ratio_reporter(describer describe)
+        : ConsoleReporter(isatty(STDOUT_FILENO) != 0 ? OO_Defaults : OO_Tabular),
+          describe_(describe) {}
+
+    int exit_status() const { return failed_ ? 1 : 0; }
     void ReportRuns(const std::vector<Run>& runs) override {
         for (const Run& each : runs) {
+            failed_ = failed_ || each.error_occurred;
             if (each.run_type != Run::RT_Iteration || each.error_occurred) continue;
             const double items = counter(each, "items_per_second");
             if (items > 0) {
@@ -55,7 +63,9 @@ public:
                 std::printf("   x %.2f", median(rounds) / median(counted(control->second)));
             std::printf("\n");
         }
-        print_load();
+        std::printf("\nthe same round by round, min / median / max\n");
+        for (const auto& [name, all] : rounds_) report_figure(name, counted(all));
+        print_load("now");
     }
 
 private:
@@ -79,11 +89,24 @@ private:
         }
         return made;
     }
-    static void print_load() {
-        std::ifstream load("/proc/loadavg");
-        std::string line;
-        if (std::getline(load, line)) std::printf("load average now: %s\n", line.c_str());
+    void report_figure(const std::string& name, const std::vector<double>& rounds) const {
+        if (rounds.empty())
+            return record_not_run(name, "a neighbour disturbed every round; run it again");
+        const std::string kind = name.substr(0, name.find('/'));
+        const std::string argument = name.substr(kind.size() + 1);
+        figure made = describe_(kind, std::stoi(argument));
+        made.of = {kind, rounds};
+        const auto control = rounds_.find("floor/" + argument);
+        if (kind != "floor" && control != rounds_.end())
+            made.beside = {"floor", counted(control->second)};
+        if (made.beside.rounds.empty())
+            return record({made.name, made.metric, made.is, made.of, {}, {}, made.at});
+        std::printf("%-14s", made.name.c_str());
+        print_and_record(made);
     }
+
+    describer describe_;
+    bool failed_ = false;
     std::map<std::string, std::vector<round>> rounds_;
 };
 

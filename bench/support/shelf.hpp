@@ -7,8 +7,8 @@
 #include <raftkit/snapshot/jobs/save_job.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 
-#include "support/blob_machine.hpp"
-#include "support/bulk_probe.hpp"
+#include "blob_machine.hpp"
+#include "bulk_probe.hpp"
 
 namespace bench {
 

@@ -1,0 +1,1 @@
+"""What is behind bench/run.sh: plan -> build -> execute -> figures -> regression, curves -> page."""

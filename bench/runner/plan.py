@@ -1,0 +1,83 @@
+"""Which benches there are, and with what sizes they run: to measure, and to see that they still run."""
+
+import dataclasses
+
+ROUNDS = 8
+
+
+@dataclasses.dataclass(frozen=True)
+class Bench:
+    """`full` and `smoke` have the arguments of each call; {rounds} and {directory} are filled in."""
+    name: str
+    about: str
+    full: tuple
+    smoke: tuple
+    script: str = ""  # in bench/; without one the bench is the program of its name
+    server: str = ""  # the example program that the script starts
+    tools: tuple = ()  # that must be installed
+    packages: str = ""  # without which it is not built or cannot run
+
+    @property
+    def program(self):
+        return self.server or self.name
+
+
+HERE = " --directory {directory}"
+EACH = " --rounds {rounds}" + HERE
+ONCE = " --rounds 1" + HERE
+TINY_CLUSTER = "--seconds 0.15 --segment-mib 4 --probe-p99-max 0 --in-flight 16"
+BRIEFLY = "--benchmark_repetitions=2 --benchmark_min_time=0.001"
+GOOGLE = "libbenchmark-dev"
+
+BENCHES = (
+    Bench("durable_cluster", "Processes with TCP and disk, beside a bare quorum that does the same I/O without Raft's "
+          "rules (the faster of its two ways to write is the limit), and beside cowsql's C-Raft.",
+          ("--seconds 0.8 --in-flight 1,64,1024" + EACH,
+           "--seconds 0.3 --in-flight 64 --payload 1024,8192" + EACH,
+           "--seconds 0.3 --in-flight 1024 --nodes 1,5" + EACH),
+          (TINY_CLUSTER + " --payload 128,1024 --systems probe,probe-direct,raftkit,raftkit-direct,raftkit-buffered,cowsql" + ONCE,
+           TINY_CLUSTER + " --nodes 1,5 --systems probe,raftkit" + ONCE)),
+    # Rounds that a neighbour on the core disturbs don't count, so these two get three times as many.
+    Bench("core_bench", "Consensus of three nodes on one thread, beside only its copies and checksums.",
+          ("--benchmark_repetitions={rounds_thrice}",), (BRIEFLY,), packages=GOOGLE),
+    Bench("store_bench", "Snapshot stores that wrap another one, beside the bare store.",
+          ("--benchmark_repetitions={rounds_thrice} --benchmark_min_time=0.03",), (BRIEFLY,), packages=GOOGLE),
+    Bench("kvd_vs_redis", "Three kvd nodes with fsync, beside one redis that syncs every write.",
+          ("{rounds} 100000",), ("1 2000",), script="kvd_vs_redis.sh", server="kvd",
+          tools=("redis-server", "redis-benchmark", "redis-cli"), packages="redis"),
+    Bench("execute_cost", "execute() and co_await, beside propose().",
+          ("--seconds 0.15 --sync 1" + EACH, "--seconds 0.15 --sync 0" + EACH), ("--seconds 0.02" + ONCE,)),
+    Bench("wal_bench", "A group commit of the log, beside one write and one fdatasync into a zero-filled file.",
+          ("--benchmark_repetitions={rounds} --benchmark_min_time=0.15" + HERE,),
+          (BRIEFLY + " --segment-mib 2" + HERE,), packages=GOOGLE),
+    Bench("log_growth", "Recovery and a commit as the log grows, beside plain reads and writes.",
+          ("--mib 8,32,128,512" + EACH,), ("--mib 1,2,4 --commits 10 --segment-mib 2" + ONCE,)),
+    Bench("snapshot_hiccup", "Commits while a state is saved, beside commits while none is.",
+          ("--mib 64 --seconds 2" + EACH,), ("--mib 2 --seconds 0.2 --settle 0.4" + ONCE,)),
+    Bench("snapshot_rates", "Saving, loading and shipping a snapshot, beside plain calls that move as many bytes.",
+          ("--mib 256" + EACH,), ("--mib 4" + ONCE,)),
+    Bench("snapshot_deltas", "A save after 1 % of the keys changed, beside a save of all.",
+          ("--mib 256" + EACH,), ("--mib 8" + ONCE,)),
+    Bench("snapshot_sharing", "A deduplicating store, beside a file store.",
+          ("--mib 64" + EACH,), ("--mib 2" + ONCE,)),
+    Bench("snapshot_targets", "How long a save, a load and a capture take as the state grows.",
+          ("--keys 1000000" + EACH,), ("--keys 1000 --mib 4" + ONCE,)),
+    Bench("connections", "50 busy clients of kvd among thousands of idle ones, beside the same alone.",
+          ("--requests 20000 --report-only" + EACH,), ("--idle 100 --new 20 --requests 500 --report-only" + ONCE,),
+          script="connections.py", server="kvd", tools=("redis-benchmark",), packages="redis"),
+    Bench("sqlited_snapshot", "Writes to sqlited while its database is saved, shipped and installed, beside writes "
+          "while nothing else happens.",
+          ("--mib 60 --seconds 1.5 --away {away}" + EACH,), ("--mib 10 --seconds 0.2" + ONCE,),
+          script="sqlited_snapshot.py", server="sqlited",
+          packages="libsqlite3-dev libhttp-parser-dev nlohmann-json3-dev"),
+)
+
+
+def choose(names):
+    """The benches of `--only`, in the plan's order. A script may be named with its ending."""
+    wanted = {name.removesuffix(".sh").removesuffix(".py") for name in names.split(",")}
+    known = [each.name for each in BENCHES]
+    unknown = sorted(wanted - set(known))
+    if unknown:
+        raise ValueError("--only: there is no bench '%s'; choose among %s" % (unknown[0], ", ".join(known)))
+    return [each for each in BENCHES if each.name in wanted]

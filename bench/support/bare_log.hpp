@@ -1,0 +1,133 @@
+#pragma once
+// The log without a node around it, on the calling thread, and the bare file that it is compared
+// with: one pwritev and one fdatasync a group of records.
+
+#include <fcntl.h>
+#include <sys/uio.h>
+
+#include <raftkit/storage/wal/impl/wal.hpp>
+#include <raftkit/storage/wal/wal.hpp>
+
+#include "quiet.hpp"
+
+namespace bench {
+
+inline constexpr raftkit::u32 record_payload_bytes = 128;
+inline constexpr raftkit::u32 entry_bytes = raftkit::record_bytes(record_payload_bytes);
+
+inline raftkit::wal_options inline_log(const std::string& directory, raftkit::u64 segment_bytes) {
+    raftkit::wal_options made;
+    made.directory = directory;
+    made.segment_bytes = segment_bytes;
+    made.sync_inline_max = raftkit::seconds(10);  // always on this thread
+    return made;
+}
+
+// A group of sealed records with the next indexes.
+class group_maker {
+public:
+    group_maker(raftkit::u32 count, raftkit::index_t after)
+        : count_(count), block_(pool_.acquire(raftkit::block_bytes)), last_(after) {}
+    group_maker(const group_maker&) = delete;
+    ~group_maker() { raftkit::release_block(block_); }
+    raftkit::run_view next() {
+        raftkit::run_view made;
+        made.owner = block_;
+        made.bytes = count_ * entry_bytes;
+        made.first = last_.next();
+        made.term = {1};
+        made.count = count_;
+        for (raftkit::u32 k = 0; k < count_; ++k) {
+            last_ = last_.next();
+            std::byte* record = block_->bytes() + k * entry_bytes;
+            raftkit::store_le(record + raftkit::record_header_bytes, last_.value);
+            raftkit::seal_record(record, {last_, {1}}, 0, 0, record_payload_bytes);
+        }
+        return made;
+    }
+    raftkit::index_t last() const { return last_; }
+
+private:
+    raftkit::block_pool pool_;
+    raftkit::u32 count_;
+    raftkit::block* block_;
+    raftkit::index_t last_;
+};
+
+class log_on_disk {
+public:
+    explicit log_on_disk(const raftkit::wal_options& options)
+        : directory_{options.directory, options.spare_segments}, log_(options) {
+        base_.members.members.resize(1);
+        base_.members.members[0].id = {1};
+    }
+    ~log_on_disk() { log_.close(); }
+    bool open() {
+        const auto found = log_.open({1, 1, {1}, 0}, {&box_});
+        return bool(found) && !found->found;
+    }
+    // Lets the spares be filled: what a log that runs for long has.
+    void settle() const { wait_until_quiet({directory_}, 15); }
+    bool append(const raftkit::run_view& entries) {
+        raftkit::persist_batch batch;
+        batch.id = {++tickets_};
+        batch.append = {&entries, 1};
+        (void)log_.persist(batch);
+        const raftkit::persisted done = log_.flush();
+        return !done.status && done.upto == batch.id;
+    }
+    void compact(raftkit::index_t upto) {
+        base_.at = {upto, {1}};
+        log_.compact(base_);
+    }
+    void begin() {  // a first vote, so that the log has a term
+        const raftkit::hard_state hard{{1}, {1}, {}};
+        raftkit::persist_batch batch;
+        batch.id = {++tickets_};
+        batch.hard = &hard;
+        (void)log_.persist(batch);
+        (void)log_.flush();
+    }
+
+private:
+    log_directory directory_;
+    raftkit::mailbox box_;
+    raftkit::wal log_;
+    raftkit::log_base base_;
+    raftkit::u64 tickets_ = 0;
+};
+
+class raw_file {
+public:
+    raw_file(const std::string& path, raftkit::u64 zeros) : bytes_(zeros) {
+        fd_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0640);
+        const std::vector<char> piece(1u << 20);
+        for (raftkit::u64 at = 0; at < zeros; at += piece.size())
+            good_ = good_ && ::pwrite(fd_, piece.data(), piece.size(), static_cast<off_t>(at)) > 0;
+        good_ = good_ && ::fsync(fd_) == 0;
+    }
+    raw_file(const raw_file&) = delete;
+    ~raw_file() { ::close(fd_); }
+    bool append(const raftkit::run_view& entries) {
+        const raftkit::u64 whole =
+            raftkit::round_up(raftkit::u64{64} + entries.bytes, sector_bytes);
+        if (bytes_ != 0 && at_ + whole > bytes_) at_ = 0;
+        iovec pieces[3] = {{header_, 64},
+                           {const_cast<std::byte*>(entries.data()), entries.bytes},
+                           {rest_, whole - 64 - entries.bytes}};
+        good_ = good_ &&
+                ::pwritev(fd_, pieces, 3, static_cast<off_t>(at_)) == static_cast<ssize_t>(whole) &&
+                ::fdatasync(fd_) == 0;
+        at_ += whole;
+        return good_;
+    }
+
+private:
+    static constexpr raftkit::u32 sector_bytes = 512;
+    raftkit::u64 bytes_, at_ = 0;
+    int fd_ = -1;
+    bool good_ = true;
+    char header_[64]{}, rest_[sector_bytes]{};
+};
+
+}  // namespace bench
