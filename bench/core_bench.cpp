@@ -124,7 +124,8 @@ void core_commit(benchmark::State& state) {
         cluster.settle();
     };
     // The logs have their memory, as the floor's rings have theirs.
-    for (u64 entries = 0; entries < 100'000; entries += batch) commit();
+    const u64 warm_entries = bench::optimised ? 100'000 : 1000;
+    for (u64 entries = 0; entries < warm_entries; entries += batch) commit();
     for (auto _ : state) commit();
     // A follower hears of a commit with the next append.
     for (const u64 applied : cluster.applied) {

@@ -72,7 +72,7 @@ public:
         }
         for (const unsigned payload : given.payloads) {
             for (const unsigned in_flight : given.in_flight)
-                cases_.push_back({{nodes, payload, in_flight}, empty});
+                cases_.push_back({{nodes, payload, in_flight}, empty, empty});
         }
     }
     // Returns false if a system failed; a disturbed round is no failure.
@@ -97,7 +97,7 @@ public:
 private:
     struct case_rounds {
         cluster_case which;
-        std::vector<system_rounds> systems;
+        std::vector<system_rounds> systems, with_disturbed;
         unsigned lost = 0;
     };
 
@@ -111,12 +111,12 @@ private:
             results[next] = clusters_[next]->run(
                 {which.in_flight, given_.seconds / 4, given_.seconds, which.payload_bytes});
         }
-        bool counts = !disturbed(which, results);
+        const bool good = std::ranges::all_of(results, &outcome::good);
+        const bool counts = good && !disturbed(which, results);
+        failed_ = failed_ || !good;
         std::printf("%s:", which.name().c_str());
         for (std::size_t k = 0; k < results.size(); ++k) {
             const outcome& each = results[k];
-            counts = counts && each.good;
-            failed_ = failed_ || !each.good;
             std::printf("  %s %.0f/s p99 %.0f p99.9 %.0f us cpu %.2f us%s",
                         clusters_[k]->name().c_str(), each.a_second, each.latency_us[at_p99],
                         each.latency_us[at_p999], each.cpu_us, each.good ? "" : " FAILED");
@@ -124,7 +124,10 @@ private:
         std::printf("%s\n", counts ? "" : "  (not counted)");
         std::fflush(stdout);
         if (!counts) ++into.lost;
-        for (std::size_t k = 0; counts && k < results.size(); ++k) into.systems[k].add(results[k]);
+        for (std::size_t k = 0; good && k < results.size(); ++k) {
+            into.with_disturbed[k].add(results[k]);
+            if (counts) into.systems[k].add(results[k]);
+        }
     }
     // The limit is meant for three nodes with 1,024 usual commands; more bytes may take longer.
     double probe_p99_us_max(const cluster_case& which) const {
@@ -142,15 +145,16 @@ private:
         return slow;
     }
     void report(const case_rounds& of) const {
-        cluster_report(of.which, of.systems).print();
-        if (of.lost != 0) {
+        // Figures with a warning are worth more than none after minutes of measuring.
+        const bool too_few = 2 * of.systems[0].a_second.size() < given_.rounds;
+        cluster_report(of.which, too_few ? of.with_disturbed : of.systems).print();
+        if (too_few) {
+            record_warning(of.which.name() +
+                           ": most rounds were disturbed or failed, so the disturbed ones are "
+                           "counted too; run it again on a quiet machine");
+        } else if (of.lost != 0) {
             std::printf("  %u rounds are not counted (probe p99 above %.0f us, or a failed run)\n",
                         of.lost, probe_p99_us_max(of.which));
-        }
-        if (of.systems[0].a_second.empty()) {
-            record_not_run(of.which.name(),
-                           "every round was disturbed or failed; run it on a quiet machine, or "
-                           "count all rounds with --probe-p99-max 0");
         }
         std::fflush(stdout);
     }

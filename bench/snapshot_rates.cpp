@@ -66,9 +66,13 @@ public:
         while (arrived_ == 0) usleep(200);
         return arrived_;
     }
-    // An entry, so that there is something to save; then the log begins behind it.
-    void save_and_compact(std::byte command = {}) {
-        const raftkit::u64 first = node_.status().first.value;
+    // A learner that leaves before the leader has heard of its install keeps the log from being
+    // compacted until the snapshot's lease ends. It gets new entries only once that was heard.
+    void replicate_to(const member& learner) {
+        append({});
+        while (learner.node_.status().last < node_.status().last) usleep(1000);
+    }
+    void append(std::byte command) {
         waited entry;
         raftkit::proposal proposed(&waited::end);
         do {
@@ -78,6 +82,11 @@ public:
             current() = &entry;
             node_.propose(proposed);
         } while (!entry.wait());
+    }
+    // An entry, so that there is something to save; then the log begins after it.
+    void save_and_compact(std::byte command = {}) {
+        const raftkit::u64 first = node_.status().first.value;
+        append(command);
         waited save;
         raftkit::snapshot_ticket ticket(&waited::end);
         current() = &save;
@@ -187,6 +196,7 @@ int main(int count, char** words) {
             const member learner(directory.path() + home, round + 2, rounds + 1, port, {});
             shipped.push_back(static_cast<double>(bytes) * 1e3 /
                               static_cast<double>(learner.wait_for_arrival() - begun));
+            leader.replicate_to(learner);
         }
         if (round + 1 < rounds) directory.clear(home);
         std::printf(

@@ -71,6 +71,8 @@ def print_bench(bench, asked):
             print("".join("  | " + line for line in log.readlines()[-15:]).rstrip())
     for each in bench["not_run"]:
         print("  %s: not run: %s" % (each["not_run"], each["why"]))
+    for each in bench["warnings"]:
+        print("  warning: %s" % each["warning"])
     for each in [] if asked.smoke else filter(figures.compares, bench["figures"]):
         rounds = figures.ratios(each)
         judged = "; %s: %s" % (figures.wanted_text(each), figures.verdict(each)) if figures.verdict(each) else ""

@@ -36,10 +36,11 @@ def collect(path, into):
         for number, line in enumerate(file, 1):
             try:
                 one = json.loads(line)
-                if "not_run" not in one:
+                notes = into["not_run"] if "not_run" in one else into["warnings"] if "warning" in one else None
+                if notes is None:
                     into["figures"].append(figures.checked(one))
-                elif one not in into["not_run"]:
-                    into["not_run"].append(one)
+                elif one not in notes:
+                    notes.append(one)
             except (ValueError, TypeError) as why:
                 return "line %d of its records is no figure (%s)" % (number, why)
     return None if into["figures"] or into["not_run"] else "it recorded nothing"
@@ -49,7 +50,7 @@ def run(bench, programs, asked):
     """The bench's part of the JSON."""
     calls = bench.smoke if asked.smoke else bench.full
     result = {"name": bench.name, "about": bench.about, "calls": list(calls), "status": "ran", "why": "",
-              "seconds": 0, "load": os.getloadavg()[0], "figures": [], "not_run": []}
+              "seconds": 0, "load": os.getloadavg()[0], "figures": [], "not_run": [], "warnings": []}
     obstacle = build.obstacle(bench, programs)
     if obstacle:
         result["status"], result["why"] = obstacle

@@ -2,6 +2,7 @@
 
 import html
 import os
+import re
 import statistics
 
 from . import curves, figures, plan, plots, regression
@@ -22,7 +23,7 @@ def tag(name, *children, **attributes):
 
 
 def badge(word):
-    kind = {"met": "good", "rose": "good", "missed": "bad", "fell": "bad", "failed": "bad"}.get(word, "plain")
+    kind = {"met": "good", "rose": "good", "missed": "bad", "fell": "bad", "failed": "bad", "warning": "bad"}.get(word, "plain")
     return tag("span", word, class_="badge " + kind) if word else None
 
 
@@ -66,13 +67,19 @@ def chart_figure(chart, styles):
                chart_table(chart))
 
 
+def case_order(figure):
+    """What is judged comes first; numbers in names sort as numbers."""
+    return figure["wanted"] is None, re.sub(r"\d+", lambda digits: digits[0].zfill(12), figure["name"])
+
+
 def section(bench, changes):
     parts = [tag("h2", bench["name"]), tag("p", bench["about"])]
     if bench["status"] != "ran":
         parts.append(tag("p", badge(bench["status"]), " ", bench["why"]))
     parts += [tag("p", badge("not run"), " %s: %s" % (each["not_run"], each["why"])) for each in bench["not_run"]]
+    parts += [tag("p", badge("warning"), " ", each["warning"]) for each in bench["warnings"]]
     cases = {}
-    for each in filter(figures.compares, bench["figures"]):
+    for each in sorted(filter(figures.compares, bench["figures"]), key=case_order):
         cases.setdefault(each["name"], []).append(row(each, changes.get((bench["name"], figures.title(each)))))
     for name, rows in cases.items():
         parts += [tag("h3", name), *rows]
@@ -91,9 +98,9 @@ def overview(run):
     for bench in run["benches"]:
         verdicts = [figures.verdict(each) for each in bench["figures"] if figures.compares(each)]
         verdicts += ["fell" for each in regression.fallen(run) if each["bench"] == bench["name"]]
-        verdicts += ["not run"] * len(bench["not_run"])
+        verdicts += ["not run"] * len(bench["not_run"]) + ["warning"] * len(bench["warnings"])
         counts = [tag("span", verdicts.count(word), " ", badge(word), " ")
-                  for word in ("met", "missed", "fell", "not run") if word in verdicts]
+                  for word in ("met", "missed", "fell", "not run", "warning") if word in verdicts]
         if bench["status"] != "ran":
             counts.insert(0, badge(bench["status"]))
         rows.append(tag("li", tag("a", bench["name"], href="#" + bench["name"]), tag("div", *counts or ["no target"])))

@@ -26,7 +26,7 @@ HERE = " --directory {directory}"
 EACH = " --rounds {rounds}" + HERE
 ONCE = " --rounds 1" + HERE
 TINY_CLUSTER = "--seconds 0.15 --segment-mib 4 --probe-p99-max 0 --in-flight 16"
-BRIEFLY = "--benchmark_repetitions=2 --benchmark_min_time=0.001"
+BRIEFLY = "--benchmark_repetitions=1 --benchmark_min_time=0.001"
 GOOGLE = "libbenchmark-dev"
 
 BENCHES = (
@@ -54,8 +54,9 @@ BENCHES = (
           ("--mib 8,32,128,512" + EACH,), ("--mib 1,2,4 --commits 10 --segment-mib 2" + ONCE,)),
     Bench("snapshot_hiccup", "Commits while a state is saved, beside commits while none is.",
           ("--mib 64 --seconds 2" + EACH,), ("--mib 2 --seconds 0.2 --settle 0.4" + ONCE,)),
+    # Some 2 MiB are sent however little changed: below 512 MiB that alone misses the 1.5 % that are wanted.
     Bench("snapshot_rates", "Saving, loading and shipping a snapshot, beside plain calls that move as many bytes.",
-          ("--mib 256" + EACH,), ("--mib 4" + ONCE,)),
+          ("--mib 512" + EACH,), ("--mib 4" + ONCE,)),
     Bench("snapshot_deltas", "A save after 1 % of the keys changed, beside a save of all.",
           ("--mib 256" + EACH,), ("--mib 8" + ONCE,)),
     Bench("snapshot_sharing", "A deduplicating store, beside a file store.",

@@ -15,7 +15,15 @@ namespace bench {
 inline constexpr const char* width_counter = "core_width_ns";
 inline constexpr double width_disturbed = 1.1;  // times the best of a run
 
+// A build that is not optimised only shows that a bench runs.
+#if defined(__OPTIMIZE__)
+inline constexpr bool optimised = true;
+#else
+inline constexpr bool optimised = false;
+#endif
+
 inline double core_width_ns() {
+    if (!optimised) return 0;  // the time of the loop below would vary by itself
     constexpr std::uint64_t rounds = 20'000;
     std::array<std::uint64_t, 16> lanes{};
     for (std::uint64_t at = 0; at < lanes.size(); ++at) lanes[at] = at + 1;

@@ -49,8 +49,8 @@ inline void wait_until_quiet(const std::vector<log_directory>& all, double secon
         if (now_ns() - changed >= (seen.spares_missing ? spares_missing_ns : moment_ns)) return;
         before = std::move(seen);
     }
-    std::printf("the logs' files still change after %.0f s: the next figure may be too low\n",
-                seconds);
+    record_warning("the logs' files still changed after " + json::number(seconds) +
+                   " s, so a round may be too slow; run it again on a quiet disk");
 }
 
 }  // namespace bench

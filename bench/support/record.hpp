@@ -97,4 +97,10 @@ inline void record_not_run(const std::string& system, const std::string& why) {
     json::append(R"({"not_run":)" + json::text(system) + R"(,"why":)" + json::text(why) + "}");
 }
 
+// What a reader of the figures must know before trusting them.
+inline void record_warning(const std::string& text) {
+    std::printf("warning: %s\n", text.c_str());
+    json::append(R"({"warning":)" + json::text(text) + "}");
+}
+
 }  // namespace bench

@@ -35,7 +35,7 @@ def with_words(text):
     some = [figure(synthetic.noisy(dice, x), synthetic.noisy(dice, 2), 1, at={text: x, text + "2": 1}, name=text + str(x),
                    metric=text, system=text) for x in (1, 2, 4)]
     run = synthetic.run_of(some, text)
-    run["benches"][0].update(status="failed", not_run=[{"not_run": text, "why": text}])
+    run["benches"][0].update(status="failed", not_run=[{"not_run": text, "why": text}], warnings=[{"warning": text}])
     earlier = synthetic.run_of([dict(each, of={"system": text, "rounds": [100] * 8}) for each in some], text)
     run["against"] = regression.compare(run, dict(earlier, machine=text + "2"))
     return run

@@ -20,7 +20,7 @@ def figure(of, beside=None, wanted=None, better="higher", at=None, name="case", 
 def run_of(figures, text="cluster"):
     """`text` stands wherever a run has words."""
     bench = {"name": text, "about": text, "calls": ["--seconds 1"], "status": "ran", "why": text, "seconds": 1, "load": 0,
-             "figures": figures, "not_run": []}
+             "figures": figures, "not_run": [], "warnings": []}
     return {"format": 1, "commit": text, "date": text, "machine": text, "smoke": False, "benches": [bench]}
 
 
