@@ -83,7 +83,7 @@ def print_bench(bench, asked):
 def print_changes(run):
     changes = [each["change"] for each in run["against"]["changes"]]
     for each in regression.fallen(run):
-        print("FELL: %s, %s: from %.3g to %.3g" % (each["bench"], each["title"], each["earlier"], each["now"]))
+        print("FELL: %s, %s: worse, from %.3g to %.3g" % (each["bench"], each["title"], each["earlier"], each["now"]))
     for each in run["against"]["notes"]:
         print(each)
     print("against %s: %s" % (run["against"]["commit"], ", ".join(

@@ -84,7 +84,7 @@ def title(figure):
 def wanted_text(figure):
     if figure["wanted"] is None:
         return "%s is better" % figure["better"]
-    return "at %s %s" % ("least" if figure["better"] == "higher" else "most", short(figure["wanted"]))
+    return "wanted at %s %s" % ("least" if figure["better"] == "higher" else "most", short(figure["wanted"]))
 
 
 def short(value):

@@ -8,8 +8,8 @@ import statistics
 from . import curves, figures, plan, plots, regression
 
 GUIDE = ("A row is raftkit divided by its limit or its peer, measured in turn. Dots are rounds, the bar is their median, "
-         "the shaded range is what is wanted. Curves join medians, with a bar from the lowest round to the highest; "
-         "their axes are logarithmic.")
+         "thin lines mark 1 and the edge of the shaded range, which is what is wanted. Curves join medians, with a bar "
+         "from the lowest round to the highest; their axes are logarithmic.")
 
 
 class Markup(str):
@@ -42,7 +42,7 @@ def row(figure, change):
                tag("div", tag("b", figures.systems(figure)), tag("small", metric)),
                Markup(plots.strip(figure, change and change["earlier"])),
                tag("div", tag("b", figures.short(statistics.median(rounds)), " ×" if beside else ""), " ",
-                   badge(figures.verdict(figure)), " ", figures.wanted_text(figure),
+                   badge(figures.verdict(figure)), tag("small", figures.wanted_text(figure)),
                    tag("small", spread_text(rounds), " (few)" if beside and len(rounds) < plan.ROUNDS else ""),
                    change and tag("small", "was %s " % figures.short(change["earlier"]), badge(change["change"]))),
                class_="row")
@@ -111,7 +111,7 @@ def against(run):
     if "against" not in run:
         return None
     earlier = run["against"]
-    fallen = [tag("li", badge("fell"), " %s, %s: from %s to %s" % (
+    fallen = [tag("li", badge("fell"), " %s, %s: worse, from %s to %s" % (
         each["bench"], each["title"], figures.short(each["earlier"]), figures.short(each["now"]))) for each in regression.fallen(run)]
     return tag("section", tag("h2", "Against %s of %s" % (earlier["commit"], earlier["date"])),
                tag("p", earlier["rule"], " The dashed bar of a row is the earlier median."),

@@ -7,6 +7,7 @@ import tempfile
 import unittest
 
 import synthetic
+from runner import plan
 
 RECORD = os.path.join(synthetic.BENCH, "support", "record.py")
 
@@ -31,6 +32,10 @@ class Run(unittest.TestCase):
                                "--only", only, *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self.printed = done.stdout
         return done.returncode, done.stdout.splitlines()[-1]
+
+    def test_every_bench_that_compares_is_in_the_plan(self):
+        here = {name for name, ending in map(os.path.splitext, os.listdir(synthetic.BENCH)) if ending in (".cpp", ".py", ".sh")}
+        self.assertEqual(here - {"run", "sim_bench", "build_cost"}, {each.name for each in plan.BENCHES})
 
     def test_a_slow_bench_passes_and_its_rounds_are_kept(self):
         self.assertEqual(self.run_sh(recording(10), "--smoke"), (0, "1 passed, 0 failed"))
