@@ -77,7 +77,7 @@ struct rules : raftkit::default_policies {
     raftkit::compaction::to_snapshot compaction{};
     raftkit::retention::newest retention{1};
 };
-// A single node sends nothing. A smoke build takes the transport that the compiled part has already.
+// A single node sends nothing. A smoke build takes the transport of the compiled part.
 #if defined(RAFTKIT_COMPILED)
 using transport = raftkit::tcp_transport;
 using network = raftkit::tcp_options;
