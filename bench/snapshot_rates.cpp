@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <raftkit/node/drive/loop.hpp>
+#include <raftkit/node/typed.hpp>
 #include <raftkit/storage/wal/wal.hpp>
 #include <raftkit/transport/tcp_transport.hpp>
 
@@ -65,9 +66,13 @@ public:
         while (arrived_ == 0) usleep(200);
         return arrived_;
     }
-    // An entry, so that there is something to save; then the log begins behind it.
-    void save_and_compact(std::byte command = {}) {
-        const raftkit::u64 first = node_.status().first.value;
+    // A learner that leaves before the leader has heard of its install keeps the log from being
+    // compacted until the snapshot's lease ends. It gets new entries only once that was heard.
+    void replicate_to(const member& learner) {
+        append({});
+        while (learner.node_.status().last < node_.status().last) usleep(1000);
+    }
+    void append(std::byte command) {
         waited entry;
         raftkit::proposal proposed(&waited::end);
         do {
@@ -77,6 +82,11 @@ public:
             current() = &entry;
             node_.propose(proposed);
         } while (!entry.wait());
+    }
+    // An entry, so that there is something to save; then the log begins after it.
+    void save_and_compact(std::byte command = {}) {
+        const raftkit::u64 first = node_.status().first.value;
+        append(command);
         waited save;
         raftkit::snapshot_ticket ticket(&waited::end);
         current() = &save;
@@ -151,7 +161,7 @@ private:
 int main(int count, char** words) {
     arguments given(count, words);
     const auto mib = static_cast<std::uint64_t>(given.number("--mib", 1024));
-    const auto rounds = static_cast<unsigned>(given.number("--rounds", 5));
+    const auto rounds = static_cast<unsigned>(given.number("--rounds", 8));
     const std::string where = given.text("--directory", ".");
     if (!given.all_known() || mib == 0 || rounds == 0 || rounds > 30) return 2;
     print_machine();
@@ -186,6 +196,7 @@ int main(int count, char** words) {
             const member learner(directory.path() + home, round + 2, rounds + 1, port, {});
             shipped.push_back(static_cast<double>(bytes) * 1e3 /
                               static_cast<double>(learner.wait_for_arrival() - begun));
+            leader.replicate_to(learner);
         }
         if (round + 1 < rounds) directory.clear(home);
         std::printf(
@@ -206,18 +217,15 @@ int main(int count, char** words) {
         100 * static_cast<double>(counting_wire::sent) / static_cast<double>(bytes);
     std::printf("\n%lu MiB; ratio of each round, min / median / max\n",
                 static_cast<unsigned long>(mib));
-    const auto tell = [](const char* name, const std::vector<double>& ours,
-                         const std::vector<double>& limit, double wanted) {
-        std::vector<double> ratios;
-        for (std::size_t k = 0; k < ours.size(); ++k) ratios.push_back(ours[k] / limit[k]);
-        const spread is = spread_of(ratios);
-        std::printf("  %s: %.2f / %.2f / %.2f, at least %.1f: %s\n", name, is.low, is.middle,
-                    is.high, wanted, is.middle >= wanted ? "met" : "MISSED");
-    };
-    tell("saved / written", saved, written, 0.8);
-    tell("loaded / read", loaded, read, 0.8);
-    tell("shipped / sent", shipped, sent, 0.7);
-    std::printf("  sent after a change of 1 %% in one place: %.2f %%, at most 1.5: %s\n", again,
-                again <= 1.5 ? "met" : "MISSED");
+    const std::string name = std::to_string(mib) + " MiB";
+    print_and_record({name, "MB/s", better::higher, {"saved", saved}, {"written", written}, 0.8});
+    print_and_record({name, "MB/s", better::higher, {"loaded", loaded}, {"read", read}, 0.8});
+    print_and_record({name, "MB/s", better::higher, {"shipped", shipped}, {"sent", sent}, 0.7});
+    print_and_record({name,
+                      "% sent after 1 % changed in one place",
+                      better::lower,
+                      {"shipped", {again}},
+                      {},
+                      1.5});
     print_load("after");
 }
