@@ -95,7 +95,7 @@ struct ghost_node {
     index_t compacted;                     // the highest base it asked for in this life or before
     std::vector<snapshot_meta> snapshots;  // durable and listed
     index_t applied;
-    index_t corrupt;       // a snapshot that may be passed over, though it was the newest
+    index_t rotten;        // a snapshot that may be passed over, though it was the newest
     bool damaged = false;  // its disk: snapshots may be missing, and then it must know
     index_t suspect;       // the newest one that it had then
     // Of a disk that was replaced by an empty one, or lost entries: its acknowledgements count

@@ -115,7 +115,7 @@ public:
     void listed(node_id who, const std::vector<snapshot_meta>& all);
     void restored(node_id who, log_id at);
     // The disk damaged this snapshot, and the node does not know.
-    void rotted(node_id who, snapshot_id id) { nodes_[who].corrupt = id.at.index; }
+    void rotted(node_id who, snapshot_id id) { nodes_[who].rotten = id.at.index; }
     void compacting(node_id who, log_id upto);
 
 protected:

@@ -162,7 +162,7 @@ public:
     deduplicating_writer(deduplicating_writer&& other) noexcept
         : to_(std::exchange(other.to_, std::nullopt)),
           staged_(std::exchange(other.staged_, std::nullopt)),
-          wanted_(std::move(other.asked_)),
+          wanted_(std::move(other.wanted_)),
           place_(other.place_) {}
     deduplicating_writer& operator=(deduplicating_writer&&) noexcept = default;
 

@@ -72,9 +72,9 @@ inline void raft_rules::check_rising(node_id who, const core::status& before,
     // What a snapshot promised is taken back when it can't be read. Of a machine: before it has it.
     const ghost_node& node = nodes_[who];
     const bool restores = node.applied < before.applied && before.applied <= node.suspect;
-    if (before.applied != node.corrupt && !restores)
+    if (before.applied != node.rotten && !restores)
         rises(raft_rule::rises, "applied", before.applied, now.applied);
-    if (before.snapshot != node.corrupt && before.snapshot > node.suspect)
+    if (before.snapshot != node.rotten && before.snapshot > node.suspect)
         rises(raft_rule::rises, "snapshot", before.snapshot, now.snapshot);
 }
 

@@ -19,15 +19,15 @@ inline void raft_rules::crashed(node_id who) {
     // What is damaged stays so until the node itself has found it.
     const bool still_there =
         std::any_of(node.snapshots.begin(), node.snapshots.end(),
-                    [&](const snapshot_meta& each) { return each.id.at.index == node.corrupt; });
-    if (!still_there) node.corrupt = {};
+                    [&](const snapshot_meta& each) { return each.id.at.index == node.rotten; });
+    if (!still_there) node.rotten = {};
 }
 
 inline void raft_rules::damaged(node_id who) {
     ghost_node& node = nodes_[who];
     node.damaged = true;
     node.suspect = std::max(node.suspect, node.newest_snapshot());
-    if (!node.corrupt) node.corrupt = node.newest_snapshot();
+    if (!node.rotten) node.rotten = node.newest_snapshot();
 }
 
 inline void raft_rules::emptied(node_id who) {
