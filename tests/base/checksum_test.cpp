@@ -61,6 +61,14 @@ TEST_CASE("crc32c, its table and its definition agree for every length and align
     }
 }
 
+TEST_CASE("the inlined sum of whole words is the same sum") {
+    const auto bytes = random_bytes(4200, 8);
+    for (std::size_t size = 0; size <= 4192; size += size < 200 || size > 4000 ? 8 : 96) {
+        CHECK(raftkit::detail::crc32c_of_words(bytes.data() + 4, size, 77) ==
+              crc32c_table(byte_span(bytes).subspan(4, size), 77));
+    }
+}
+
 TEST_CASE("three streams give the same sum as one, around every boundary") {
     const auto bytes = random_bytes(40'000, 2);
     for (const std::size_t size :

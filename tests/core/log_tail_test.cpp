@@ -135,3 +135,36 @@ TEST_CASE("a cut run stays alive until the batch that lent it completes") {  // 
     b.tail.release_buried({7});
     CHECK(refs.load() == before - 1);
 }
+
+TEST_CASE("batches of a steady size are one run each, and leave at most half of a block unused") {
+    for (const u64 entries : {1U, 100U, 1024U, 1600U}) {
+        CAPTURE(entries);
+        bench b;
+        core::log_cursor cursor;
+        for (int batch = 0; batch < 40; ++batch) {
+            for (u64 k = 0; k < entries; ++k) b.append(128);
+            b.builder.end_batch();
+            CHECK(b.tail.take(cursor, b.tail.last(), {}).count == entries);
+        }
+        CHECK(b.tail.block_bytes_held() <= 2 * 40 * entries * record_bytes(128) + block_bytes);
+    }
+}
+
+TEST_CASE("a run says that it has commands alone only as long as that is so") {
+    bench b;
+    const auto append = [&](u64 index, entry_kind kind) {
+        run_view made = b.builder.append({{index}, {1}}, kind, {}, 0);
+        CHECK_FALSE(made.commands_only);
+        made.commands_only = kind == entry_kind::command;
+        b.tail.append(made);
+    };
+    append(1, entry_kind::command);
+    core::log_cursor cursor;
+    CHECK(b.tail.take(cursor, {1}, {}).commands_only);
+    append(2, entry_kind::barrier);
+    append(3, entry_kind::command);
+    const run_view mixed = b.tail.take(cursor, {3}, {});
+    CHECK_FALSE(mixed.commands_only);
+    CHECK_FALSE(check_run(mixed.span(), {2}, {1}, 2).commands_only);
+    CHECK(check_run(mixed.slice({3}, {3}).span(), {3}, {1}, 1).commands_only);
+}

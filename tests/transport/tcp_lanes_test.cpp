@@ -264,9 +264,7 @@ TEST_CASE("a configuration that names an incarnation binds its member to it") {
     CHECK(a.refusals[0].reason == refusal_reason::other_incarnation);
 }
 
-TEST_CASE(
-    "a host that flushes gets the small frames of a turn in one piece, a "
-    "run takes them along") {
+TEST_CASE("a host that flushes gets the frames of a turn in one piece, runs among them") {
     two_nodes net;
     net.a.transport.flush();
     for (u64 term = 1; term <= 100; ++term)
@@ -282,6 +280,9 @@ TEST_CASE(
     const run_view one = builder.append({{1}, {1}}, entry_kind::command, as_bytes("x"), 0);
     net.a.transport.send(envelope{{2}, 0, timeout_now{{101}}});
     net.a.transport.send(envelope{{2}, 0, append_request{{1}, {}, {}, {}, 0, one}});
+    for (int i = 0; i < 3; ++i) net.turn(milliseconds(1));
+    CHECK(net.b.mail.size() == 100);
+    net.a.transport.flush();
     REQUIRE(net.until([&] { return net.b.mail.size() == 102; }));
     CHECK(net.b.mail[100].text == "term 101");
     CHECK(one.owner->refs.load() == 1);

@@ -63,8 +63,11 @@ constexpr u32 crc32c_table(byte_span bytes, u32 seed = 0) noexcept {
 namespace detail {
 
 #if defined(__x86_64__)
-RAFTKIT_CRC_TARGET inline u64 crc_word(u64 crc, u64 word) noexcept {
-    return __builtin_ia32_crc32di(crc, word);
+// Not the builtin, which only functions for SSE 4.2 may inline. Volatile, so that it stays after
+// the question whether the processor has it.
+[[gnu::always_inline]] inline u64 crc_word(u64 crc, u64 word) noexcept {
+    asm volatile("crc32{q %1, %0| %0, %1}" : "+r"(crc) : "r"(word));
+    return crc;
 }
 RAFTKIT_CRC_TARGET inline u64 crc_byte(u64 crc, u8 byte) noexcept {
     return __builtin_ia32_crc32qi(static_cast<u32>(crc), byte);
@@ -125,6 +128,33 @@ constexpr u32 crc32c(byte_span bytes, u32 seed = 0) noexcept {
 #endif
     return crc32c_table(bytes, seed);
 }
+
+namespace detail {
+
+[[gnu::noinline]] inline u32 crc32c_out_of_line(byte_span bytes, u32 seed) noexcept {
+    return crc32c(bytes, seed);
+}
+
+// The same for whole words, small enough to be inlined: a record has three such sums, and the
+// calls cost as much as they do.
+inline u32 crc32c_of_words(const std::byte* at, std::size_t size, u32 seed) noexcept {
+#if defined(RAFTKIT_CRC_TARGET)
+    if (crc_in_hardware && size < crc_three_streams_min) [[likely]] {
+        u64 crc = static_cast<u32>(~seed);
+        for (; size >= 32; size -= 32, at += 32) {
+            crc = crc_word(crc_word(crc, load_le<u64>(at)), load_le<u64>(at + 8));
+            crc = crc_word(crc_word(crc, load_le<u64>(at + 16)), load_le<u64>(at + 24));
+        }
+        if (size >= 8) crc = crc_word(crc, load_le<u64>(at));
+        if (size >= 16) crc = crc_word(crc, load_le<u64>(at + 8));
+        if (size >= 24) crc = crc_word(crc, load_le<u64>(at + 16));
+        return ~static_cast<u32>(crc);
+    }
+#endif
+    return crc32c_out_of_line({at, size}, seed);
+}
+
+}  // namespace detail
 #undef RAFTKIT_CRC_TARGET
 
 // crc32c(a then b) == crc32c_extend(crc32c(a), b).

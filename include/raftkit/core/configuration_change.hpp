@@ -23,7 +23,8 @@ inline void sort_by_id(configuration& of) noexcept {
 
 // The joint configuration between `current` and `next`. A member without a given incarnation or
 // address keeps the one it has. Requires: current is not joint.
-inline result<configuration> join(const configuration& current, configuration next) noexcept {
+[[gnu::cold]] inline result<configuration> join(const configuration& current,
+                                                configuration next) noexcept {
     RAFTKIT_ASSERT(!current.joint);
     const auto invalid = [](const char* why) { return error{errc::invalid_change, 0, why}; };
     next.joint = false;

@@ -238,7 +238,8 @@ private:
     bool follow(node_id from, term_t term) noexcept;
     bool follow_anew(node_id from, term_t term) noexcept;
     void take_entries(const append_request& request) noexcept;
-    void take_above_base(const append_request& request, bool has_members) noexcept;
+    void take_above_base(const append_request& request, const run_view& entries,
+                         bool has_members) noexcept;
     void take_sound(const run_view& entries, index_t previous, index_t commit,
                     bool has_members) noexcept;
     bool store_entries(const run_view& entries, bool has_members) noexcept;
@@ -271,7 +272,7 @@ private:
     void lift_fence() noexcept;
 
     // consensus/replicate.hpp, consensus/persist.hpp
-    void append_own(entry_kind kind, const run_view& made) noexcept;
+    void append_own(entry_kind kind, run_view made) noexcept;
     result<void> may_propose(u64 bytes) const noexcept;
     void flush_leader() noexcept;
     void flush_peer(leader_state& office, progress& peer, bool round_begins) noexcept;

@@ -26,7 +26,7 @@ template <class T, class... Fields>
 }
 // By its fields: a view that is copied right after it was written stalls on store forwarding.
 [[gnu::always_inline]] inline void add_view(std::vector<run_view>& to, const run_view& of) {
-    add(to, of.owner, of.offset, of.bytes, of.first, of.term, of.count);
+    add(to, of.owner, of.offset, of.bytes, of.first, of.term, of.count, of.commands_only);
 }
 // A body that is built where it will stand, for the same reason.
 template <class Make>

@@ -47,6 +47,7 @@ public:
         bytes_ += next.bytes;
         if (!runs_.empty() && runs_.back().continues(next)) {
             runs_.back().extend(next);
+            joint_ = {next.first, next.offset};
         } else {
             append_run(next);
         }
@@ -56,12 +57,19 @@ public:
     // advances the cursor. Requires: resident(cursor.index), cursor.index <= upto <= last().
     run_view take(log_cursor& at, index_t upto, take_limits limits) noexcept {
         const run_view& whole = place(at);
-        run_view taken{
-            whole.owner, at.offset,  whole.offset + whole.bytes - at.offset,
-            at.index,    whole.term, static_cast<u32>(whole.end_index().value - at.index.value)};
+        run_view taken{whole.owner,
+                       at.offset,
+                       whole.offset + whole.bytes - at.offset,
+                       at.index,
+                       whole.term,
+                       static_cast<u32>(whole.end_index().value - at.index.value),
+                       whole.commands_only};
         if (taken.last() > upto || taken.count > limits.entries_max ||
             taken.bytes > limits.bytes_max) {
-            const extent cut = within(taken, upto, limits);
+            const extent cut = ends_at_joint(taken, upto, limits)
+                                   ? extent{static_cast<u32>(joint_.index.value - at.index.value),
+                                            joint_.offset - at.offset}
+                                   : within(taken, upto, limits);
             taken.count = cut.count;
             taken.bytes = cut.bytes;
         }
@@ -82,6 +90,7 @@ public:
     // Forgets entries >= from. What is cut may still be lent to an open batch: it waits until
     // `lent` completes.
     void truncate(index_t from, ticket lent) noexcept {
+        joint_ = {};
         ++generation_;
         while (!runs_.empty() && runs_.back().view().first >= from) {
             bytes_ -= runs_.back().view().bytes;
@@ -101,6 +110,7 @@ public:
     }
     // Everything goes; the next entry is base + 1.
     void reset(index_t base, ticket lent) noexcept {
+        joint_ = {};
         ++generation_;
         while (!runs_.empty()) {
             bury(std::move(runs_.back()), lent);
@@ -189,6 +199,12 @@ private:
     struct extent {
         u32 count, bytes;
     };
+    // A follower hears that a batch is committed with the next one, which extends the same run.
+    bool ends_at_joint(const run_view& view, index_t upto, take_limits limits) const noexcept {
+        return upto.next() == joint_.index && upto < view.last() &&
+               joint_.index.value - view.first.value <= limits.entries_max &&
+               joint_.offset - view.offset <= limits.bytes_max;
+    }
     // What the limits leave of it; walks headers (3 ns a record), so only when one falls inside a
     // run.
     static extent within(const run_view& view, index_t upto, take_limits limits) noexcept {
@@ -213,6 +229,10 @@ private:
     u64 bytes_ = 0;         // of records
     u64 held_ = 0;          // of blocks
     u32 generation_ = 1;
+    struct {
+        index_t index;
+        u32 offset = 0;
+    } joint_;  // where the last view began that extended a run
 };
 
 }  // namespace core

@@ -56,12 +56,12 @@ inline record_header load_record_header(const std::byte* at) noexcept {
             load_le<u32>(at + 28)};
 }
 inline u32 record_header_crc(const std::byte* at) noexcept {
-    return mask_crc(crc32c({at + 4, 24}));
+    return mask_crc(detail::crc32c_of_words(at + 4, 24, 0));
 }
 inline u32 record_payload_crc(const std::byte* at, u32 payload_bytes) noexcept {
-    return mask_crc(
-        crc32c({at + record_header_bytes, static_cast<std::size_t>(round_up(payload_bytes, 8))},
-               load_le<u32>(at + 28)));
+    return mask_crc(detail::crc32c_of_words(at + record_header_bytes,
+                                            static_cast<std::size_t>(round_up(payload_bytes, 8)),
+                                            load_le<u32>(at + 28)));
 }
 
 // Writes the header before `payload_bytes` of payload that already stand at `at + 32`; zeroes the
@@ -69,7 +69,8 @@ inline u32 record_payload_crc(const std::byte* at, u32 payload_bytes) noexcept {
 inline void seal_record(std::byte* at, log_id where, u8 kind, u8 flags,
                         u32 payload_bytes) noexcept {
     const u32 padded = static_cast<u32>(round_up(payload_bytes, 8));
-    std::memset(at + record_header_bytes + payload_bytes, 0, padded - payload_bytes);
+    if (padded != payload_bytes)
+        std::memset(at + record_header_bytes + payload_bytes, 0, padded - payload_bytes);
     store_le(at + 4, payload_bytes);
     store_le(at + 8, where.index.value);
     store_le(at + 16, where.term.value);
@@ -101,8 +102,9 @@ inline entry_view view_record(const std::byte* at) noexcept {
     const record_header header = load_record_header(at);
     const bool timed = (header.flags & record_flag_timed) != 0;
     const std::byte* payload = at + record_header_bytes;
-    entry_view entry{
-        header.at, static_cast<entry_kind>(header.kind), {payload, header.payload_bytes}};
+    entry_view entry{header.at,
+                     static_cast<entry_kind>(header.kind),
+                     {payload, std::size_t{header.payload_bytes}}};
     if (timed) {
         entry.unix_ns = load_le<i64>(payload);
         entry.body = entry.body.subspan(record_stamp_bytes);

@@ -17,13 +17,18 @@ struct run_view {
     index_t first;
     term_t term;
     u32 count = 0;
+    // The core knows it from the append, so that nobody walks the run for other kinds. Nobody else
+    // sets it: whoever joins views by hand would have to keep it right.
+    bool commands_only = false;
 
     bool empty() const noexcept { return count == 0; }
     // Requires: not empty.
     index_t last() const noexcept { return {first.value + count - 1}; }
     index_t end_index() const noexcept { return {first.value + count}; }
     const std::byte* data() const noexcept { return owner->bytes() + offset; }
-    byte_span span() const noexcept { return count == 0 ? byte_span{} : byte_span{data(), bytes}; }
+    byte_span span() const noexcept {
+        return count == 0 ? byte_span{} : byte_span{data(), std::size_t{bytes}};
+    }
 
     class iterator {
     public:
@@ -106,6 +111,7 @@ public:
         RAFTKIT_ASSERT(more.first == view_.end_index());
         view_.bytes += more.bytes;
         view_.count += more.count;
+        view_.commands_only &= more.commands_only;
     }
     // Forgets entries from the back; the bytes stay in the block.
     void narrow(const run_view& kept) noexcept {
@@ -120,6 +126,7 @@ private:
 struct run_check {
     bool sound = false;
     bool has_members = false;  // some entry is a configuration
+    bool commands_only = true;
 };
 
 namespace detail {
@@ -140,10 +147,12 @@ namespace detail {
         if (check_record(bytes) != record_check::good) return seen;
         const entry_view entry = view_record(bytes.data());
         if (entry.at.index.value != index || entry.at.term != term) return seen;
-        if (!is_entry(static_cast<u8>(entry.kind))) return seen;
-        if (entry.kind == entry_kind::membership) {
-            if (!detail::names_members(entry.body)) return seen;
-            seen.has_members = true;
+        if (entry.kind != entry_kind::command) {
+            if (!is_entry(static_cast<u8>(entry.kind))) return seen;
+            const bool members = entry.kind == entry_kind::membership;
+            if (members && !detail::names_members(entry.body)) return seen;
+            seen.has_members |= members;
+            seen.commands_only = false;
         }
         bytes = bytes.subspan(record_bytes(load_le<u32>(bytes.data() + 4)));
     }
@@ -168,13 +177,7 @@ public:
         const u32 stamp = unix_ns != 0 ? record_stamp_bytes : 0;
         const u32 payload = static_cast<u32>(body.size()) + stamp;
         const u32 bytes = record_bytes(payload);
-        if (open_ == nullptr || open_->capacity - used_ < bytes) {
-            block* fresh = pool_->acquire(bytes > block_bytes ? bytes : block_bytes);
-            if (fresh == nullptr) return {};
-            if (open_ != nullptr) release_block(open_);
-            open_ = fresh;
-            used_ = 0;
-        }
+        if ((open_ == nullptr || open_->capacity - used_ < bytes) && !begin_block(bytes)) return {};
         std::byte* start = open_->bytes() + used_;
         if (stamp != 0) store_le(start + record_header_bytes, unix_ns);
         if (!body.empty())
@@ -183,13 +186,32 @@ public:
                     payload);
         const run_view made{open_, used_, bytes, at.index, at.term, 1};
         used_ += bytes;
+        batch_bytes_ += bytes;
         return made;
+    }
+    // What was appended so far leaves as one batch. If another of its size would not fit, the next
+    // one begins a block: torn in two it would be two messages, and followers might sync the first
+    // alone. That leaves at most half of a block unused.
+    void end_batch() noexcept {
+        const u64 bytes = std::exchange(batch_bytes_, 0);
+        if (open_ == nullptr || bytes <= open_->capacity - used_ || bytes > used_) return;
+        release_block(std::exchange(open_, nullptr));
     }
 
 private:
+    [[gnu::noinline]] bool begin_block(u32 bytes) noexcept {
+        block* fresh = pool_->acquire(bytes > block_bytes ? bytes : block_bytes);
+        if (fresh == nullptr) return false;
+        if (open_ != nullptr) release_block(open_);
+        open_ = fresh;
+        used_ = 0;
+        return true;
+    }
+
     block_pool* pool_;
     block* open_ = nullptr;
     u32 used_ = 0;
+    u64 batch_bytes_ = 0;
 };
 
 RAFTKIT_NAMESPACE_END

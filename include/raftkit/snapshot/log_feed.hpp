@@ -47,6 +47,8 @@ template <class Compare>
 error log_feed<Machine>::apply(Machine& machine, const run_view& entries, reply_sink& replies,
                                const Compare& compare) {
     incoming_.enters(entries.term);
+    if (entries.commands_only && !entries.empty())
+        return apply_commands(machine, entries, replies, &failed_);
     index_t from = entries.first;
     for (const entry_view entry : entries) {
         if (!heeds<Compare>(entry.kind)) continue;

@@ -97,3 +97,52 @@ TEST_CASE("a large frame gets room as it arrives, not when it is announced") {
     CHECK(arrived == whole.size());
     CHECK(most <= 2'000);  // in thousandths: twice what came
 }
+
+TEST_CASE("the frames of a turn wait for its end, but not beyond a limit, nor to be copied") {
+    narrow_pair both;
+    block_pool pool;
+    run_builder builder(pool);
+    const std::string text(1000, 'x');
+    const run_view one = builder.append({{1}, {1}}, entry_kind::command, as_bytes(text), 0);
+    const auto send = [&](bool owned) {
+        encoded_frame made;
+        REQUIRE(encode(envelope{{1}, 0, append_request{{1}, {}, {}, {}, 0, one}}, made));
+        if (!owned) made.tail.owner = nullptr;
+        REQUIRE(both.near->send(made, true, 3000));
+        return both.near->queued_bytes();
+    };
+    CHECK(send(false) == 0);
+    CHECK(send(true) > 1000);
+    CHECK(send(true) > 2000);
+    CHECK(send(true) == 0);
+}
+
+TEST_CASE("a frame of the usual size is never torn by the end of a block") {
+    narrow_pair both;
+    block_pool pool;
+    run_builder builder(pool);
+    const std::string text(100'000, 'x');
+    const run_view one = builder.append({{1}, {1}}, entry_kind::command, as_bytes(text), 0);
+    encoded_frame made;
+    REQUIRE(encode(envelope{{1}, 0, append_request{{1}, {}, {}, {}, 0, one}}, made));
+    std::vector<std::byte> whole(made.head.begin(), made.head.begin() + made.head_bytes);
+    whole.insert(whole.end(), made.tail.bytes().begin(), made.tail.bytes().end());
+    std::vector<run> kept;
+    while (kept.size() < 3) {
+        const std::size_t before = kept.size();
+        for (byte_span rest = whole; kept.size() == before;) {
+            if (!rest.empty()) rest = rest.subspan(*send_some(both.far.socket(), {&rest, 1}));
+            if (!both.near->read(1u << 20)) continue;
+            REQUIRE(both.near->take_frames(1u << 20, [&](const wire_frame& frame) {
+                kept.emplace_back(std::get<append_request>(std::get<envelope>(frame).body).entries);
+            }));
+            CHECK(both.near->read_all() == (kept.size() != before));
+        }
+        // The third would begin here, and be copied once its length is known.
+        if (kept.size() == 2) {
+            CHECK(kept[1].view().owner == kept[0].view().owner);
+            (void)both.near->read(1u << 20);
+            CHECK(kept[0].view().owner->refs.load() == 2);
+        }
+    }
+}

@@ -31,6 +31,27 @@ TEST_CASE(
     CHECK(a.states == "2+");
 }
 
+TEST_CASE("frames that wait for the end of a turn take no room from a large one after them") {
+    network net;
+    tcp_options small;
+    small.message_bytes_max = small.command_bytes_max = 256u << 10;
+    small.buffer_bytes_max = 2 * u64{small.body_bytes_max()};
+    tcp_node& a = net.add(who(1), small);
+    tcp_node& b = net.add(who(2), small);
+    net.connect(a, 2, b);
+    REQUIRE(net.until([&] { return a.states == "2+"; }));
+    a.transport.flush();
+    block_pool pool;
+    run_builder builder(pool);
+    for (const std::size_t bytes : {90'000U, 250'000U}) {
+        const std::string text(bytes, 'x');
+        const run_view one = builder.append({{1}, {1}}, entry_kind::command, as_bytes(text), 0);
+        a.transport.send(envelope{{2}, 0, append_request{{1}, {}, {}, {}, 0, one}});
+    }
+    a.transport.flush();
+    CHECK(net.until([&] { return b.mail.size() == 2; }));
+}
+
 // Members of earlier versions take a frame that is larger than their own limit for garbage.
 TEST_CASE("a member that hangs up on large entries is named, and goes on to hear the rest") {
     network net;

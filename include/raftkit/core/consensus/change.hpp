@@ -3,6 +3,7 @@
 // configuration, in force at once; when it commits, the leader appends the one that leaves it. Both
 // sit in the log as full configurations.
 
+#include <raftkit/base/few.hpp>
 #include <raftkit/core/consensus.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -84,9 +85,9 @@ inline bool basic_consensus<Unused>::answers(const progress& peer) const noexcep
 // to take it back.
 template <class Unused>
 inline error basic_consensus<Unused>::stops_cluster(const configuration& joint) noexcept {
-    const bool same_voters = std::all_of(
-        joint.members.begin(), joint.members.end(),
-        [](const member& each) { return votes_incoming(each) == votes_outgoing(each, true); });
+    const bool same_voters = !detail::some_of(joint.members, [](const member& each) {
+        return votes_incoming(each) != votes_outgoing(each, true);
+    });
     if (same_voters) return {};
     u32 voters = 0, answering = 0;
     for (const member& each : joint.members) {
@@ -181,7 +182,7 @@ template <class Unused>
         if (each.id == who_.self || peer(each.id) != nullptr) continue;
         office->peers.emplace_back(each.id, log_.last_index().next());
     }
-    unnamed_learners_ = std::any_of(now.members.begin(), now.members.end(), [](const member& each) {
+    unnamed_learners_ = detail::some_of(now.members, [](const member& each) {
         return each.role == member_role::learner && each.incarnation == 0;
     });
     office->leaving = false;

@@ -1,6 +1,7 @@
 #pragma once
 // Time, campaigns, roles and joining (Raft §5.2, §5.4.1; thesis §4.2.3, §9.6).
 
+#include <raftkit/base/few.hpp>
 #include <raftkit/core/consensus.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -13,8 +14,8 @@ inline constexpr node_id vote_blocked{~u64{0}};
 
 // It has nobody to wait for, and leads as soon as it has started.
 inline bool is_only_voter(const configuration& members, node_id who) noexcept {
-    return std::all_of(members.members.begin(), members.members.end(), [&](const member& each) {
-        return members.votes(each.id) == (each.id == who);
+    return !detail::some_of(members.members, [&](const member& each) {
+        return members.votes(each.id) != (each.id == who);
     });
 }
 

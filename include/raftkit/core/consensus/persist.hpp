@@ -27,6 +27,8 @@ template <class Unused>
     filled.append.clear();
     while (persist_cursor_.index <= last) {
         add_view(filled.append, log_.tail().take(persist_cursor_, last, {}));
+        // A storage may join runs, and knows nothing of this.
+        filled.append.back().commands_only = false;
     }
     batch.append = filled.append;
     batch.id = stable_.issue(last);

@@ -197,7 +197,7 @@ inline void basic_consensus<Unused>::on(node_id from, const append_request& requ
 // them.
 template <class Unused>
 inline void basic_consensus<Unused>::take_entries(const append_request& request) noexcept {
-    const run_view& entries = request.entries;
+    run_view entries = request.entries;
     const log_id previous = request.previous;
     bool has_members = false;
     if (!entries.empty()) {
@@ -209,8 +209,9 @@ inline void basic_consensus<Unused>::take_entries(const append_request& request)
             check_run(entries.span(), entries.first, entries.term, entries.count);
         if (!found.sound) return reject();
         has_members = found.has_members;
+        entries.commands_only = found.commands_only;  // whatever its sender says
     }
-    if (previous.index < log_.base().index) return take_above_base(request, has_members);
+    if (previous.index < log_.base().index) return take_above_base(request, entries, has_members);
     if (log_.term_at(previous.index) != previous.term || previous.index > log_.last_index())
         return refuse_append(previous.index, previous.term);
     take_sound(entries, previous.index, request.commit, has_members);
@@ -219,8 +220,7 @@ inline void basic_consensus<Unused>::take_entries(const append_request& request)
 // What lies at or below the base is committed and equal (known bug 56): only the part above counts.
 template <class Unused>
 [[gnu::noinline]] inline void basic_consensus<Unused>::take_above_base(
-    const append_request& request, bool has_members) noexcept {
-    const run_view& entries = request.entries;
+    const append_request& request, const run_view& entries, bool has_members) noexcept {
     const index_t base = log_.base().index;
     if (entries.empty() || entries.last() <= base) {
         const index_t last = entries.empty() ? request.previous.index : entries.last();

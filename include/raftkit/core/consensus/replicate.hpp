@@ -27,8 +27,9 @@ inline result<void> basic_consensus<Unused>::may_propose(u64 bytes) const noexce
 }
 
 template <class Unused>
-inline result<log_id> basic_consensus<Unused>::propose(entry_kind kind, byte_span command,
-                                                       i64 unix_ns) noexcept {
+[[gnu::flatten]] inline result<log_id> basic_consensus<Unused>::propose(entry_kind kind,
+                                                                        byte_span command,
+                                                                        i64 unix_ns) noexcept {
     if (result<void> may = may_propose(command.size()); !may) return may.why();
     if (uncommitted_bytes_ + command.size() > options_.uncommitted_bytes_max) {
         return error{errc::busy, 0, "core.propose: uncommitted_bytes_max"};
@@ -70,7 +71,8 @@ inline result<log_id> basic_consensus<Unused>::propose(entry_kind kind, buffer c
 }
 
 template <class Unused>
-inline void basic_consensus<Unused>::append_own(entry_kind, const run_view& made) noexcept {
+inline void basic_consensus<Unused>::append_own(entry_kind kind, run_view made) noexcept {
+    made.commands_only = kind == entry_kind::command;
     log_.append(made);
     uncommitted_bytes_ += made.bytes;
     touch();
@@ -105,6 +107,7 @@ template <class Unused>
     leader_state* office = leading();
     if (office == nullptr) return;
     if (unnamed_learners_) name_learners();
+    builder_.end_batch();
     const bool round_begins =
         office->reads.wants_round() || (office->heartbeat_due && options_.lease_reads);
     if (round_begins) office->reads.begin_round(now_);

@@ -1,6 +1,7 @@
 #pragma once
 // Construction, the effects' mechanics and status: what every other body uses.
 
+#include <raftkit/base/few.hpp>
 #include <raftkit/core/consensus.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -171,8 +172,8 @@ void basic_consensus<Unused>::send_held(node_id to, const stamp& needs, const Bo
 // outdates, and only else another's, so that nobody displaces what is meant for others.
 template <class Unused>
 inline void basic_consensus<Unused>::make_room_to_hold(node_id to) noexcept {
-    auto oldest = std::find_if(held_.begin(), held_.end(),
-                               [to](const held_message& each) { return each.mail.peer == to; });
+    auto oldest =
+        detail::first_where(held_, [to](const held_message& each) { return each.mail.peer == to; });
     held_.erase(oldest != held_.end() ? oldest : held_.begin());
 }
 

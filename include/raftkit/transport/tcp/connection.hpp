@@ -56,6 +56,7 @@ public:
     bool is_open() const noexcept { return phase == connection_phase::open; }
     const tcp_socket& socket() const noexcept { return socket_; }
     u64 queued_bytes() const noexcept { return queued_bytes_; }
+    bool is_stuck() const noexcept { return stuck_; }  // the socket took less than it was given
     u64 input_room() const noexcept { return input_ == nullptr ? 0 : input_->capacity; }
 
     result<void> watch() noexcept {
@@ -76,13 +77,16 @@ public:
         parsed_ = filled_ = 0;
     }
 
-    // Queues the frame if `may_wait`, else writes what is queued and it with one call. What the
-    // socket does not take is kept. Requires: not closed.
-    result<void> send(encoded_frame& made, bool may_wait) noexcept {
+    // Queues the frame if `may_wait`, so that a turn's frames go out in one call; else writes what
+    // is queued and it. What the socket does not take is kept. Requires: not closed.
+    result<void> send(encoded_frame& made, bool may_wait, u64 gathered_max = block_bytes) noexcept {
         if (!queue_.empty() && stuck_) return push(made, 0), result<void>();
-        if (may_wait && made.tail.size == 0) return push(made, 0), result<void>();
+        // Bytes that nobody owns would have to be copied to wait.
+        const bool lasts = made.tail.size == 0 || made.tail.owner != nullptr;
+        if (may_wait && lasts && queued_bytes_ + made.size() <= gathered_max)
+            return push(made, 0), result<void>();
         if (!queue_.empty()) {
-            push(made, 0);  // small ones first, then this, in one call
+            push(made, 0);
             return flush();
         }
         const std::array<byte_span, 2> pieces{made.head_span(), made.tail.bytes()};
@@ -120,6 +124,8 @@ public:
         if (taken) filled_ += static_cast<u32>(*taken);
         return taken;
     }
+    // The last read had room for more than it got, and ended with a frame: the socket is empty.
+    bool read_all() const noexcept { return parsed_ == filled_ && filled_ < input_room(); }
     // Gives every whole frame to `take(wire_frame&)`, as long as it leaves the connection open. An
     // error: close it.
     template <class Take>
@@ -133,6 +139,7 @@ public:
             auto decoded = decode_frame(*head, *input_, parsed_, peer, incarnation);
             if (!decoded) return decoded.why();
             parsed_ += head->frame_bytes();
+            usual_frame_ = std::max(head->frame_bytes(), usual_frame_ - usual_frame_ / 16);
             take(*decoded);
         }
         return {};
@@ -260,7 +267,9 @@ private:
     }
     bool fits(u32 needed) const noexcept {
         const u32 free = input_->capacity - filled_;
-        if (parsed_ == filled_) return free >= std::min(worth_reading_bytes, input_->capacity);
+        // A frame that met the end of the block would be read in two calls, and copied.
+        const u32 worth = std::max(worth_reading_bytes, std::min(usual_frame_, block_bytes));
+        if (parsed_ == filled_) return free >= std::min(worth, input_->capacity);
         return needed <= input_->capacity - parsed_ && free > 0;
     }
 
@@ -274,6 +283,7 @@ private:
     u64 queued_bytes_ = 0;
     block* input_ = nullptr;
     u32 parsed_ = 0, filled_ = 0;
+    u32 usual_frame_ = 0;  // the largest of late
 };
 
 RAFTKIT_NAMESPACE_END

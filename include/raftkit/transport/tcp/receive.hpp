@@ -41,7 +41,7 @@ void tcp_state::read_from(tcp_connection& from, Sink& sink) noexcept {
             from.take_frames(body_max, [&](wire_frame& frame) { take_frame(from, frame, sink); });
         reading_ = nullptr;
         if (!sound) return end_for_garbage(from);
-        if (from.is_closed() || *taken >= left || *taken < block_bytes / 2) return;
+        if (from.is_closed() || *taken >= left || from.read_all()) return;
         left -= *taken;
     }
 }
