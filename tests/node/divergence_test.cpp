@@ -246,7 +246,7 @@ struct script_parts {
     bool closing = false;
     instant now{seconds(1).ns};
     std::vector<divergence_found> told;
-    void tell(const divergence_found& what) { told.push_back(what); }
+    void notify(const divergence_found& what) { told.push_back(what); }
 };
 struct comparison {
     comparison() {

@@ -77,6 +77,30 @@ TEST_CASE(
     CHECK(c.run_until([&] { return c.values(full).size() == 200; }));
 }
 
+TEST_CASE("a batch asks the log for room a few times, and still takes exactly what fits") {
+    for (const u32 fitting : {17U, 100U, 499U, 5000U}) {
+        cluster c(1);
+        c.start_all();
+        const u64 leader = c.elect();
+        std::vector<std::unique_ptr<set_command>> wishes;
+        for (u32 i = 0; i < 500; ++i) {
+            wishes.push_back(std::make_unique<set_command>(i, i));
+            c.at(leader).up->propose(*wishes.back());
+        }
+        wishes[10]->deadline = c.now;  // what is a proposal's own is still judged
+        plain_disk& disk = c.at(leader).disk;
+        disk.room = fitting * record_bytes(static_cast<u32>(wishes[0]->command.size()));
+        disk.room_questions = 0;
+        c.poll();
+        if (fitting == 5000) CHECK(disk.room_questions < 20);
+        c.run(milliseconds(10));
+        u32 taken = 0;
+        for (const auto& wish : wishes) taken += wish->ok();
+        CHECK(taken == std::min(fitting, 499U));
+        CHECK(wishes[10]->how.detail == u64(errc::timed_out));
+    }
+}
+
 TEST_CASE("what one turn takes for the log has to fit together") {
     // each of them alone would
     cluster c(1);

@@ -299,8 +299,11 @@ void applier<Machine>::apply(const item& next) noexcept {
         }
     }
     if (!next.with_operations) return;
+    // A finish adds to the staged queue alone, so this list stays where it is.
+    operation* const* const all = taken_.operations.data() + taken_.next_operation;
+    taken_.next_operation += entries.count;
     for (u32 offset = 0; offset < entries.count; ++offset) {
-        operation* who = taken_.operations[taken_.next_operation++];
+        operation* who = all[offset];
         if (who == nullptr) continue;
         const index_t at{entries.first.value + offset};
         if (failed_) {

@@ -4,6 +4,7 @@
 //   advance(node)        in every round of a poll: begins what is due
 //   deadline()           when it wants to be advanced at the latest
 //   stepped(job, node)   a job of an executor has ended; false: it is somebody else's
+//   owns(id), loaded(..) if it reads the log: whether a load is its own, and the answer to one
 //   close(until)         nothing new begins; what may still be done is, until then
 //   idle()               no job is with an executor
 //
@@ -26,25 +27,37 @@ public:
 
     template <class Node>
     void advance(Node& node) {
-        each([&](auto& activity) { activity.advance(node); });
+        each(*this, [&](auto& activity) { activity.advance(node); });
     }
     instant deadline() const noexcept {
         instant next = never;
-        each([&](const auto& activity) { next = earliest(next, activity.deadline()); });
+        each(*this, [&](const auto& activity) { next = earliest(next, activity.deadline()); });
         return next;
     }
     template <class Node>
     bool stepped(const operation* job, Node& node) {
         bool found = false;
-        each([&](auto& activity) { found = found || activity.stepped(job, node); });
+        each(*this, [&](auto& activity) { found = found || activity.stepped(job, node); });
+        return found;
+    }
+    // False: the load is the core's.
+    bool loaded(raftkit::loaded& read) noexcept {
+        bool found = false;
+        each(*this, [&](auto& activity) {
+            if constexpr (requires { activity.owns(read.id); }) {
+                if (found || !activity.owns(read.id)) return;
+                found = true;
+                activity.loaded(read);
+            }
+        });
         return found;
     }
     void close(instant until) noexcept {
-        each([until](auto& activity) { activity.close(until); });
+        each(*this, [until](auto& activity) { activity.close(until); });
     }
     bool idle() const noexcept {
         bool all = true;
-        each([&](const auto& activity) { all = all && activity.idle(); });
+        each(*this, [&](const auto& activity) { all = all && activity.idle(); });
         return all;
     }
 
@@ -54,13 +67,9 @@ public:
     state_replacer<Parts> replacement;
 
 private:
-    template <class Do>
-    void each(Do&& what) {
-        what(log_scrub), what(states), what(archive), what(replacement);
-    }
-    template <class Do>
-    void each(Do&& what) const {
-        what(log_scrub), what(states), what(archive), what(replacement);
+    template <class Self, class Do>
+    static void each(Self& self, Do&& what) {
+        what(self.log_scrub), what(self.states), what(self.archive), what(self.replacement);
     }
 };
 

@@ -21,13 +21,13 @@ public:
         return parts_.policies.corruption.decide(seen) == damage_verdict::repair;
     }
     void repaired(const damage& seen) {
-        parts_.tell(damage_found{seen, damage_verdict::repair});
+        parts_.notify(damage_found{seen, damage_verdict::repair});
         found_ = seen;
     }
     // The node does not start, or ends; its log is as it was found. `remedy`: what helps, if not a
     // better disk; null: a person has to see what was found.
     error refuse(const damage& seen, const char* remedy) {
-        parts_.tell(damage_found{seen, damage_verdict::refuse});
+        parts_.notify(damage_found{seen, damage_verdict::refuse});
         found_ = seen;
         return about_numbered({errc::corrupt, 0, remedy != nullptr ? remedy : seen.where,
                                seen.offset != 0 ? seen.offset : seen.first.value},

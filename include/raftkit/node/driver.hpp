@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/owned.hpp>
 #include <raftkit/node/background.hpp>
 #include <raftkit/node/other_members.hpp>
 #include <raftkit/node/parts.hpp>
@@ -69,10 +70,10 @@ public:
     }
 
     // driver/requests.hpp
-    void begin(operation& asked) noexcept;
-    void propose(byte_span command, operation& asked) noexcept;
+    void begin(operation& request) noexcept;
+    void propose(byte_span command, operation& request) noexcept;
     template <class Reader>
-    void replace_state(Reader& snapshot, operation& asked) noexcept;
+    void replace_state(Reader& snapshot, operation& request) noexcept;
     result<void> reconfigure(const node_options& next) noexcept;
 
     // For the activities in background.hpp.
@@ -96,7 +97,7 @@ private:
     template <class Reader>
     result<bool> begin_with(Reader& snapshot);
     template <class Reader>
-    error import(Reader& snapshot);
+    [[gnu::cold]] error import(Reader& snapshot);
     void begin_behind_import(detail::on_disk& found);
     void begin_anew();
 
@@ -157,14 +158,17 @@ private:
     // requests
     bool take_submissions() noexcept;
     bool knows_leader() const noexcept;
-    bool holds(const operation& asked) const noexcept;
-    void take_nudge() noexcept;
-    error refuses(const operation& asked, u64 bytes) const noexcept;
-    void refuse(operation& asked, error why, u64 bytes) noexcept;
-    void appended(operation& asked, const result<log_id>& where) noexcept;
-    void propose_large(proposal& asked) noexcept;
+    bool holds(const operation& request) const noexcept;
+    void take_changes() noexcept;
+    error refuses(const operation& request, u64 bytes) const noexcept;
+    void refuse(operation& request, error why, u64 bytes) noexcept;
+    void appended(operation& request, const result<log_id>& where) noexcept;
+    bool admits(const operation& proposal, u64 bytes) const noexcept;
+    error judge_proposal(const operation& proposal, u64 bytes) noexcept;
+    void not_appended(operation& request, error why) noexcept;
+    void propose_large(proposal& request) noexcept;
     void flush_reads(bool turn_begins) noexcept;
-    void read_stale(operation& asked) noexcept;
+    void read_stale(operation& request) noexcept;
     i64 stamp() const noexcept;
     node_id leader() const noexcept {
         return parts_.core ? parts_.core->status().leader : node_id{};
@@ -177,41 +181,41 @@ private:
         void operator()(peer_state seen) noexcept { to->on(seen); }
         // A transport may tell whom it does not talk to, and who of the two does not want to.
         template <class Refusal>
-            requires requires(const Refusal& told) {
-                { told.peer } -> std::convertible_to<node_id>;
-                { told.by_peer } -> std::convertible_to<bool>;
+            requires requires(const Refusal& seen) {
+                { seen.peer } -> std::convertible_to<node_id>;
+                { seen.by_peer } -> std::convertible_to<bool>;
             }
-        void operator()(const Refusal& told) noexcept {
-            if constexpr (requires { u64(told.cluster); }) {
-                if (told.cluster != 0) {
-                    to->others_.see(told.peer, told.cluster, to->parts_.self.cluster,
+        void operator()(const Refusal& seen) noexcept {
+            if constexpr (requires { u64(seen.cluster); }) {
+                if (seen.cluster != 0) {
+                    to->others_.see(seen.peer, seen.cluster, to->parts_.self.cluster,
                                     to->parts_.options, to->begins_from_);
                 }
             }
-            if constexpr (requires { error(told.why); }) {
-                if (told.why) return to->parts_.tell(rejected{told.peer, told.why});
+            if constexpr (requires { error(seen.why); }) {
+                if (seen.why) return to->parts_.notify(rejected{seen.peer, seen.why});
             }
-            if constexpr (requires { told.garbage(); }) {
-                if (told.garbage()) {
-                    return to->parts_.tell(rejected{
-                        told.peer, {errc::corrupt, 0, "transport: damaged, connection closed"}});
+            if constexpr (requires { seen.garbage(); }) {
+                if (seen.garbage()) {
+                    return to->parts_.notify(rejected{
+                        seen.peer, {errc::corrupt, 0, "transport: damaged, connection closed"}});
                 }
             }
-            to->parts_.tell(
-                rejected{told.peer,
+            to->parts_.notify(
+                rejected{seen.peer,
                          {errc::foreign, 0,
-                          told.by_peer ? "transport: the peer refuses this node"
+                          seen.by_peer ? "transport: the peer refuses this node"
                                        : "transport: the peer is another than it was"}});
         }
         // And whom it can't reach.
         template <class Unreached>
-            requires requires(const Unreached& told) {
-                { told.peer } -> std::convertible_to<node_id>;
-                { told.why } -> std::convertible_to<error>;
-                requires !requires { told.by_peer; };
+            requires requires(const Unreached& seen) {
+                { seen.peer } -> std::convertible_to<node_id>;
+                { seen.why } -> std::convertible_to<error>;
+                requires !requires { seen.by_peer; };
             }
-        void operator()(const Unreached& told) noexcept {
-            to->parts_.tell(peer_changed{told.peer, false, told.why});
+        void operator()(const Unreached& seen) noexcept {
+            to->parts_.notify(peer_changed{seen.peer, false, seen.why});
         }
     };
     // The step of the machine queue as a job, for an executor of another thread.
@@ -226,7 +230,7 @@ private:
     requests requests_;
     suspension::watch sleeps_;
     using snapshots_type = detail::snapshots_of<Parts>;
-    std::unique_ptr<snapshots_type> snapshots_;  // made when the identity is known
+    detail::owned<snapshots_type> snapshots_;  // made when the identity is known
     detail::background<Parts> background_{parts_};
     detail::unwell_leader<Parts> unwell_leader_{parts_};
     detail::damage_verdicts<Parts> damage_{parts_};
@@ -262,6 +266,8 @@ private:
     instant storage_tick_at_{};   // a storage that prepares between turns
     std::vector<node_id> known_;  // peers that the transport takes from one directory alone
     u64 taken_bytes_ = 0;         // of entries since the last batch for the log
+    // So many bytes, taken_bytes_ among them, are known to fit into the log: asked once a batch.
+    u64 room_known_ = 0;
     index_t committed_reported_;
     ticket persisted_reported_;
     u64 rejected_reported_ = 0, prepare_failures_reported_ = 0;

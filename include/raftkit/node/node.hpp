@@ -217,7 +217,7 @@ void RAFTKIT_NODE::run(operation& job) noexcept { submit(job, operation::kind::j
 RAFTKIT_NODE_MEMBER
 void RAFTKIT_NODE::cancel(operation& asked) noexcept {
     asked.cancel_asked.store(true, std::memory_order_relaxed);
-    made_of_.nudge();
+    made_of_.wake();
 }
 
 RAFTKIT_NODE_MEMBER

@@ -46,14 +46,14 @@ struct node_parts {
     }
     // When the throttle lets bulk work go on that has just moved so many bytes.
     instant admitted(bulk_use use, u64 bytes) noexcept {
-        const u32 asked = static_cast<u32>(std::min<u64>(bytes, 1u << 30));
-        return policies.throttle.admit({use, asked, log_busy()}, now);
+        const u32 bounded = static_cast<u32>(std::min<u64>(bytes, 1u << 30));
+        return policies.throttle.admit({use, bounded, log_busy()}, now);
     }
     static constexpr bool tells_throttle =
         log_watching_throttle<bare<decltype((std::declval<Policies&>().throttle))>>;
     bool log_busy() const noexcept { return now - appended_at < milliseconds(50); }
     template <class Event>
-    void tell(const Event& what) noexcept {
+    void notify(const Event& what) noexcept {
         raftkit::tell(policies.observer, what);
     }
 

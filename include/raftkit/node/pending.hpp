@@ -38,7 +38,7 @@ public:
 
     void add(log_id at, operation& asked) {
         RAFTKIT_ASSERT(bool(at.index) && bool(at.term));
-        make_room(at.index);
+        if (ring_.empty() || ring_.end() != at.index.value) make_room(at.index);
         ring_.push_back({at.term, &asked});
         ++count_;
         deadline_ = earliest(deadline_, asked.deadline);
@@ -97,7 +97,7 @@ private:
 };
 
 // Ensures: the next push_back of ring_ is at `index`.
-inline void pending::make_room(index_t index) {
+[[gnu::noinline]] inline void pending::make_room(index_t index) {
     if (ring_.empty()) return ring_.restart(index.value);
     const bool continues = index.value >= ring_.end() && index.value - ring_.end() <= gap_max;
     if (!continues) {

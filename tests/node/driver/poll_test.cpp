@@ -246,3 +246,19 @@ TEST_CASE("a follower waits for its disk before it applies: its leader waits for
     CHECK_FALSE(applied);
     CHECK(c.values(follower).contains(1));  // in the same turn, afterwards
 }
+
+TEST_CASE("a follower answers its leader before it applies what the same message commits") {
+    cluster c(3, [](node_options& each) { each.first_start = start_rule::trusted; });
+    c.start_all();
+    const u64 leader = c.elect(), follower = leader % 3 + 1;
+    REQUIRE(c.set(1, 1).code == errc::ok);
+    c.run(milliseconds(50));
+    set_command first(2, 2), second(3, 3);
+    c.node(leader).propose(first);
+    REQUIRE(c.run_until([&] { return first.done(); }));
+    const witness& heard = c.at(follower).heard;
+    const u64 sent = heard.sent, applied = heard.applied_batches;
+    c.node(leader).propose(second);
+    REQUIRE(c.run_until([&] { return heard.applied_batches > applied; }));
+    CHECK(heard.sent_before_apply == sent + 1);
+}

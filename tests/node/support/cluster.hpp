@@ -33,8 +33,9 @@ struct witness {
     u64 applied_batches = 0, published = 0, restored = 0, shipped = 0, failed = 0, damaged = 0;
     u64 begun = 0, large = 0, prepare_failures = 0;
     snapshot_failed last_failed;
-    u64 busy = 0;                         // answers to offers: later
-    u64 sent = 0;                         // messages
+    u64 busy = 0;  // answers to offers: later
+    u64 sent = 0;  // messages
+    u64 sent_before_apply = 0;
     u64 pieces = 0;                       // of snapshots, that left
     index_t compacted_to, offered_first;  // the latter: of the last offer that left
     std::vector<snapshot_progress> progress;
@@ -50,7 +51,10 @@ struct listener {
     void on(const role_changed& what) noexcept { to->roles.push_back(what); }
     void on(const phase_changed& what) noexcept { to->phases.push_back(what.to); }
     void on(const committed& what) noexcept { to->commits.push_back(what.upto); }
-    void on(const apply_batch&) noexcept { ++to->applied_batches; }
+    void on(const apply_batch&) noexcept {
+        ++to->applied_batches;
+        to->sent_before_apply = to->sent;
+    }
     void on(const snapshot_published& what) noexcept {
         ++to->published;
         to->large += what.large ? 1 : 0;

@@ -31,7 +31,7 @@ struct plain_disk {
     std::function<void()> at_sync;
     error broken;
     std::vector<ticket> waiting;
-    u64 persists = 0, resets = 0, loads = 0;
+    u64 persists = 0, resets = 0, loads = 0, room_questions = 0;
     u32 batches_max = 0;  // as it was told
 };
 
@@ -104,6 +104,7 @@ public:
     bool flush_waits() const noexcept { return unsynced_; }
     void batches_max(u32 count) noexcept { disk_->batches_max = count; }
     bool ready_for(u64 bytes) const noexcept {
+        ++disk_->room_questions;
         return !disk_->full && bytes <= disk_->room && disk_->entries.size() < disk_->entries_max;
     }
     u64 prepare_failures() const noexcept { return disk_->full ? 3 : 0; }

@@ -282,7 +282,7 @@ void log_archiver<Parts>::failed(error why) noexcept {
     next_ = step::open;
     copying_ = false;
     resume_at_ = parts_.now + std::max(numbers().every, retry_after_min);
-    if (why.code != errc::cancelled) parts_.tell(log_archived{*parts_.archived, 0, why});
+    if (why.code != errc::cancelled) parts_.notify(log_archived{*parts_.archived, 0, why});
     if (closing()) stop();
 }
 
@@ -315,7 +315,7 @@ bool log_archiver<Parts>::stepped() noexcept {
             bytes_after_state_ += job_->piece_bytes;
             next_ = from_ <= goal_ ? step::load : step::rest;
             rest_until_ = parts_.now + numbers().every;
-            parts_.tell(log_archived{job_->reached, job_->piece_bytes, {}});
+            parts_.notify(log_archived{job_->reached, job_->piece_bytes, {}});
             break;
         case command::copy:
             copying_ = !job_->done;

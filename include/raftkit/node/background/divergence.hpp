@@ -123,7 +123,7 @@ void divergence<Parts>::met(const std::vector<state_digest>& entries) noexcept {
             if (mine.at != each.at || mine.value == each.value) continue;
             ++found_;
             found_at_ = each.at;
-            parts_.tell(divergence_found{each.at, mine.value, each.value, each.by});
+            parts_.notify(divergence_found{each.at, mine.value, each.value, each.by});
         }
     }
 }

@@ -50,7 +50,7 @@ public:
         job_.running = false;
         resume_at_ = parts_.admitted(bulk_use::scrub, job_.bytes);
         // A failing disk is reported, and looked at again in the next cycle.
-        if (job_.status) parts_.tell(snapshot_failed{bulk_use::scrub, {}, job_.status});
+        if (job_.status) parts_.notify(snapshot_failed{bulk_use::scrub, {}, job_.status});
         if (job_.done) {
             job_.reader.reset();
             schedule_.cycle_ended(parts_.now);

@@ -34,7 +34,7 @@ public:
     result<bool> begin_with(const std::string& directory);  // of a snapshot
     result<bool> bootstrap_from(reader_stand_in& snapshot);
     result<bool> bootstrap_if_new(result<reader_stand_in> (*opens)(void* with), void* with);
-    void replace_state(reader_stand_in snapshot, operation& asked) noexcept;
+    void replace_state(reader_stand_in snapshot, operation& request) noexcept;
 
     result<void> open();
     instant poll(instant now) noexcept;
@@ -42,9 +42,9 @@ public:
     void close(instant deadline) noexcept;
     bool closed() const noexcept;
 
-    void submit(operation& asked) noexcept;
-    void nudge() noexcept;
-    void propose(byte_span command, operation& asked) noexcept;
+    void submit(operation& request) noexcept;
+    void wake() noexcept;
+    void propose(byte_span command, operation& request) noexcept;
     result<void> reconfigure(const node_options& next) noexcept;
     node_status status() const noexcept;
     void publish_status() noexcept;
@@ -104,8 +104,8 @@ public:
             &opens);
     }
     template <class Reader>
-    void replace_state(Reader& snapshot, operation& asked) noexcept {
-        part_.replace_state(lend(snapshot), asked);
+    void replace_state(Reader& snapshot, operation& request) noexcept {
+        part_.replace_state(lend(snapshot), request);
     }
 
     result<void> open() { return part_.open(); }
@@ -114,9 +114,11 @@ public:
     void close(instant deadline) noexcept { part_.close(deadline); }
     bool closed() const noexcept { return part_.closed(); }
 
-    void submit(operation& asked) noexcept { part_.submit(asked); }
-    void nudge() noexcept { part_.nudge(); }
-    void propose(byte_span command, operation& asked) noexcept { part_.propose(command, asked); }
+    void submit(operation& request) noexcept { part_.submit(request); }
+    void wake() noexcept { part_.wake(); }
+    void propose(byte_span command, operation& request) noexcept {
+        part_.propose(command, request);
+    }
     result<void> reconfigure(const node_options& next) noexcept { return part_.reconfigure(next); }
     node_status status() const noexcept { return part_.status(); }
     void publish_status() noexcept { part_.publish_status(); }

@@ -70,7 +70,7 @@ struct policy_calls {
     bool applies_in_poll, keeps_for_ever;
     u32 heard;  // a bit for each event
     // Null: there is no such member.
-    void (*tell)(void*, u32 place, const void* event) noexcept;
+    void (*notify)(void*, u32 place, const void* event) noexcept;
     instant (*trigger_wakes)(const void*, const growth&) noexcept;
     instant (*compaction_wakes)(const void*, const log_shape&) noexcept;
     void (*log_synced)(void*, duration took, instant now) noexcept;
@@ -113,14 +113,14 @@ struct compaction_stand_in : policy_stand_in {
 };
 struct retention_stand_in : policy_stand_in {
     using policy_stand_in::policy_stand_in;
-    bool keeps(const kept_snapshot& asked, instant now) const noexcept {
-        return calls_->keeps(policies_, asked, now);
+    bool keeps(const kept_snapshot& kept, instant now) const noexcept {
+        return calls_->keeps(policies_, kept, now);
     }
 };
 struct throttle_stand_in : policy_stand_in {
     using policy_stand_in::policy_stand_in;
-    instant admit(const bulk_request& asked, instant now) noexcept {
-        return calls_->admit(policies_, asked, now);
+    instant admit(const bulk_request& request, instant now) noexcept {
+        return calls_->admit(policies_, request, now);
     }
     void log_synced(duration took, instant now) noexcept {
         if (calls_->log_synced) calls_->log_synced(policies_, took, now);
@@ -158,7 +158,7 @@ struct observer_stand_in : policy_stand_in {
     }
     template <class Event>
     void on(const Event& what) noexcept {
-        if (is_heard<Event>()) calls_->tell(policies_, event_place<Event>, &what);
+        if (is_heard<Event>()) calls_->notify(policies_, event_place<Event>, &what);
     }
 };
 
@@ -279,11 +279,11 @@ constexpr policy_calls policy_table<Policies>::made() noexcept {
     calls.keep_from = [](void* self, const log_shape& log) noexcept {
         return of(self).compaction.keep_from(log);
     };
-    calls.keeps = [](const void* self, const kept_snapshot& asked, instant now) noexcept {
-        return of(self).retention.keeps(asked, now);
+    calls.keeps = [](const void* self, const kept_snapshot& kept, instant now) noexcept {
+        return of(self).retention.keeps(kept, now);
     };
-    calls.admit = [](void* self, const bulk_request& asked, instant now) noexcept {
-        return of(self).throttle.admit(asked, now);
+    calls.admit = [](void* self, const bulk_request& request, instant now) noexcept {
+        return of(self).throttle.admit(request, now);
     };
     calls.clash = [](const void* self, const install_clash& clash) noexcept {
         return of(self).conflict.decide(clash);
@@ -319,7 +319,7 @@ constexpr void policy_table<Policies>::add_refinements(policy_calls& calls) noex
     }
     calls.heard = heard_by<observer>(observed_events{});
     if constexpr (heard_by<observer>(observed_events{}) != 0) {
-        calls.tell = [](void* self, u32 place, const void* what) noexcept {
+        calls.notify = [](void* self, u32 place, const void* what) noexcept {
             tell_one(observed_events{}, of(self).observer, place, what);
         };
     }

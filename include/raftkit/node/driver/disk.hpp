@@ -28,7 +28,7 @@ void driver<Parts>::do_disk(effects& what) noexcept {
     }
     if ((what.has & effects::rarely) && what.rare.compact) {
         parts_.storage.compact(*what.rare.compact);
-        parts_.tell(compacted{what.rare.compact->at.index.next()});
+        parts_.notify(compacted{what.rare.compact->at.index.next()});
     }
     constexpr u32 for_disk = effects::persisting | effects::loading | effects::rarely;
     if ((what.has & for_disk) == 0) return;
@@ -65,7 +65,7 @@ void driver<Parts>::flush_disk() noexcept {
     }
 }
 
-// A log tells what room it has behind all that it was given. What was taken since needs some of it:
+// A log reports the room that is left by all that it was given. What was taken since needs some:
 // else many entries of one turn would pass where there is room for one, and the log would fail.
 template <class Parts>
 bool driver<Parts>::has_room_for(u64 bytes) const noexcept {
@@ -108,7 +108,7 @@ void driver<Parts>::make_way() noexcept {
 template <class Parts>
 void driver<Parts>::on(persisted& done) noexcept {
     if (done.log_bytes != 0) parts_.log_bytes = done.log_bytes;
-    parts_.tell(
+    parts_.notify(
         log_persisted{done.upto, done.log_bytes, done.write, done.sync, done.status, done.compact});
     if constexpr (Parts::tells_throttle) {
         const duration took = done.write + done.sync;
@@ -129,14 +129,11 @@ void driver<Parts>::on(persisted& done) noexcept {
 
 template <class Parts>
 void driver<Parts>::on(loaded& read) noexcept {
-    if (background_.archive.owns(read.id)) {
-        background_.archive.loaded(read);
-    } else if (parts_.core) {
+    if (!background_.loaded(read) && parts_.core)
         parts_.core->loaded(read.id, read.status, read.entries);
-    }
     read.entries.clear();
     if (read.status.code == errc::corrupt) background_.log_scrub.at_once();
-    // Its own log can't be read on: the core has stopped, and its node must not stay behind.
+    // Its own log can't be read on: the core has stopped, and its node must stop with it.
     if (read.status && parts_.core && parts_.core->status().stopped) fail(read.status);
 }
 

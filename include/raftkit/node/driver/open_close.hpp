@@ -6,6 +6,8 @@
 //   close(): hand over, last snapshot -> operations end -> queue drained -> storage and transport
 //            closed -> stopped
 
+#include <raftkit/base/few.hpp>
+#include <raftkit/base/owned.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/node/driver.hpp>
 
@@ -27,7 +29,7 @@ result<void> driver<Parts>::open() {
     recovered_ = std::move(*plan);
 
     if (result<void> bound = bind_executors(); !bound) return bound.why();
-    snapshots_ = std::make_unique<snapshots_type>(parts_);
+    snapshots_ = detail::make_owned<snapshots_type>(parts_);
     background_.archive.open();
     listing_ = std::move(found.listing);  // handed on at the first poll, which says what time it is
     parts_.announce_frames();
@@ -79,8 +81,7 @@ void driver<Parts>::know(const peer_book& book, const configuration& now) noexce
             bound.push_back(each.id);
         }
         for (const node_id before : known_) {
-            if (std::find(bound.begin(), bound.end(), before) == bound.end())
-                parts_.transport.know(before, 0);
+            if (!detail::is_among(before, bound)) parts_.transport.know(before, 0);
         }
         known_ = std::move(bound);
     }
@@ -173,7 +174,7 @@ void driver<Parts>::stop_core(error why) noexcept {
     if (!parts_.core || parts_.core->status().stopped) return;
     const bool led = parts_.core->leads();
     parts_.core->stop(why);
-    if (led) parts_.tell(role_changed{role_kind::follower, parts_.core->status().term, {}});
+    if (led) parts_.notify(role_changed{role_kind::follower, parts_.core->status().term, {}});
 }
 
 // A witness leads when it alone is left with the last entries: until a majority has them, which its
@@ -253,7 +254,7 @@ void driver<Parts>::finish_close() noexcept {
     parts_.queue.end_reads({errc::stopped, 0, "node: closed"});
     shut_down();
     enter(node_phase::stopped);
-    parts_.tell(raftkit::stopped{fatal_});
+    parts_.notify(raftkit::stopped{fatal_});
     publish();
 }
 

@@ -30,7 +30,7 @@ instant driver<Parts>::poll(instant now) noexcept {
         mail_sink sink{this};
         if (transport_open_) parts_.transport.drain(sink);
     }
-    take_nudge();
+    take_changes();
     if (parts_.core) parts_.core->advance(parts_.now);
     (void)take_events(budget);
     (void)take_submissions();
@@ -40,6 +40,8 @@ instant driver<Parts>::poll(instant now) noexcept {
     for (u32 round = 0; again_ && round < rounds_max; ++round) {
         if (parts_.core) flush_reads(round == 0);
         again_ = parts_.core && carry_out();
+        // A follower answers before it applies: its leader waits for the one and not the other.
+        if (again_ && !parts_.core->leads()) (void)carry_out();
         again_ |= step_machine();
         if (parts_.core) {
             advance_phase();
@@ -137,7 +139,7 @@ void driver<Parts>::handle(event& what) noexcept {
 template <class Parts>
 void driver<Parts>::on(peer_state& seen) noexcept {
     if (seen.reachable && seen.peer == others_.peer) others_ = {};
-    parts_.tell(peer_changed{seen.peer, seen.reachable});
+    parts_.notify(peer_changed{seen.peer, seen.reachable});
     if (parts_.core) parts_.core->peer_changed(seen.peer, seen.reachable);
     if (snapshots_)
         snapshots_->peer_changed(seen.peer, seen.reachable);  // who was there before the core, too
@@ -185,7 +187,7 @@ void driver<Parts>::receive(const envelope& mail) noexcept {
         snapshots_->heard_done(mail.peer, *done);
 }
 
-// What is smaller may fit, but not behind what did not: that much is on its way for a while.
+// What is smaller may fit, but not after what did not: that much is on its way for a while.
 template <class Parts>
 bool driver<Parts>::takes(const append_request& order) noexcept {
     const bool fits = has_room_for(order.entries.bytes);
@@ -205,8 +207,8 @@ bool driver<Parts>::connects(const append_request& order) const noexcept {
 template <class Parts>
 void driver<Parts>::receive(const bulk_envelope& mail) noexcept {
     if (!parts_.core) return;
-    if (const auto* asked = std::get_if<snapshot_want>(&mail.body))
-        return snapshots_->want(mail.peer, *asked);
+    if (const auto* want = std::get_if<snapshot_want>(&mail.body))
+        return snapshots_->want(mail.peer, *want);
     snapshots_->piece(mail.peer, std::get<snapshot_piece>(mail.body));
 }
 
@@ -215,7 +217,7 @@ void driver<Parts>::receive(const bulk_envelope& mail) noexcept {
 // Wire first: an inline sync would delay it. Within a kind the order is the core's.
 template <class Parts>
 bool driver<Parts>::carry_out() noexcept {
-    taken_bytes_ = 0;  // it is in this batch, or was refused
+    taken_bytes_ = room_known_ = 0;  // it is in this batch, or was refused
     if (!parts_.core->has_effects()) return false;
     effects& what = parts_.core->take_effects();
     do_wire(what);
@@ -305,7 +307,7 @@ void driver<Parts>::do_rest(effects& what) noexcept {
         pending_.end_all(errc::not_leader, "node: leadership lost", parts_.ender());
     }
     end_unreported();
-    parts_.tell(role_changed{now.role, now.term, now.leader, unwell_leader_.role_changed(now)});
+    parts_.notify(role_changed{now.role, now.term, now.leader, unwell_leader_.role_changed(now)});
     publish();
 }
 
@@ -334,7 +336,7 @@ void driver<Parts>::machine_stepped() noexcept {
     auto& moved = parts_.queue.progress();
     if (moved.first) {
         if (parts_.core) parts_.core->applied(moved.applied);
-        parts_.tell(apply_batch{moved.first, moved.applied, moved.took});
+        parts_.notify(apply_batch{moved.first, moved.applied, moved.took});
     }
     const bool installed = moved.committed;
     if (installed) {

@@ -25,7 +25,7 @@ error driver<Parts>::restore_nothing() {
 template <class Parts>
 void driver<Parts>::log_damaged(const damage& seen) {
     const bool repairs = seen.part == damaged_part::log && damage_.wants_repair(seen);
-    parts_.tell(damage_found{seen, repairs ? damage_verdict::repair : damage_verdict::refuse});
+    parts_.notify(damage_found{seen, repairs ? damage_verdict::repair : damage_verdict::refuse});
     if (repairs) snapshots_->leave_behind(seen.last);
 }
 

@@ -42,34 +42,34 @@ bool driver<Parts>::knows_leader() const noexcept {
 }
 
 template <class Parts>
-bool driver<Parts>::holds(const operation& asked) const noexcept {
-    return asked.waits_for_leader && !knows_leader() && !parts_.closing && !fatal_ &&
-           parts_.operations <= parts_.options.operations_max && asked.deadline > parts_.now &&
-           !asked.cancel_asked.load(std::memory_order_relaxed);
+bool driver<Parts>::holds(const operation& request) const noexcept {
+    return request.waits_for_leader && !knows_leader() && !parts_.closing && !fatal_ &&
+           parts_.operations <= parts_.options.operations_max && request.deadline > parts_.now &&
+           !request.cancel_asked.load(std::memory_order_relaxed);
 }
 
 // Why a request is not begun, or ok. Every code here says that nothing was or will be executed.
 template <class Parts>
-error driver<Parts>::refuses(const operation& asked, u64 bytes) const noexcept {
+error driver<Parts>::refuses(const operation& request, u64 bytes) const noexcept {
     if (parts_.closing || fatal_) return {errc::stopped, 0, "node: closing"};
     const bool waits =
-        asked.what == operation::kind::serving || asked.what == operation::kind::wait_applied;
+        request.what == operation::kind::serving || request.what == operation::kind::wait_applied;
     if (!parts_.core && !waits) return {errc::not_started, 0, "node: recovering"};
     const bool appends =
-        asked.what == operation::kind::propose || asked.what == operation::kind::change;
+        request.what == operation::kind::propose || request.what == operation::kind::change;
     const bool reads =
-        asked.what == operation::kind::read || asked.what == operation::kind::read_stale;
+        request.what == operation::kind::read || request.what == operation::kind::read_stale;
     if (is_witness() && (appends || reads)) {
         const node_id other = parts_.core->leads() ? node_id{} : leader();
         return {errc::not_leader, 0, "node: a witness", other.value};
     }
     if (parts_.operations > parts_.options.operations_max)
         return {errc::busy, 0, "node: operations_max"};
-    if (asked.cancel_asked.load(std::memory_order_relaxed)) {
+    if (request.cancel_asked.load(std::memory_order_relaxed)) {
         return {appends ? errc::busy : errc::cancelled, 0, "node: cancelled before it was begun",
                 u64(errc::cancelled)};
     }
-    if (asked.deadline <= parts_.now) {
+    if (request.deadline <= parts_.now) {
         return {appends ? errc::busy : errc::timed_out, 0, "node: too late before it was begun",
                 u64(errc::timed_out)};
     }
@@ -80,94 +80,128 @@ error driver<Parts>::refuses(const operation& asked, u64 bytes) const noexcept {
     return {};
 }
 
+// What holds for a whole batch was judged with an earlier proposal of it; this is the rest.
 template <class Parts>
-void driver<Parts>::refuse(operation& asked, error why, u64 bytes) noexcept {
-    if (why.code == errc::busy && why.detail == u64(errc::no_space)) unwell_leader_.refused(bytes);
-    parts_.end(asked, why);
+bool driver<Parts>::admits(const operation& proposal, u64 bytes) const noexcept {
+    return taken_bytes_ + bytes < room_known_ && proposal.deadline > parts_.now &&
+           parts_.operations <= parts_.options.operations_max && !parts_.closing && !fatal_ &&
+           !proposal.cancel_asked.load(std::memory_order_relaxed);
+}
+
+// The second proposal of a batch asks the log for the room of many more: one alone would pay for
+// the question and gain nothing.
+template <class Parts>
+[[gnu::noinline]] error driver<Parts>::judge_proposal(const operation& proposal,
+                                                      u64 bytes) noexcept {
+    if (const error why = refuses(proposal, bytes)) return why;
+    if (taken_bytes_ == 0 || !parts_.core->leads()) return {};
+    const u64 wanted = 8 * (taken_bytes_ + bytes);
+    if constexpr (requires { parts_.storage.ready_for(wanted); }) {
+        if (!parts_.storage.ready_for(wanted)) return {};
+    }
+    room_known_ = wanted;
+    return {};
 }
 
 template <class Parts>
-void driver<Parts>::begin(operation& asked) noexcept {
-    if (asked.what == operation::kind::job) return asked.finish(asked, {}, {});
+void driver<Parts>::refuse(operation& request, error why, u64 bytes) noexcept {
+    if (why.code == errc::busy && why.detail == u64(errc::no_space)) unwell_leader_.refused(bytes);
+    parts_.end(request, why);
+}
+
+template <class Parts>
+void driver<Parts>::begin(operation& request) noexcept {
+    if (request.what == operation::kind::job) return request.finish(request, {}, {});
     ++parts_.operations;
-    if (holds(asked)) return requests_.hold(asked);
+    if (holds(request)) return requests_.hold(request);
     u64 bytes = 0;
-    if (asked.what == operation::kind::propose) {
-        const proposal& wish = static_cast<const proposal&>(asked);
+    const bool proposes = request.what == operation::kind::propose;
+    if (proposes) {
+        const proposal& wish = static_cast<const proposal&>(request);
         bytes = wish.large.valid() ? wish.large.size() : wish.command.size();
     }
-    if (const error why = refuses(asked, bytes)) return refuse(asked, why, bytes);
+    if (!proposes || !admits(request, bytes)) {
+        const error why = proposes ? judge_proposal(request, bytes) : refuses(request, bytes);
+        if (why) return refuse(request, why, bytes);
+    }
     if (bytes != 0) taken_bytes_ += record_bytes(static_cast<u32>(bytes));
-    switch (asked.what) {
+    switch (request.what) {
         case operation::kind::job: return;
-        case operation::kind::propose: return propose_large(static_cast<proposal&>(asked));
-        case operation::kind::read: return requests_.collect_read(asked);
-        case operation::kind::read_stale: return read_stale(asked);
+        case operation::kind::propose: return propose_large(static_cast<proposal&>(request));
+        case operation::kind::read: return requests_.collect_read(request);
+        case operation::kind::read_stale: return read_stale(request);
         case operation::kind::change: {
-            const membership_change& change = static_cast<membership_change&>(asked);
-            return appended(asked, parts_.core->change_members(change.next, change.force));
+            const membership_change& change = static_cast<membership_change&>(request);
+            return appended(request, parts_.core->change_members(change.next, change.force));
         }
         case operation::kind::transfer: {
             // The core may have ended the last one in this very turn: its request is told first.
             if (requests_.transfers())
-                return parts_.end(asked, {errc::busy, 0, "transfer: one is running"});
-            const node_id to = static_cast<leadership_transfer&>(asked).to;
+                return parts_.end(request, {errc::busy, 0, "transfer: one is running"});
+            const node_id to = static_cast<leadership_transfer&>(request).to;
             if (result<void> begun = parts_.core->transfer_to(to); !begun)
-                return parts_.end(asked, begun.why());
-            return requests_.transferring(asked);
+                return parts_.end(request, begun.why());
+            return requests_.transferring(request);
         }
         case operation::kind::snapshot:
         case operation::kind::open_snapshot:
-            if (!snapshots_) return parts_.end(asked, {errc::not_started, 0, "snapshot_now"});
-            snapshots_->request(static_cast<snapshot_ticket&>(asked));
+            if (!snapshots_) return parts_.end(request, {errc::not_started, 0, "snapshot_now"});
+            snapshots_->request(static_cast<snapshot_ticket&>(request));
             return end_unreported();
         case operation::kind::wait_applied:
             if (parts_.core &&
-                static_cast<applied_wait&>(asked).at <= parts_.core->status().applied) {
-                return parts_.end(asked, {});
+                static_cast<applied_wait&>(request).at <= parts_.core->status().applied) {
+                return parts_.end(request, {});
             }
-            return requests_.wait_applied(static_cast<applied_wait&>(asked));
+            return requests_.wait_applied(static_cast<applied_wait&>(request));
         case operation::kind::serving:
-            if (parts_.phase == node_phase::serving) return parts_.end(asked, {});
-            return requests_.wait_serving(asked);
+            if (parts_.phase == node_phase::serving) return parts_.end(request, {});
+            return requests_.wait_serving(request);
     }
 }
 
 // What was appended waits for its entry; what was not is certainly not done.
 template <class Parts>
-void driver<Parts>::appended(operation& asked, const result<log_id>& where) noexcept {
-    if (where) return pending_.add(*where, asked);
-    error why = where.why();
+inline void driver<Parts>::appended(operation& request, const result<log_id>& where) noexcept {
+    if (where) return pending_.add(*where, request);
+    not_appended(request, where.why());
+}
+
+template <class Parts>
+[[gnu::noinline]] void driver<Parts>::not_appended(operation& request, error why) noexcept {
     if (why.code == errc::not_leader && why.detail == 0) why.detail = leader().value;
-    parts_.end(asked, why);
+    parts_.end(request, why);
 }
 
 template <class Parts>
-void driver<Parts>::propose_large(proposal& asked) noexcept {
-    if (asked.large.valid()) {
-        return appended(asked,
-                        parts_.core->propose(entry_kind::command, std::move(asked.large), stamp()));
+void driver<Parts>::propose_large(proposal& request) noexcept {
+    if (request.large.valid()) {
+        return appended(
+            request, parts_.core->propose(entry_kind::command, std::move(request.large), stamp()));
     }
-    appended(asked, parts_.core->propose(entry_kind::command, asked.command, stamp()));
+    appended(request, parts_.core->propose(entry_kind::command, request.command, stamp()));
 }
 
 template <class Parts>
-void driver<Parts>::propose(byte_span command, operation& asked) noexcept {
-    asked.what = operation::kind::propose;
+void driver<Parts>::propose(byte_span command, operation& request) noexcept {
+    request.what = operation::kind::propose;
     ++parts_.operations;
-    if (const error why = refuses(asked, command.size())) return refuse(asked, why, command.size());
+    if (!admits(request, command.size())) {
+        if (const error why = judge_proposal(request, command.size()))
+            return refuse(request, why, command.size());
+    }
     taken_bytes_ += record_bytes(static_cast<u32>(command.size()));
-    appended(asked, parts_.core->propose(entry_kind::command, command, stamp()));
+    appended(request, parts_.core->propose(entry_kind::command, command, stamp()));
 }
 
 template <class Parts>
 template <class Reader>
-void driver<Parts>::replace_state(Reader& snapshot, operation& asked) noexcept {
-    asked.what = operation::kind::propose;  // as which it ends
+void driver<Parts>::replace_state(Reader& snapshot, operation& request) noexcept {
+    request.what = operation::kind::propose;  // as which it ends
     ++parts_.operations;
-    if (const error why = refuses(asked, snapshot.manifest().meta.bytes))
-        return parts_.end(asked, why);
-    background_.replacement.begin(snapshot, asked);
+    if (const error why = refuses(request, snapshot.manifest().meta.bytes))
+        return parts_.end(request, why);
+    background_.replacement.begin(snapshot, request);
 }
 
 // What says that nothing comes of it takes the room that is kept for votes: until it is said no
@@ -190,10 +224,10 @@ i64 driver<Parts>::stamp() const noexcept {
 }
 
 template <class Parts>
-void driver<Parts>::read_stale(operation& asked) noexcept {
+void driver<Parts>::read_stale(operation& request) noexcept {
     --parts_.operations;
-    asked.next = nullptr;
-    parts_.queue.read(asked, {});
+    request.next = nullptr;
+    parts_.queue.read(request, {});
 }
 
 // All reads of one poll share one round.
@@ -219,9 +253,9 @@ void driver<Parts>::flush_reads(bool turn_begins) noexcept {
     }
 }
 
-// Cancellations and new options announce themselves by a nudge.
+// Cancellations and new options are no events: other threads set a flag, and wake the node.
 template <class Parts>
-void driver<Parts>::take_nudge() noexcept {
+void driver<Parts>::take_changes() noexcept {
     if (!parts_.inbox.take_nudge()) return;
     pending_.cancel_asked(parts_.ender());
     requests_.cancel_asked(parts_.ender());

@@ -76,12 +76,13 @@ void driver<Parts>::publish() noexcept {
     published_at_ = parts_.now;
     if (now.rejected > rejected_reported_) {
         const u64 more = now.rejected - std::exchange(rejected_reported_, now.rejected);
-        parts_.tell(rejected{{}, {errc::unauthentic, 0, "core: messages dropped"}, more});
+        parts_.notify(rejected{{}, {errc::unauthentic, 0, "core: messages dropped"}, more});
     }
     if constexpr (requires { parts_.storage.prepare_failures(); }) {
         const u64 failures = parts_.storage.prepare_failures();
         if (failures <= prepare_failures_reported_) return;
-        parts_.tell(prepare_failed{failures - std::exchange(prepare_failures_reported_, failures)});
+        parts_.notify(
+            prepare_failed{failures - std::exchange(prepare_failures_reported_, failures)});
     }
 }
 
@@ -90,7 +91,7 @@ template <class Parts>
 void driver<Parts>::report_commit() noexcept {
     if (!parts_.core || parts_.core->commit() <= committed_reported_) return;
     committed_reported_ = parts_.core->commit();
-    parts_.tell(committed{committed_reported_});
+    parts_.notify(committed{committed_reported_});
 }
 
 // The end of a phase that went well is all of its progress, however little there was.
@@ -107,8 +108,8 @@ void driver<Parts>::report_phase(node_phase before) noexcept {
     }
     if (restored) recovery_.bytes = recovery_.bytes_total;
     if (replayed) recovery_.entries = recovery_.entries_total;
-    if (restored || replayed) parts_.tell(recovery_);
-    parts_.tell(phase_changed{before, next, at - std::exchange(phase_since_, at)});
+    if (restored || replayed) parts_.notify(recovery_);
+    parts_.notify(phase_changed{before, next, at - std::exchange(phase_since_, at)});
 }
 
 template <class Parts>
@@ -127,7 +128,7 @@ void driver<Parts>::note_recovery() noexcept {
     }
     if (parts_.now < recovery_report_at_) return;
     recovery_report_at_ = parts_.now + parts_.options.progress_interval;
-    parts_.tell(recovery_);
+    parts_.notify(recovery_);
 }
 
 // Records may be damaged on their way under a frame, a datagram or a link whose own sum is right.
@@ -141,7 +142,7 @@ void driver<Parts>::judge(const envelope& dropped) noexcept {
     if constexpr (requires { parts_.transport.distrust(dropped.peer); }) {
         parts_.transport.distrust(dropped.peer);  // which tells it
     } else {
-        parts_.tell(
+        parts_.notify(
             rejected{dropped.peer, {errc::corrupt, 0, "node: a peer's entries are damaged"}});
     }
 }

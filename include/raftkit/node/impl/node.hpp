@@ -33,8 +33,8 @@ public:
         return driver_.bootstrap_if_new(opens);
     }
     template <class Reader>
-    void replace_state(Reader& snapshot, operation& asked) noexcept {
-        driver_.replace_state(snapshot, asked);
+    void replace_state(Reader& snapshot, operation& request) noexcept {
+        driver_.replace_state(snapshot, request);
         called();
     }
 
@@ -50,10 +50,10 @@ public:
     }
     bool closed() const noexcept { return driver_.stopped(); }
 
-    void submit(operation& asked) noexcept { parts_.inbox.submit(asked); }
-    void nudge() noexcept { parts_.inbox.nudge(); }
-    void propose(byte_span command, operation& asked) noexcept {
-        driver_.propose(command, asked);
+    void submit(operation& request) noexcept { parts_.inbox.submit(request); }
+    void wake() noexcept { parts_.inbox.nudge(); }
+    void propose(byte_span command, operation& request) noexcept {
+        driver_.propose(command, request);
         called();
     }
     result<void> reconfigure(const node_options& next) noexcept {

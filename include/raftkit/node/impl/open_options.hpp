@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include <raftkit/base/few.hpp>
 #include <raftkit/node/open_options.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -28,8 +29,8 @@ RAFTKIT_INLINE void list_members(open_options& options) {
     configuration all;
     for (const auto& [id, address] : options.addresses)
         all.members.push_back({id, member_role::voter, member_role::none, 0, address});
-    std::sort(all.members.begin(), all.members.end(),
-              [](const member& a, const member& b) { return a.id < b.id; });
+    sort_few(all.members.data(), all.members.size(),
+             [](const member& a, const member& b) { return a.id < b.id; });
     options.node.bootstrap = std::move(all);
 }
 

@@ -150,11 +150,11 @@ void snapshot_manager<Parts>::store_called() {
     store_outcome& seen = calls_.finished();
     if (seen.asked.found) note_damage(seen);
     if (seen.asked.what == store_request::kind::measure) {
-        if (!seen.status) parts_.tell(disk_measured{seen.free_bytes});
+        if (!seen.status) parts_.notify(disk_measured{seen.free_bytes});
     } else if (seen.asked.what == store_request::kind::open) {
         parts_.end(*seen.asked.ticket, seen.status);
     } else if (seen.asked.what == store_request::kind::remove) {
-        parts_.tell(snapshot_removed{seen.asked.id, seen.status});
+        parts_.notify(snapshot_removed{seen.asked.id, seen.status});
         coordinator_.removed(seen.asked.id, seen.status, actions_);
     } else if (seen.listing) {
         coordinator_.relisted(*seen.listing, parts_.now, actions_);
@@ -168,7 +168,7 @@ void snapshot_manager<Parts>::store_called() {
 template <class Parts>
 void snapshot_manager<Parts>::note_damage(const store_outcome& seen) {
     if (seen.status.code == errc::not_found) return;  // set aside before: two readers found it
-    parts_.tell(damage_found{*seen.asked.found, damage_verdict::repair});
+    parts_.notify(damage_found{*seen.asked.found, damage_verdict::repair});
     const kept_snapshots::entry* gone = coordinator_.kept().find(seen.asked.id);
     save_anew_ |= gone == nullptr || !gone->manifest.meta.installing;
 }
@@ -180,7 +180,7 @@ void snapshot_manager<Parts>::scrubbed() {
     const error why = scrubber_.ended_by();
     if (why && why.code != errc::corrupt && why.code != errc::not_found &&
         why.code != errc::cancelled)
-        parts_.tell(snapshot_failed{bulk_use::scrub, scrubber_.looked_at().at, why});
+        parts_.notify(snapshot_failed{bulk_use::scrub, scrubber_.looked_at().at, why});
 }
 
 // The disk is asked on the work executor, where a slow one holds up nobody.

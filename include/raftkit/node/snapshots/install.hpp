@@ -63,11 +63,11 @@ template <class Parts>
 void snapshot_manager<Parts>::install_stored(const snapshot_manifest& stored) {
     const snapshot_meta& meta = stored.meta;
     const duration took = progress_.arrived(bulk_use::receive, meta.bytes);
-    parts_.tell(snapshot_published{.id = meta.id,
-                                   .origin = snapshot_origin::installed,
-                                   .bytes = meta.bytes,
-                                   .took = took,
-                                   .bytes_stored = stored_bytes(stored)});
+    parts_.notify(snapshot_published{.id = meta.id,
+                                     .origin = snapshot_origin::installed,
+                                     .bytes = meta.bytes,
+                                     .took = took,
+                                     .bytes_stored = stored_bytes(stored)});
     install_pause_ = {};
     coordinator_.install_stored(stored, parts_.now, actions_);
 }
@@ -93,7 +93,7 @@ void snapshot_manager<Parts>::on(order::report_accept_failed& what) {
             failure.bytes = one->bytes;
             failure.bytes_total = one->bytes_total;
         }
-        parts_.tell(failure);
+        parts_.notify(failure);
     }
     if (what.why.code == errc::no_space) {
         const node_options& numbers = parts_.options;
@@ -223,7 +223,7 @@ void snapshot_manager<Parts>::restored(duration pause) {
     if (restoring_.accepted) parts_.core->snapshot_restored(*restoring_.accepted);
     coordinator_.applied(id.at.index);
     progress_.arrived(bulk_use::restore, bytes);
-    parts_.tell(snapshot_restored{id, bytes, took, pause});
+    parts_.notify(snapshot_restored{id, bytes, took, pause});
     if (opening_) {
         opening_ = false;
     } else {
@@ -276,7 +276,7 @@ void snapshot_manager<Parts>::restore_at_open(const snapshot_meta& of) {
 template <class Parts>
 void snapshot_manager<Parts>::open_restore_failed(const snapshot_meta& of, error why,
                                                   const std::string& file) {
-    parts_.tell(snapshot_failed{bulk_use::restore, of.id.at, why});
+    parts_.notify(snapshot_failed{bulk_use::restore, of.id.at, why});
     if (why.code != errc::corrupt) {
         open_failure_ = why;
         return;
@@ -288,7 +288,7 @@ void snapshot_manager<Parts>::open_restore_failed(const snapshot_meta& of, error
         unreadable_ = of.id;
         return;
     }
-    parts_.tell(damage_found{found, damage_verdict::refuse});
+    parts_.notify(damage_found{found, damage_verdict::refuse});
     if (settle_first_ == of.id) settle_first_.reset();
     actions_.add(order::quarantine_snapshot{of.id});
 }

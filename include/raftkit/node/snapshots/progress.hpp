@@ -96,8 +96,8 @@ private:
         return one.use == other.use && one.peer == other.peer;
     }
     void report(const snapshot_move& one, error why_it_waits = {}) {
-        parts_.tell(snapshot_progress{one.use, one.id, one.peer, one.bytes, one.bytes_total,
-                                      parts_.now - one.began, why_it_waits});
+        parts_.notify(snapshot_progress{one.use, one.id, one.peer, one.bytes, one.bytes_total,
+                                        parts_.now - one.began, why_it_waits});
     }
 
     Parts& parts_;

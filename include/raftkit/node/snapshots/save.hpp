@@ -139,7 +139,7 @@ void snapshot_manager<Parts>::captured(progress_t& moved) {
 template <class Parts>
 void snapshot_manager<Parts>::on(order::start_save& what) {
     RAFTKIT_ASSERT(image_.has_value() && !save_);
-    parts_.tell(snapshot_begun{what.manifest.meta.id.at, what.cause, capture_took_});
+    parts_.notify(snapshot_begun{what.manifest.meta.id.at, what.cause, capture_took_});
     save_cause_ = what.cause;
     progress_.begin({bulk_use::save, {}, what.manifest.meta.id});
     what.manifest.made_from = made_from_;
@@ -194,10 +194,10 @@ void snapshot_manager<Parts>::save_stepped() {
         const u64 bytes = made->meta.bytes, warn = parts_.options.snapshot_bytes_warn;
         const u64 before = std::exchange(snapshot_bytes_, bytes);
         const duration write = progress_.arrived(bulk_use::save, save_->saved_bytes());
-        parts_.tell(snapshot_published{made->meta.id, snapshot_origin::captured, bytes,
-                                       parts_.now - save_began_, write,
-                                       warn != 0 && before <= warn && warn < bytes, save_cause_,
-                                       unix_ms(), stored_bytes(*made)});
+        parts_.notify(snapshot_published{made->meta.id, snapshot_origin::captured, bytes,
+                                         parts_.now - save_began_, write,
+                                         warn != 0 && before <= warn && warn < bytes, save_cause_,
+                                         unix_ms(), stored_bytes(*made)});
     } else if (how.code == errc::cancelled) {  // no failure to the coordinator: it goes on
         report_save_failed(how);
     }
@@ -232,7 +232,7 @@ template <class Parts>
 void snapshot_manager<Parts>::report_save_failed(error why) {
     const std::optional<snapshot_move> gone = progress_.end(bulk_use::save);
     const log_id at = gone ? gone->id.at : log_id{};
-    parts_.tell(snapshot_failed{bulk_use::save, at, why, save_cause_, {}});
+    parts_.notify(snapshot_failed{bulk_use::save, at, why, save_cause_, {}});
 }
 
 // ---- only what has changed ----

@@ -19,7 +19,7 @@ void snapshot_manager<Parts>::ship(const ship_snapshot& what) {
     }
     if (followers_.in_vain(what.to) < 2) return;  // a burst
     const error why{errc::timed_out, 0, "a peer takes entries more slowly than they come"};
-    parts_.tell(snapshot_failed{bulk_use::send, {}, why, {}, what.to});
+    parts_.notify(snapshot_failed{bulk_use::send, {}, why, {}, what.to});
 }
 
 template <class Parts>
@@ -86,7 +86,7 @@ void snapshot_manager<Parts>::heard_done(node_id from, const snapshot_done& done
     const duration took = done.status == install_status::installed
                               ? progress_.arrived(bulk_use::send, bytes, from)
                               : parts_.now - progress_.end(bulk_use::send, from)->began;
-    parts_.tell(snapshot_shipped{from, done.id, bytes, took, done.status});
+    parts_.notify(snapshot_shipped{from, done.id, bytes, took, done.status});
     if (done.status != install_status::installed) return;
     sender_.holds(from, done.id);
     followers_.installed(from, done.id.at.index, parts_.core->status().last, parts_.now);
@@ -97,7 +97,7 @@ void snapshot_manager<Parts>::on(order::report_ship_ended& what) {
     progress_.end(bulk_use::send, what.to);
     const char* where =
         what.why == errc::timed_out ? "sender: the peer asks for nothing" : "sender";
-    parts_.tell(snapshot_failed{bulk_use::send, what.id.at, {what.why, 0, where}, {}, what.to});
+    parts_.notify(snapshot_failed{bulk_use::send, what.id.at, {what.why, 0, where}, {}, what.to});
     parts_.core->ship_ended(what.to, what.id, what.why);
     ask_compaction_ = true;
 }

@@ -33,7 +33,7 @@ struct chosen_start {
 
 template <class Parts>
 void report_damage(Parts& parts, const std::vector<damage>& found) {
-    for (const damage& each : found) parts.tell(damage_found{each, damage_verdict::refuse});
+    for (const damage& each : found) parts.notify(damage_found{each, damage_verdict::refuse});
 }
 
 template <class Store>

@@ -49,8 +49,9 @@ RAFTKIT_INLINE result<bool> node_part::bootstrap_if_new(result<reader_stand_in> 
     const auto open = [&] { return opens(with); };
     return node_->bootstrap_if_new(open);
 }
-RAFTKIT_INLINE void node_part::replace_state(reader_stand_in snapshot, operation& asked) noexcept {
-    node_->replace_state(snapshot, asked);
+RAFTKIT_INLINE void node_part::replace_state(reader_stand_in snapshot,
+                                             operation& request) noexcept {
+    node_->replace_state(snapshot, request);
 }
 
 RAFTKIT_INLINE result<void> node_part::open() { return node_->open(); }
@@ -59,10 +60,10 @@ RAFTKIT_INLINE instant node_part::deadline() const noexcept { return node_->dead
 RAFTKIT_INLINE void node_part::close(instant deadline) noexcept { node_->close(deadline); }
 RAFTKIT_INLINE bool node_part::closed() const noexcept { return node_->closed(); }
 
-RAFTKIT_INLINE void node_part::submit(operation& asked) noexcept { node_->submit(asked); }
-RAFTKIT_INLINE void node_part::nudge() noexcept { node_->nudge(); }
-RAFTKIT_INLINE void node_part::propose(byte_span command, operation& asked) noexcept {
-    node_->propose(command, asked);
+RAFTKIT_INLINE void node_part::submit(operation& request) noexcept { node_->submit(request); }
+RAFTKIT_INLINE void node_part::wake() noexcept { node_->wake(); }
+RAFTKIT_INLINE void node_part::propose(byte_span command, operation& request) noexcept {
+    node_->propose(command, request);
 }
 RAFTKIT_INLINE result<void> node_part::reconfigure(const node_options& next) noexcept {
     return node_->reconfigure(next);
