@@ -93,7 +93,7 @@ struct field {
 
 // `type name = value, name = value`. Functions, constants, instants and other parts are no options.
 void take_fields(std::string_view said, std::vector<field>& into) {
-    for (const char* other : {"static ", "using ", "instant "}) {
+    for (const char* other : {"static ", "using ", "enum ", "instant "}) {
         if (said.starts_with(other)) return;
     }
     const std::size_t equals = said.find(" = ");

@@ -56,7 +56,7 @@ std::optional<index_t> last_in(posix_files& files, const std::string& path) {
     wal_disk::file_window<posix_files> window(files, *file, *size);
     const auto head = window.at(0, wal_disk::segment_header_bytes);
     const auto header = head ? wal_disk::load_segment_header(*head) : std::nullopt;
-    if (!header) return std::nullopt;
+    if (!header || header->is_placeholder()) return std::nullopt;
     index_t last = header->last.index;
     wal_disk::chain_place at{wal_disk::segment_header_bytes, header->last_frame, header->chain};
     for (;;) {
@@ -78,6 +78,11 @@ void print_segment(posix_files& files, const std::string& path, const request& a
     const auto head = window.at(0, wal_disk::segment_header_bytes);
     const auto header = head ? wal_disk::load_segment_header(*head) : std::nullopt;
     if (!header) return complain(path, 0, "no valid segment header");
+    if (header->is_placeholder()) {
+        std::printf("  %s: seq=%llu bytes=%llu named ahead, not begun\n", path.c_str(),
+                    n(header->seq), n(header->bytes));
+        return;
+    }
     std::printf(
         "  %s: seq=%llu bytes=%llu node=%llu cluster=%016llx term=%llu vote=%llu commit>=%llu "
         "base=%llu/%llu "

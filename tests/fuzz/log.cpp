@@ -2,7 +2,7 @@
 // disk. It refuses and changes nothing, or it has a log that can be read, that a power cut does not
 // take, and that goes on.
 //
-//   u8 repairs (1: checksums, 2: also numbers, chains and places)
+//   u8 repairs (1: checksums, 2: also numbers, chains and places; 4: the disk takes direct writes)
 //   pieces: u8 file | u8 sector | u16 bytes | bytes
 //
 // What no piece covers is zeros; a file without a piece is not there, but for the identity.
@@ -64,14 +64,16 @@ public:
         segment_header header = *load_segment_header(file);
         if (places_) {
             header.owner = {who.cluster, who.group, who.self, 0};
-            header.version = segment_version;
+            if (!header.is_placeholder()) header.version = segment_version;
             header.seq = seq;
             header.bytes = file.size();
             if (begun_) header.last_frame = at_.number;
             if (begun_) header.chain = at_.chain;
-            store_segment_header(file, header);
+            store_segment_header(
+                file, header.is_placeholder() ? placeholder_after(before_, file.size()) : header);
         }
         at_ = {segment_header_bytes, header.last_frame, header.chain};
+        before_ = header = *load_segment_header(file);
         begun_ = true;
         while (at_.offset + sector_bytes <= file.size() && frame(file, header.nonce)) {
         }
@@ -109,6 +111,7 @@ private:
 
     bool places_, begun_ = false;
     wal_disk::chain_place at_;
+    wal_disk::segment_header before_;
 };
 
 void repair(files_bytes& files, bool places) {
@@ -149,6 +152,7 @@ void run_log(byte_span input) {
     const node_identity owner{{who.cluster, who.group, who.self, 7 << 16}, {}};
     if (files[identity_file].empty()) files[identity_file] = encode_identity(owner);
     sim_disk disk(1);
+    disk.direct_writes((repairs & 4) != 0 ? 4096 : 0);
     for (std::size_t file = 0; file < files_max; ++file) {
         if (!files[file].empty()) disk.plant(path_of_file(file), files[file]);
     }
@@ -205,11 +209,17 @@ fuzz::bytes input_of(const files_bytes& files, u8 repairs) {
     return made;
 }
 
-files_bytes log_of(const std::vector<step>& steps, bool closes) {
+files_bytes log_of(const std::vector<step>& steps, bool closes, bool busy = false) {
     sim_disk disk(1);
-    process node(disk);
+    wal_options options = small_options();
+    if (busy) options.spare_segments = 3;
+    process node(disk, options);
     FUZZ_PROPERTY(node.open());
-    for (const step& each : steps) FUZZ_PROPERTY(!node.run(each).status);
+    if (busy) node.settle();
+    for (const step& each : steps) {
+        FUZZ_PROPERTY(!node.run(each).status);
+        if (busy) node.work_in_background(2);
+    }
     if (closes) node.close();
     files_bytes made = read_files(disk);
     // What the encoders make is not changed by making it right.
@@ -227,10 +237,14 @@ std::vector<fuzz::seed> log_seeds() {
     // Each vote is a frame in a sector of its own: three segments.
     std::vector<step> rotated = {append(1, 1, 1, 8)};
     for (u64 term = 2; term < 50; ++term) rotated.push_back(vote(term, 1));
+    // One rotation in the background, and the next one's placeholder and early seal.
+    const files_bytes ahead = log_of({rotated.begin(), rotated.begin() + 25}, false, true);
+    FUZZ_PROPERTY(wal_disk::load_segment_header(ahead[2])->is_placeholder());
     files_bytes torn = log_of(entries, false);
     for (std::size_t at = 6 * 512; at < 7 * 512; ++at) torn[0][4096 + at] = {};
     fuzz::bytes nothing{std::byte{1}};
-    return {{"closed", input_of(log_of(entries, true), 0)},
+    return {{"ahead", input_of(ahead, 7)},
+            {"closed", input_of(log_of(entries, true), 0)},
             {"entries", input_of(log_of(entries, false), 1)},
             {"installed", input_of(log_of(installed, true), 3)},
             {"new", nothing},

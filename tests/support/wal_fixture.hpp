@@ -66,6 +66,14 @@ inline wal_options small_options() {
     return options;
 }
 
+// Large enough, and with spares enough, to be rotated in the background.
+inline wal_options busy_options() {
+    wal_options options = small_options();
+    options.segment_bytes = 24u << 10;
+    options.spare_segments = 3;
+    return options;
+}
+
 inline std::string wal_path(u64 seq) {
     return wal_disk::path_of("/data", {wal_disk::file_kind::segment, seq});
 }
@@ -242,6 +250,10 @@ public:
             if (due == never) return;
             if (due > now) now = due;
         }
+    }
+    // So many of its steps, while the clock stands still.
+    void work_in_background(u32 steps) {
+        for (; steps > 0; --steps) (void)wal_.runner().work().prepare(now);
     }
     void close() { wal_.close(); }
 

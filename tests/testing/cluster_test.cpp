@@ -61,6 +61,11 @@ void check_enough_happened(const run_outcome& total, u64 seeds) {
     }
     const bool all = never.find_first_not_of(' ') == std::string::npos;
     CHECK_MESSAGE(all, "never reached: " << never);
+    CHECK(RAFTKIT_MARK_HITS(wal_direct_write) > 0);
+    CHECK(RAFTKIT_MARK_HITS(wal_direct_refused) == 0);
+    CHECK(RAFTKIT_MARK_HITS(wal_rotated_sealed_early) > 0);
+    CHECK(RAFTKIT_MARK_HITS(wal_rotated_named_early) > 0);
+    CHECK(RAFTKIT_MARK_HITS(wal_row_7_placeholder) > 0);
     CHECK(total.rotted > 0);
     for (std::size_t kind = 0; kind < std::variant_size_v<fault_kind>; ++kind) {
         CAPTURE(kind);

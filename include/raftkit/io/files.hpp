@@ -22,8 +22,10 @@
 #include <vector>
 
 #include <raftkit/base/bytes.hpp>
+#include <raftkit/base/few.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/io/copies_on_write.hpp>
+#include <raftkit/io/direct_io.hpp>
 #include <raftkit/io/file_error.hpp>
 #include <raftkit/io/kept_descriptors.hpp>
 #include <raftkit/io/piece_cursor.hpp>
@@ -104,6 +106,9 @@ public:
     result<u64> free_bytes(const std::string& directory) noexcept;
     bool copies_on_write(const std::string& directory) noexcept {
         return detail::copies_on_write(directory.c_str());
+    }
+    bool suits_direct_writes(const std::string& directory) noexcept {
+        return detail::suits_direct_writes(directory.c_str());
     }
     // Some descriptors of the process are kept for these calls from now on.
     void keep_descriptors() noexcept { detail::descriptors_for_files.keep(); }
@@ -357,7 +362,8 @@ inline result<std::vector<std::string>> posix_files::list(const std::string& dir
     ::closedir(opened);
     detail::descriptors_for_files.refill();
     if (failed != 0) return detail::path_error("io/files.list", failed, directory);
-    std::sort(names.begin(), names.end());
+    detail::heap_sort(names.data(), names.size(),
+                      [](const std::string& a, const std::string& b) { return a < b; });
     return names;
 }
 

@@ -22,7 +22,9 @@ namespace {
 struct script {
     const char* name;
     std::vector<step> steps;
-    u32 group = 1;  // steps a commit
+    u32 group = 1;       // steps a commit
+    u32 background = 0;  // steps of it after each commit of a busy log; 0: it is not busy
+    bool direct = false;
 };
 
 // What a log may hold after a crash: the state after each step, from the last acknowledged one on.
@@ -34,14 +36,19 @@ struct promise {
 promise play(sim_disk& disk, const script& of) {
     promise made;
     made.states.emplace_back();
-    process node(disk);
+    disk.direct_writes(of.direct ? 4096 : 0);
+    wal_options options = small_options();
+    if (of.background != 0) options.spare_segments = 3;
+    process node(disk, options);
     const auto found = node.open();
+    if (found && of.background != 0) node.settle();
     for (std::size_t i = 0; found && i < of.steps.size() && !disk.crashed(); ++i) {
         node.ask(of.steps[i]);
         made.states.push_back(node.model);
         if ((i + 1) % of.group != 0 && i + 1 < of.steps.size()) continue;
         if (!node.commit().status) made.states.erase(made.states.begin(), made.states.end() - 1);
-        if (i % 3 == 2) node.settle();
+        node.work_in_background(of.background);
+        if (i % 3 == 2 && of.background == 0) node.settle();
     }
     node.close();
     return made;
@@ -85,6 +92,11 @@ crash_report enumerated(const script& of, const crash_plan& plan) {
     return enumerate(
         plan, [](sim_disk&) {}, steps, check, go_on);
 }
+
+// Two rotations with a vote in each, and a compaction between them.
+const std::vector<step> busy_steps = {
+    append(1, 1, 2, 2000), append(3, 1, 1, 1100), append(4, 1, 1, 1100), append(5, 2, 2, 2000),
+    compact(4, 1),         append(7, 2, 1, 1100), append(8, 3, 2, 2000), vote(4, 1)};
 
 const std::vector<script>& scripts() {
     static const std::vector<script> all = {
@@ -131,6 +143,21 @@ const std::vector<script>& scripts() {
          {append(1, 1), append(2, 1, 1, 40'000), append(3, 1), append(4, 1, 1, 30'000),
           compact(3, 1)},
          1},
+        {"direct recycling",
+         {append(1, 1, 4, 2800), vote(2, 1), compact(4, 1), append(5, 2, 4, 2800), vote(3, 1),
+          append(9, 3, 1, 100), append(10, 3, 1, 30'000), append(11, 3)},
+         1,
+         0,
+         true},
+        {"background", busy_steps, 1, 2},
+        {"background, direct", busy_steps, 1, 2, true},
+        {"background that is late", busy_steps, 1, 1, true},
+        {"background, and a frame that fills its segment",
+         {append(1, 1, 2, 2000), append(3, 1, 1, 1100), append(4, 2, 1, 10'000), append(5, 2)},
+         1,
+         2,
+         true},
+        {"closed with a placeholder", {append(1, 1, 2, 2000), append(3, 1, 1, 1100)}, 1, 2, true},
     };
     return all;
 }
@@ -199,6 +226,39 @@ TEST_CASE("a crash at any two calls of a rotation and its recovery damages nothi
     const crash_report seen = enumerated(rotation, {.tears_max = 1, .recoveries = each});
     CHECK(seen.why() == "");
     CHECK(seen.recoveries > each * 170);
+}
+
+TEST_CASE("a crash at any two calls of a rotation in the background damages nothing") {
+    const std::vector<step> steps(busy_steps.begin(), busy_steps.begin() + 4);
+    const u64 early = RAFTKIT_MARK_HITS(wal_rotated_sealed_early);
+    const u64 passed = RAFTKIT_MARK_HITS(wal_row_7_placeholder);
+    const u64 each = RAFTKIT_TEST_SANITIZED ? 1 : 45;
+    const crash_report seen =
+        enumerated({"background", steps, 1, 2, true}, {.tears_max = 1, .recoveries = each});
+    CHECK(seen.why() == "");
+    CHECK(RAFTKIT_MARK_HITS(wal_rotated_sealed_early) > early);
+    CHECK(RAFTKIT_MARK_HITS(wal_row_7_placeholder) > passed);
+}
+
+TEST_CASE("a placeholder that is replaced up to any byte leaves the log as it was") {
+    const script of = {"background", {busy_steps.begin(), busy_steps.begin() + 4}, 1, 2};
+    sim_disk traced(1);
+    traced.keep_trace(true);
+    (void)play(traced, of);
+    const std::vector<disk_trace_line>& calls = traced.trace();
+    const auto header = std::find_if(calls.begin(), calls.end(), [](const disk_trace_line& call) {
+        return call.call == disk_call::write && call.path == wal_path(2) && call.offset == 0;
+    });
+    REQUIRE(header != calls.end());
+    for (u64 bytes = 0; bytes < 160; ++bytes) {
+        sim_disk disk(1);
+        disk.crash_at(static_cast<u64>(header - calls.begin()) + 1,
+                      {.bytes = bytes, .on_medium = true});
+        promise made = play(disk, of);
+        disk.power_cut({0, 0});
+        CAPTURE(bytes);
+        CHECK(go_on(disk, made) == "");
+    }
 }
 
 // scenario I132: what is named and not synced may lose its name; its seal must not be there before.

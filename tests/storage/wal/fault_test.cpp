@@ -53,10 +53,29 @@ const std::vector<fault>& faults() {
 }
 
 // closed: by close(). cut: power went at once. reopened: and it was opened, and power went again.
-enum class ending : u8 { closed, cut, reopened };
+// busy: it was written directly and rotated in the background, and power went with a placeholder.
+enum class ending : u8 { closed, cut, reopened, busy };
+
+std::vector<log_model> make_busy_log(sim_disk& disk) {
+    disk.direct_writes(4096);
+    wal_options options = small_options();
+    options.spare_segments = 3;
+    process node(disk, options);
+    REQUIRE(node.open());
+    node.settle();
+    std::vector<log_model> states;
+    for (u64 index = 1; !disk.exists(wal_path(3)); ++index) {
+        node.work_in_background(2);
+        REQUIRE_FALSE(node.run(append(index, index, 1, 1100)).status);
+        states.push_back(node.model);
+    }
+    disk.power_cut({0, 0});
+    return states;
+}
 
 // A log of some segments, with everything in it.
 std::vector<log_model> make_log(sim_disk& disk, ending end) {
+    if (end == ending::busy) return make_busy_log(disk);
     std::vector<log_model> states;
     process node(disk);
     REQUIRE(node.open());
@@ -160,8 +179,12 @@ TEST_CASE("one bad sector in a log that was opened again is never a silent loss"
     damage_everything(ending::reopened, 0);
 }
 
+TEST_CASE("one bad sector in a busy log that lost power loses at most the last group") {
+    damage_everything(ending::busy, 1);
+}
+
 TEST_CASE("a deleted file is never a silent loss") {
-    for (const ending end : {ending::closed, ending::cut, ending::reopened}) {
+    for (const ending end : {ending::closed, ending::cut, ending::reopened, ending::busy}) {
         for (std::size_t file = 0;; ++file) {
             sim_disk disk(5);
             const auto states = make_log(disk, end);

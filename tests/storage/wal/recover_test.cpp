@@ -39,13 +39,13 @@ TEST_CASE("row 0: a log of a newer version is incompatible, not damaged") {
     play(disk, three_frames);
     auto bytes = disk.content(wal_path(1));
     auto header = wal_disk::load_segment_header(bytes);
-    header->version = wal_disk::segment_version + 1;
+    header->version = wal_disk::placeholder_version + 1;
     wal_disk::store_segment_header(bytes, *header);
     write_at(disk, wal_path(1), 0, byte_span(bytes).first(4096));
     EXPECT_MARK(wal_row_0_incompatible, {
         const reopened seen = reopen(disk);
         CHECK(seen.found.why().code == errc::incompatible);
-        CHECK(seen.found.why().detail == wal_disk::segment_version + 1);
+        CHECK(seen.found.why().detail == wal_disk::placeholder_version + 1);
         CHECK_FALSE(seen.changed);
     });
 }

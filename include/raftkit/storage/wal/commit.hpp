@@ -1,8 +1,7 @@
 #pragma once
 // wal_engine, the part that commits: what waits becomes frames. Orders that recovery depends on:
 // every frame of a segment is durable before the next segment's header is written; a base record is
-// durable before a segment is retired; retired segments lose their names lowest first, and the
-// directory is synced before one is used again.
+// durable before a segment is retired.
 
 #include <raftkit/storage/wal/engine.hpp>
 
@@ -33,8 +32,10 @@ template <files Files, class Clock>
 persisted wal_engine<Files, Clock>::commit_group() noexcept {
     if (waits_ && clock_.now() < again_at_) return watermark();
     write_took_ = sync_took_ = compact_took_ = {};
-    if (std::exchange(waits_, false)) {
-        cut_first();
+    check_background();
+    const bool resumed = std::exchange(waits_, false);
+    if (resumed) {
+        if (!failed_) cut_first();
     } else {
         const std::lock_guard hold(guard_);
         std::swap(filling_, working_);
@@ -54,7 +55,8 @@ persisted wal_engine<Files, Clock>::commit_group() noexcept {
     job_at_ = 0;
     publish();
     waiting_bytes_.fetch_sub(written, std::memory_order_release);
-    return watermark();
+    // Nobody asks again for what was flushed during the wait.
+    return resumed && waiting() ? commit_group() : watermark();
 }
 
 template <files Files, class Clock>
@@ -80,7 +82,7 @@ bool wal_engine<Files, Clock>::ready_for(u64 bytes) const noexcept {
         return !free || *free >= wanted + options_->segment_bytes;
     }
     const u64 room = room_allocated_.load(std::memory_order_relaxed);
-    const u32 ready = spares_.ready();
+    const u32 ready = spares_held();
     // Without a spare the end of this segment is what votes and the base record of a compaction
     // need.
     const u64 kept = ready > 0 ? 0 : kept_bytes();
@@ -219,7 +221,7 @@ bool wal_engine<Files, Clock>::run_compaction(const job& asked) noexcept {
     if (!job_begun_ && !begin_compaction(asked)) return !waits_;
     const instant begun = clock_.now();
     flush_draft();
-    if (!halted()) retire_segments();
+    if (!halted()) works_in_background(begun) ? queue_retired() : retire_segments();
     compact_took_ = compact_took_ + (clock_.now() - begun);
     return !waits_;
 }
@@ -227,8 +229,9 @@ bool wal_engine<Files, Clock>::run_compaction(const job& asked) noexcept {
 template <files Files, class Clock>
 bool wal_engine<Files, Clock>::begin_compaction(const job& asked) noexcept {
     flush_draft();
-    if (!halted() && !retired_.empty()) retire_segments();  // of one that went first
-    if (halted() || asked.base.index <= base_.index) return false;
+    const bool done_before = asked.base.index <= base_.index;
+    if (!halted() && done_before && retirer_.wanting()) retire_segments();  // it went first
+    if (halted() || done_before) return false;
     RAFTKIT_ASSERT(asked.base.index <= last_.index);
     if (ends_full_segment(asked.base)) {
         const result<void> done = rotate(0);
@@ -288,25 +291,46 @@ result<void> wal_engine<Files, Clock>::write_draft() noexcept {
     const u64 offset = writer_.end().offset;
     const instant begun = clock_.now();
     if (auto done = writer_.write(header, draft_.pieces, draft_.bytes); !done) return done;
-    const instant written = clock_.now();
+    // A direct write is the part of the sync that a buffered one leaves for later.
+    const bool waited = writer_.writes_directly() && options_->sync == wal_sync::data;
+    const instant written = waited ? begun : clock_.now();
     write_took_ = write_took_ + (written - begun);
+    instant ended = written;
     if (options_->sync == wal_sync::data) {
         if (auto done = writer_.sync(); !done) return done;
-        sync_took_ = sync_took_ + (clock_.now() - written);
+        ended = clock_.now();
+        sync_took_ = sync_took_ + (ended - written);
     }
-    note_written(offset);
+    note_written(offset, ended);
     return {};
 }
 
 template <files Files, class Clock>
-void wal_engine<Files, Clock>::note_written(u64 offset) noexcept {
+void wal_engine<Files, Clock>::note_written(u64 offset, instant now) noexcept {
     if (draft_.resets) places_.reset(draft_.base.index);
-    if (draft_.resets || draft_.bases) base_ = draft_.base;
+    if (draft_.resets || draft_.bases) {
+        base_ = draft_.base;
+        base_segment_ = writer_.segment().seq;
+    }
     if (draft_.has_entries())
         places_.frame(draft_.first, draft_.last, writer_.segment().seq, offset);
     if (draft_.bases) places_.forget_through(base_.index);
     last_ = draft_.end;
     mark_due_ = true;
+    frame_at_ = now;
+    const u64 end = writer_.end().offset;
+    pace_.wrote(end - offset, now);
+    const wal_disk::segment_header& current = writer_.segment();
+    const bool ends_soon = end + pace_.lead_bytes() + wal_disk::page_bytes >= current.bytes;
+    if (ends_soon && works_in_background(now) && !writer_.has_holes() && successor_.want(current))
+        spares_.keep_recycling();
+}
+
+// Not where room is short or can't be held: there a compaction's room must be free at once.
+template <files Files, class Clock>
+bool wal_engine<Files, Clock>::works_in_background(instant now) const noexcept {
+    return pace_.busy(now) && spares_held() > 1 && options_->background_rotation &&
+           options_->sync == wal_sync::data && !copies_on_write_;
 }
 
 // Without a spare the next segment needs room of its own. Entries that find none there leave the
@@ -347,6 +371,7 @@ result<void> wal_engine<Files, Clock>::rotate(u64 frame_bytes) noexcept {
     checkpoint.hard.commit_hint = std::min(hard_.commit_hint, last_.index);
     checkpoint.base = base_;
     checkpoint.last = last_;
+    if (options_->background_rotation && pace_.busy(clock_.now())) spares_.keep_recycling();
     if (!writer_.has_holes()) places_.note_filled(writer_.segment().seq);
     if (auto done = writer_.rotate(checkpoint, frame_bytes); !done) return done;
     const wal_disk::segment_header& now = writer_.segment();
@@ -355,27 +380,23 @@ result<void> wal_engine<Files, Clock>::rotate(u64 frame_bytes) noexcept {
     return {};
 }
 
-// Requires: the newest base record is durable; it is in the current segment, or behind what is
-// retired here.
+// Requires: the newest base record is durable.
 template <files Files, class Clock>
-void wal_engine<Files, Clock>::retire_segments() noexcept {
-    if (failed_) return;
-    const u64 current = writer_.segment().seq;
-    const u64 keep_from = std::min(places_.lowest_live(current), current);
+void wal_engine<Files, Clock>::queue_retired() noexcept {
+    const u64 keep_from = std::min(places_.lowest_live(base_segment_), base_segment_);
     while (places_.lowest_segment() < keep_from) {
         RAFTKIT_MARK(wal_retired_segment);
         const u64 seq = places_.lowest_segment();
         const wal_disk::kept_segment gone = places_.drop_lowest_segment();
-        const retired_file file{spares_.fresh_number(),
-                                spares_.kind_of_retired(gone.bytes, gone.filled)};
-        wal_disk::name_file(from_, options_->directory, {wal_disk::file_kind::segment, seq});
-        wal_disk::name_file(to_, options_->directory, {file.kind, file.number});
-        if (!check(files_.rename(from_, to_), true)) return;
-        retired_.push_back(file);
+        retirer_.add(seq, spares_.kind_of_retired(gone.bytes, gone.filled));
     }
-    if (retired_.empty() || !check(files_.sync_directory(options_->directory), true)) return;
-    for (const retired_file& each : retired_) spares_.retire(each.number, each.kind);
-    retired_.clear();
+}
+
+template <files Files, class Clock>
+void wal_engine<Files, Clock>::retire_segments() noexcept {
+    if (failed_) return;
+    queue_retired();
+    check(retirer_.run(), true);
 }
 
 RAFTKIT_NAMESPACE_END

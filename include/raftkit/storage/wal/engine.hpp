@@ -8,19 +8,22 @@
 //
 //   raft context      lock     runner's context
 //   enqueue ─▶ job_list ─swap─▶ job_list ─▶ frame_draft ─▶ segment_writer ─▶ catalog ─▶ persisted
-//                                                                │
-//                                                                └─▶ segment_preparer: files
+//                                                                ▲
+//   background: segment_retirer ─▶ segment_preparer ─▶ segment_successor
 
 #include <atomic>
 #include <mutex>
 
+#include <raftkit/base/lean_vector.hpp>
 #include <raftkit/port/mailbox.hpp>
 #include <raftkit/storage/identity.hpp>
 #include <raftkit/storage/wal/draft.hpp>
 #include <raftkit/storage/wal/jobs.hpp>
 #include <raftkit/storage/wal/load.hpp>
+#include <raftkit/storage/wal/pace.hpp>
 #include <raftkit/storage/wal/recover.hpp>
 #include <raftkit/storage/wal/repair.hpp>
+#include <raftkit/storage/wal/retire.hpp>
 #include <raftkit/storage/wal/writer.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -35,8 +38,8 @@ RAFTKIT_DECLARE_MARK(wal_waits);
 RAFTKIT_DECLARE_MARK(wal_idle_mark);
 }  // namespace marks
 
-// `Clock` is copyable and has `instant now() const noexcept`: it measures, and decides nothing but
-// the age of a mark.
+// `Clock` is copyable and has `instant now() const noexcept`: it measures, and decides only when
+// work is done, never what is acknowledged.
 template <files Files, class Clock>
 class wal_engine {
 public:
@@ -47,13 +50,15 @@ public:
           seed_(seed),
           identities_(files, options.directory, options.file_mode),
           spares_(files, options),
-          writer_(files, options, spares_, seed),
-          reader_(files, options.directory) {
+          successor_(files, options, spares_),
+          retirer_(files, options, spares_),
+          writer_(files, options, spares_, successor_, seed),
+          reader_(files, options.directory),
+          pace_(options.segment_bytes) {
         filling_.reserve();
         working_.reserve();
         draft_.reserve();
         draft_.clear();
-        retired_.reserve(64);
     }
     wal_engine(wal_engine&&) = delete;
 
@@ -110,14 +115,18 @@ public:
     // watermark is worth a look.
     instant idle_step(instant now) noexcept;
     // May run beside the other two, in a context of its own.
-    instant prepare_step(instant now) noexcept { return is_open_ ? spares_.step(now) : never; }
-    bool wants_preparing() const noexcept { return is_open_ && spares_.wanting(); }
+    instant prepare_step(instant now) noexcept;
+    bool wants_preparing() const noexcept {
+        return is_open_ && (successor_.wanting() || retirer_.wanting() || spares_.wanting());
+    }
 
     // Commits what waits and leaves a synced mark. The lock goes with the engine.
     void close() noexcept;
 
 private:
     static constexpr duration idle_before_mark = seconds(1);
+    // A direct write waits for the disk: between the frames of a busy log there is no mark.
+    static constexpr duration direct_mark_after = milliseconds(2);
     static constexpr duration repeat_every = milliseconds(100);
 
     using job = wal_disk::job;
@@ -127,12 +136,14 @@ private:
     // opening: reopen.hpp
     static recovered_log damaged_log(const identity& owner, wal_verdict&& verdict);
     result<recovered_log> open_new(const identity& who) noexcept;
-    result<recovered_log> open_found(wal_verdict&& verdict, node_identity&& stored) noexcept;
+    [[gnu::cold]] result<recovered_log> open_found(wal_verdict&& verdict,
+                                                   node_identity&& stored) noexcept;
     result<void> settle(const wal_verdict& verdict, typename Files::handle& newest) noexcept;
     result<void> write_unproven(const wal_verdict& verdict,
                                 typename Files::handle& newest) noexcept;
+    result<void> write_header(const wal_verdict& verdict, typename Files::handle& newest) noexcept;
     result<void> write_seal(const wal_verdict& verdict) noexcept;
-    result<void> drop_stale(const wal_verdict& verdict) noexcept;
+    [[gnu::cold]] result<void> drop_stale(const wal_verdict& verdict) noexcept;
     void report_room() noexcept;
 
     // committing: commit.hpp. True: done with, or failed for good; false: it goes on from there.
@@ -159,8 +170,15 @@ private:
     result<void> make_room(u64 frame_bytes) noexcept;
     result<void> rotate(u64 frame_bytes) noexcept;
     result<void> write_draft() noexcept;
-    void note_written(u64 offset) noexcept;
+    void note_written(u64 offset, instant now) noexcept;
+    bool works_in_background(instant now) const noexcept;
+    u32 spares_held() const noexcept {
+        return spares_.ready() + (successor_.holds_spare() ? 1 : 0);
+    }
+    void queue_retired() noexcept;
     void retire_segments() noexcept;
+    void check_background() noexcept;
+    result<void> enter_successor() noexcept;
     bool check(const result<void>& done, bool spoilt) noexcept;
     bool halted() const noexcept { return failed_ || waits_; }
     void publish() noexcept;
@@ -175,6 +193,8 @@ private:
     u64 seed_;
     identity_store<Files> identities_;
     wal_disk::segment_preparer<Files> spares_;
+    wal_disk::segment_successor<Files> successor_;
+    wal_disk::segment_retirer<Files> retirer_;
     wal_disk::segment_writer<Files> writer_;
     wal_disk::log_reader<Files> reader_;
     completion_port port_;
@@ -182,10 +202,12 @@ private:
     bool is_open_ = false;
     bool copies_on_write_ = false;
 
-    mutable std::mutex guard_;  // of the next three
+    mutable std::mutex guard_;  // of the next four
     job_list filling_;
     u32 batches_max_ = ~0u;
     persisted published_;
+    error background_failure_;
+    std::atomic<bool> background_failed_{false};
     std::atomic<u64> room_allocated_{0};
     std::atomic<u64> waiting_bytes_{0};  // of entries that are enqueued and not written
 
@@ -196,14 +218,10 @@ private:
     node_identity identity_;
     hard_state hard_;
     log_id base_, last_;
+    u64 base_segment_ = 0;  // has the record of base_, and stays; 0: that is from before open()
     std::optional<fence_mark> fence_;
     std::array<std::byte, record_bytes(wal_disk::fence_payload_bytes)> own_fence_{};
-    struct retired_file {
-        u64 number = 0;
-        wal_disk::file_kind kind{};
-    };
-    std::vector<retired_file> retired_;
-    std::string from_, to_;  // paths, reused
+    wal_disk::write_pace pace_;
     ticket accepted_, durable_;
     error failed_;
     // Of working_: the job that is being done, and what of it is in the draft or written.
@@ -214,12 +232,13 @@ private:
     std::vector<std::byte> cut_record_;
     bool waits_ = false;  // it could not go on for now
     instant again_at_;
-    std::vector<load_request> unread_;  // no descriptor was free for their files
+    detail::lean_vector<load_request> unread_;  // no descriptor was free for their files
     std::atomic<u64> repeated_{0};
     duration write_took_, sync_took_, compact_took_;
     bool mark_due_ = false;  // frames were written since the last mark
     bool mark_unsynced_ = false;
-    instant written_at_;
+    instant written_at_;  // of the mark, by the caller's time
+    instant frame_at_;    // of the last frame, by the clock
 };
 
 RAFTKIT_NAMESPACE_END

@@ -108,7 +108,7 @@ class body_checksum {
 public:
     body_checksum(u64 nonce, u64 offset) noexcept : crc_(place_seed(nonce, offset)) {}
     void add_record(const std::byte* header) noexcept {
-        crc_ = crc32c({header, record_header_bytes}, crc_);
+        crc_ = detail::crc32c_of_words(header, record_header_bytes, crc_);
     }
     void add_records(byte_span piece) noexcept {
         for (const std::byte* at = piece.data(); at != piece.data() + piece.size();

@@ -1,6 +1,6 @@
 #pragma once
-// wal_engine, the part between groups: the mark behind the last frame, another attempt at what
-// found no descriptor or no block, and the end.
+// wal_engine, the part between groups: the mark after the last frame, the background's work,
+// another attempt at what found no descriptor or no block, and the end.
 
 #include <raftkit/storage/wal/engine.hpp>
 
@@ -10,27 +10,72 @@ template <files Files, class Clock>
 instant wal_engine<Files, Clock>::idle_step(instant now) noexcept {
     if (!is_open_ || failed_) return never;
     if (waits_ || !unread_.empty()) return repeat(now);
+    check_background();
+    if (!failed_ && mark_due_ && writer_.writes_directly()) {
+        const duration left = frame_at_ + direct_mark_after - clock_.now();
+        if (left > duration{}) return now + left;
+    }
     // Not in commit_group(): peers and the raft context hear of the group first.
-    if (mark_due_ && !waiting()) {
+    if (!failed_ && mark_due_ && !waiting()) {
         mark_due_ = false;
         mark_unsynced_ = true;
         written_at_ = now;
         check(writer_.write_mark(hard_, last_), true);
-    } else if (mark_unsynced_ && now >= written_at_ + idle_before_mark) {
+    } else if (!failed_ && mark_unsynced_ && now >= written_at_ + idle_before_mark) {
         RAFTKIT_MARK(wal_idle_mark);
-        mark_unsynced_ = false;
-        check(writer_.sync(), true);
+        if (check(writer_.sync(), true)) {
+            const result<void> done = enter_successor();
+            check(done, writer_.spoilt());
+        }
+        mark_unsynced_ = waits_;  // then all of it is tried again
     }
     if (failed_) {
         publish();
         return now;
     }
+    if (waits_) return now + repeat_every;
     return mark_unsynced_ ? written_at_ + idle_before_mark : never;
+}
+
+// A log at rest has no placeholder, so that it is of disk format 1.
+template <files Files, class Clock>
+result<void> wal_engine<Files, Clock>::enter_successor() noexcept {
+    const result<bool> named = successor_.settle();
+    if (!named) return named.why();
+    if (!*named && !writer_.next_is_named()) return {};
+    if (auto done = rotate(0); !done) return done;
+    report_room();
+    if (auto done = writer_.sync(); !done) return done;
+    if (auto done = writer_.write_mark(hard_, last_); !done) return done;
+    return writer_.sync();
+}
+
+// Names first: a commit may have to wait for them, and never does for a spare.
+template <files Files, class Clock>
+instant wal_engine<Files, Clock>::prepare_step(instant now) noexcept {
+    if (!is_open_ || background_failed_.load()) return never;
+    if (!successor_.wanting() && !retirer_.wanting()) return spares_.step(now);
+    const result<void> done = successor_.wanting() ? successor_.step() : retirer_.run();
+    if (done) return now;
+    if (detail::lacks_descriptor(done.why())) return now + repeat_every;
+    const std::lock_guard hold(guard_);
+    background_failure_ = done.why();
+    background_failed_ = true;
+    return now;
+}
+
+// A change of names that has failed ends the log, whoever made it.
+template <files Files, class Clock>
+void wal_engine<Files, Clock>::check_background() noexcept {
+    if (!background_failed_.load() || failed_) return;
+    RAFTKIT_MARK(wal_failed);
+    const std::lock_guard hold(guard_);
+    failed_ = background_failure_;
 }
 
 template <files Files, class Clock>
 void wal_engine<Files, Clock>::read_again() noexcept {
-    std::erase_if(unread_, [this](const load_request& asked) {
+    unread_.erase_if([this](const load_request& asked) {
         loaded read = reader_.load(places_, base_.index, asked);
         if (detail::lacks_descriptor(read.status)) return false;
         port_.post(std::move(read));
@@ -102,7 +147,10 @@ void wal_engine<Files, Clock>::close() noexcept {
     if (halted()) return;  // what still waits was never acknowledged
     // Also when the mark is old news: without a wait for the disk (none_unsafe) it says too little.
     if (!check(writer_.sync(), true)) return;
-    if (check(writer_.write_mark(hard_, last_), true)) check(writer_.sync(), true);
+    if (!check(writer_.write_mark(hard_, last_), true) || !check(writer_.sync(), true)) return;
+    // Last, because they need descriptors.
+    const result<void> entered = enter_successor();
+    if (check(entered, writer_.spoilt())) check(retirer_.run(), true);
 }
 
 RAFTKIT_NAMESPACE_END

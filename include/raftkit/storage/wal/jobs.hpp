@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include <raftkit/base/lean_vector.hpp>
 #include <raftkit/core/configuration.hpp>
 #include <raftkit/storage/wal/frame.hpp>
 
@@ -43,7 +44,7 @@ struct job_list {
     std::vector<job> jobs;
     std::vector<run_view> runs;
     std::vector<std::byte> encoded;
-    std::vector<peer_book> peers;
+    detail::lean_vector<peer_book> peers;
     u32 batches = 0;      // of log records, among the jobs
     u64 entry_bytes = 0;  // of all runs
 

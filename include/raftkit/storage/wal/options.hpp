@@ -17,6 +17,10 @@ enum class wal_sync : u8 { data, none_unsafe };
 std::vector<duration> default_prepare_delays();
 
 struct wal_options {
+    // automatic: past the page cache on ext4 and XFS, unless sync is none_unsafe. Where direct
+    // writes are refused the log falls back to the page cache.
+    enum class write_mode : u8 { automatic, direct, buffered };
+
     std::string directory;          // made if it is missing (0750)
     u64 segment_bytes = 64u << 20;  // a multiple of 4 KiB
     u32 spare_segments = 2;  // zero-filled ahead; one is the reserve for votes and compactions
@@ -28,6 +32,10 @@ struct wal_options {
     u32 file_mode = 0640;
     u64 seed =
         0;  // of nonces and incarnations; 0: drawn from the operating system. For simulations
+    write_mode writes = write_mode::automatic;
+    // A busy log rotates and retires segments beside its commits. Without that no crash leaves a
+    // file of disk format 2, which the first release refuses.
+    bool background_rotation = true;
 
     // `where` names the first row that is out of its range.
     result<void> validate() const noexcept;

@@ -17,22 +17,22 @@
 #include <string>
 #include <vector>
 
+#include <raftkit/base/lean_vector.hpp>
 #include <raftkit/io/files.hpp>
-#include <raftkit/storage/wal/options.hpp>
-#include <raftkit/storage/wal/segment.hpp>
+#include <raftkit/storage/wal/page_writer.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace wal_disk {
 
-inline constexpr u64 fill_piece_bytes = 64u << 10;
 inline constexpr u64 shrink_step_bytes = 1u << 20;
 inline constexpr u64 fill_bytes_per_second = 25'000'000;           // beside a working log
 inline constexpr u64 fill_bytes_per_second_starved = 100'000'000;  // when no spare is left
 inline constexpr duration shrink_interval = milliseconds(4);
-
-// Never written to; page-aligned for files that bypass the page cache.
-alignas(page_bytes) inline std::array<std::byte, fill_piece_bytes> zero_bytes{};
+// A busy log gets its segments back from compactions: for so long after its last rotation it keeps
+// up to so many spares more than it was asked to, and fills none while it has two.
+inline constexpr duration recycling_lasts = seconds(3);
+inline constexpr u32 recycled_extra_max = 8;
 
 // step() belongs to one thread at a time; everything else may run beside it on another.
 template <files Files>
@@ -57,6 +57,18 @@ public:
     }
     // A file that was a segment until now, renamed to what kind_of_retired() said.
     void retire(u64 number, file_kind kind) noexcept;
+    // A spare that could not be written is removed.
+    void discard(u64 number) noexcept {
+        const std::lock_guard hold(guard_);
+        surplus_.push_back({number, file_kind::spare});
+        resting_ = false;
+    }
+    // The log is busy, and about to take a spare.
+    void keep_recycling() noexcept {
+        const std::lock_guard hold(guard_);
+        recycling_ = renewed_ = options_->spare_segments > 1;
+        resting_ = false;
+    }
     // Only a file without holes, of the usual size, may be called a spare: open() believes the
     // name.
     file_kind kind_of_retired(u64 bytes, bool filled) const noexcept {
@@ -75,11 +87,10 @@ public:
     // At most one bounded file operation. Returns when the next one is due; `never` when all is
     // done.
     instant step(instant now) noexcept;
-    // Is there anything for step() to do?
+    // Is there anything for step() to do, before the time that it named?
     bool wanting() const noexcept {
         const std::lock_guard hold(guard_);
-        return filling_number_ != 0 || ready_.size() < options_->spare_segments ||
-               !surplus_.empty();
+        return renewed_ || (!resting_ && (lacks_spare() || !surplus_.empty()));
     }
 
 private:
@@ -89,6 +100,12 @@ private:
         file_kind kind = file_kind::spare;
     };
 
+    bool lacks_spare() const noexcept {
+        if (recycling_) return ready_.size() < 2;  // a file that was begun waits
+        return filling_number_ != 0 || ready_.size() < options_->spare_segments;
+    }
+    instant end_of_recycling(instant now) noexcept;
+    instant fill_or_shrink(instant now) noexcept;
     result<void> begin_fill() noexcept;
     result<void> fill() noexcept;
     result<void> finish_fill() noexcept;
@@ -110,8 +127,10 @@ private:
     const wal_options* options_;
     mutable std::mutex guard_;  // of the lists and numbers
     std::vector<u64> ready_;
-    std::vector<doomed> surplus_;
+    detail::lean_vector<doomed> surplus_;
     u64 next_ = 1;
+    bool recycling_ = false, renewed_ = false;
+    bool resting_ = false;  // a fill has failed, and nothing has changed since
     std::atomic<u32> ready_count_{0};
     std::atomic<u64> failed_attempts_{0};
     std::atomic<bool> refused_{false};
@@ -120,7 +139,7 @@ private:
     u64 filling_number_ = 0, filled_ = 0, shrinking_ = 0;
     handle filling_file_, shrinking_file_;
     std::string path_, other_path_;
-    instant fill_due_, shrink_due_;
+    instant fill_due_, shrink_due_, recycling_until_;
     std::size_t failures_ = 0;
     bool direct_ = true;
 };
@@ -155,6 +174,7 @@ u64 segment_preparer<Files>::take() noexcept {
     if (ready_.empty()) return 0;
     const u64 number = ready_.front();
     ready_.erase(ready_.begin());
+    resting_ = false;
     ready_count_.store(static_cast<u32>(ready_.size()), std::memory_order_relaxed);
     return number;
 }
@@ -162,7 +182,9 @@ u64 segment_preparer<Files>::take() noexcept {
 template <files Files>
 void segment_preparer<Files>::retire(u64 number, file_kind kind) noexcept {
     const std::lock_guard hold(guard_);
-    if (kind == file_kind::spare && ready_.size() < options_->spare_segments) {
+    resting_ = false;
+    const u32 kept_max = options_->spare_segments + (recycling_ ? recycled_extra_max : 0);
+    if (kind == file_kind::spare && ready_.size() < kept_max) {
         set_ready(number);
     } else {
         surplus_.push_back({number, kind});
@@ -171,11 +193,43 @@ void segment_preparer<Files>::retire(u64 number, file_kind kind) noexcept {
 
 template <files Files>
 instant segment_preparer<Files>::step(instant now) noexcept {
+    const instant recycling_ends = end_of_recycling(now);
+    return earliest(recycling_ends, fill_or_shrink(now));
+}
+
+// It ends early where the extra spares would be much of what is free: a snapshot needs the room.
+template <files Files>
+instant segment_preparer<Files>::end_of_recycling(instant now) noexcept {
+    std::unique_lock hold(guard_);
+    if (!recycling_) return never;
+    if (std::exchange(renewed_, false)) {
+        hold.unlock();
+        const auto free = files_.free_bytes(options_->directory);
+        const bool tight = free && *free < 4 * recycled_extra_max * options_->segment_bytes;
+        recycling_until_ = tight ? now : now + recycling_lasts;
+        hold.lock();
+    }
+    if (now < recycling_until_) return recycling_until_;
+    if (renewed_) return now;
+    recycling_ = false;
+    for (; ready_.size() > options_->spare_segments; ready_.pop_back())
+        surplus_.push_back({ready_.back(), file_kind::spare});
+    if (filling_number_ != 0 && ready_.size() == options_->spare_segments) {
+        surplus_.push_back({std::exchange(filling_number_, 0), file_kind::unfinished});
+        filling_file_ = handle{};
+    }
+    ready_count_.store(static_cast<u32>(ready_.size()), std::memory_order_relaxed);
+    return never;
+}
+
+template <files Files>
+instant segment_preparer<Files>::fill_or_shrink(instant now) noexcept {
     bool wants_spare = false, has_surplus = false;
     {
         const std::lock_guard hold(guard_);
-        wants_spare = filling_number_ != 0 || ready_.size() < options_->spare_segments;
+        wants_spare = lacks_spare();
         has_surplus = !surplus_.empty();
+        resting_ = !has_surplus && fill_due_ - now > shrink_interval;
     }
     if (has_surplus && now >= shrink_due_) {
         shrink();

@@ -3,6 +3,8 @@
 // reads; what follows from the verdict is done by reopen.hpp. Every row has a mark, and a test that
 // names it.
 
+#include <raftkit/base/few.hpp>
+#include <raftkit/base/lean_vector.hpp>
 #include <raftkit/port/events.hpp>
 #include <raftkit/storage/wal/replay.hpp>
 #include <raftkit/storage/wal/scan.hpp>
@@ -20,6 +22,7 @@ RAFTKIT_DECLARE_MARK(wal_row_3_predecessor);
 RAFTKIT_DECLARE_MARK(wal_row_4_sealed);
 RAFTKIT_DECLARE_MARK(wal_row_5_gap);
 RAFTKIT_DECLARE_MARK(wal_row_6_proven);
+RAFTKIT_DECLARE_MARK(wal_row_7_placeholder);
 RAFTKIT_DECLARE_MARK(wal_row_8_torn);
 RAFTKIT_DECLARE_MARK(wal_row_9_end);
 }  // namespace marks
@@ -46,6 +49,8 @@ struct wal_verdict {
     bool cut_was_zeros = false;  // row 9: there was nothing
     std::vector<u64> stale;      // segments below the run, or of a first start that did not finish
     std::vector<u64> spares, unfinished;
+    u64 placeholder = 0;  // row 7: the segment after `newest` has its name and was not begun
+    bool placeholder_copy = false;  // stands in `newest`, whose header may be in memory alone
 };
 
 template <files Files>
@@ -63,7 +68,8 @@ private:
     struct segment_seen {
         u64 seq = 0, size = 0;
         std::optional<segment_header> header;
-        bool good() const noexcept { return header && header->seq == seq && header->bytes == size; }
+        bool fits() const noexcept { return header && header->seq == seq && header->bytes == size; }
+        bool good() const noexcept { return fits() && !header->is_placeholder(); }
     };
     using handle = typename Files::handle;
 
@@ -74,10 +80,14 @@ private:
     }
     error owner_mistake() const;
     result<bool> unfinished_start();
+    result<void> pass_placeholder();
     result<void> read_run();
     result<void> read_frames(const segment_seen& of, const segment_seen* next);
     result<void> judge_tail(file_window<Files>& window, const segment_header& in);
     result<void> hear_newest();
+    bool lost_next(const tail_evidence& seen) const noexcept {
+        return seen.sealed || (seen.sealed_early && verdict_.placeholder == 0);
+    }
     void next_missing();
     void damaged(u8 row, damaged_part part, u64 seq, u64 offset, const char* where,
                  index_t first = {}, index_t last = {});
@@ -86,10 +96,11 @@ private:
     const std::string* directory_;
     identity owner_;
     bool known_;
-    std::vector<segment_seen> seen_;  // by seq, rising
-    std::size_t run_ = 0;             // the lowest of the run
-    error replayed_;                  // what replay found impossible first
+    detail::lean_vector<segment_seen> seen_;  // by seq, rising
+    std::size_t run_ = 0;                     // the lowest of the run
+    error replayed_;                          // what replay found impossible first
     u64 replayed_segment_ = 0, replayed_offset_ = 0;
+    std::optional<frame_header> after_newest_;  // the first header in a placeholder's file
     wal_verdict verdict_;
 };
 
@@ -129,8 +140,8 @@ result<void> wal_recovery<Files>::survey() {
         if (!seen) return seen.why();
         seen_.push_back(*seen);
     }
-    std::sort(seen_.begin(), seen_.end(),
-              [](const auto& a, const auto& b) { return a.seq < b.seq; });
+    detail::heap_sort(seen_.data(), seen_.size(),
+                      [](const auto& a, const auto& b) { return a.seq < b.seq; });
     return {};
 }
 
@@ -139,7 +150,7 @@ template <files Files>
 error wal_recovery<Files>::owner_mistake() const {
     for (const segment_seen& each : seen_) {
         if (!each.header) continue;
-        if (each.header->version > segment_version) {
+        if (each.header->version > placeholder_version) {
             RAFTKIT_MARK(wal_row_0_incompatible);
             return {errc::incompatible, 0, "wal-*.log: written by a newer version",
                     each.header->version};
@@ -194,6 +205,7 @@ result<wal_verdict> wal_recovery<Files>::decide() {
                 "wal: the log is there, node.identity is missing");
         return std::move(verdict_);
     }
+    if (auto done = pass_placeholder(); !done) return done.why();
     if (!seen_.back().good()) {
         RAFTKIT_MARK(wal_row_2_header);
         damaged(2, damaged_part::hard_state, seen_.back().seq, 0,
@@ -202,6 +214,35 @@ result<wal_verdict> wal_recovery<Files>::decide() {
     }
     if (auto done = read_run(); !done) return done.why();
     return std::move(verdict_);
+}
+
+// Row 7. The header and the first frame are synced together, so that frame may be there with the
+// placeholder, or with a torn header. Any later header was written after that sync: row 2.
+template <files Files>
+result<void> wal_recovery<Files>::pass_placeholder() {
+    if (seen_.size() < 2) return {};
+    const segment_seen &last = seen_.back(), &before = seen_[seen_.size() - 2];
+    if (!before.good() || before.seq + 1 != last.seq) return {};
+    if (last.header && (!last.fits() || !was_named_ahead(*last.header, *before.header))) return {};
+    auto file = open(last.seq);
+    if (!file) return file.why();
+    file_window<Files> window(*files_, *file, last.size);
+    const auto copy = read_placeholder_copy(window, *before.header);
+    if (!copy) return copy.why();
+    if (last.good()) {
+        verdict_.placeholder_copy = copy->has_value();
+        return {};
+    }
+    if (!last.header && !*copy) return {};
+    const auto tail = read_tail(window, last.header ? *last.header : **copy, {});
+    if (!tail) return tail.why();
+    if (tail->headers.size() > (tail->here ? 1 : 0) || tail->sealed || tail->sealed_early)
+        return {};
+    RAFTKIT_MARK(wal_row_7_placeholder);
+    after_newest_ = tail->here;
+    verdict_.placeholder = last.seq;
+    seen_.pop_back();
+    return {};
 }
 
 template <files Files>
@@ -266,6 +307,11 @@ result<void> wal_recovery<Files>::read_frames(const segment_seen& of, const segm
 // Row 4: whatever else is damaged, the votes of the segment that is gone are nowhere.
 template <files Files>
 void wal_recovery<Files>::next_missing() {
+    if (verdict_.placeholder != 0) {  // it was begun after all
+        RAFTKIT_MARK(wal_row_2_header);
+        return damaged(2, damaged_part::hard_state, verdict_.placeholder, 0,
+                       "wal: the newest segment's header or size");
+    }
     RAFTKIT_MARK(wal_row_4_sealed);
     damaged(4, damaged_part::hard_state, verdict_.newest.seq + 1, 0,
             "wal: the newest segment is missing", verdict_.log.last().index.next());
@@ -280,7 +326,7 @@ result<void> wal_recovery<Files>::hear_newest() {
     file_window<Files> window(*files_, *file, in.bytes);
     const auto seen = read_tail(window, in, {});
     if (!seen) return seen.why();
-    if (seen->sealed) {
+    if (lost_next(*seen)) {
         next_missing();
         return {};
     }
@@ -295,12 +341,14 @@ result<void> wal_recovery<Files>::hear_newest() {
 
 template <files Files>
 result<void> wal_recovery<Files>::judge_tail(file_window<Files>& window, const segment_header& in) {
-    const auto tail = read_tail(window, in, verdict_.end);
+    auto tail = read_tail(window, in, verdict_.end);
     if (!tail) return tail.why();
-    if (tail->sealed) {
+    if (lost_next(*tail)) {
         next_missing();
         return {};
     }
+    if (after_newest_ && after_newest_->durable_before() > verdict_.end.number)
+        tail->proof = after_newest_;
     const index_t missing = verdict_.log.last().index.next();
     const bool frames_sound = !replayed_;
     if (!replayed_) {
@@ -334,6 +382,8 @@ result<void> wal_recovery<Files>::judge_tail(file_window<Files>& window, const s
         verdict_.row = 8;
     }
     if (!tail->here && !tail->zeros) verdict_.cut.insert(verdict_.cut.begin(), verdict_.end.offset);
+    // Seen or not: the zeros of an earlier start may be in the page cache alone.
+    if (verdict_.placeholder != 0) verdict_.cut.push_back(in.bytes - sector_bytes);
     return {};
 }
 

@@ -129,10 +129,15 @@ result<recovered_log> wal_engine<Files, Clock>::open_found(wal_verdict&& verdict
     fence_ = verdict.log.fence();
     places_ = std::move(verdict.log.places());
     draft_.end = last_;
-    writer_.resume(std::move(*newest), verdict.newest, verdict.end);
+    if (auto done = writer_.resume(std::move(*newest), verdict.newest, verdict.end,
+                                   verdict.placeholder_copy);
+        !done)
+        return done.why();
     if (auto done = writer_.secure(wal_disk::frame_header_bytes); !done) return done.why();
     if (auto done = writer_.write_mark(hard_, last_); !done) return done.why();
     if (auto done = writer_.sync(); !done) return done.why();
+    // After its early seal is gone for good.
+    if (verdict.placeholder != 0) verdict.stale.push_back(verdict.placeholder);
     if (auto done = drop_stale(verdict); !done) return done.why();
     identity_ = std::move(stored);
     is_open_ = true;
@@ -158,6 +163,7 @@ result<void> wal_engine<Files, Clock>::settle(const wal_verdict& verdict,
     for (const u64 offset : verdict.cut) {
         if (auto done = files_.write_at(newest, offset, std::span(&sector, 1)); !done) return done;
     }
+    if (auto done = write_header(verdict, newest); !done) return done;
     if (auto done = write_unproven(verdict, newest); !done) return done;
     if (auto done = files_.sync_data(newest); !done) return done;
     // The newest segment's name before the seal that says it exists: power lost between the two
@@ -196,6 +202,17 @@ result<void> wal_engine<Files, Clock>::write_unproven(const wal_verdict& verdict
         at = at.after(seen->header);
     }
     return {};
+}
+
+// A header that replaced a placeholder is unproven as long as the copy stands.
+template <files Files, class Clock>
+result<void> wal_engine<Files, Clock>::write_header(const wal_verdict& verdict,
+                                                    typename Files::handle& newest) noexcept {
+    if (!verdict.placeholder_copy) return {};
+    std::array<std::byte, wal_disk::segment_header_bytes> bytes{};
+    wal_disk::store_segment_header(bytes, verdict.newest);
+    const byte_span piece(bytes);
+    return files_.write_at(newest, 0, std::span(&piece, 1));
 }
 
 // A crash in a rotation may have prevented it, or a failed sync; the same bytes if it is there.

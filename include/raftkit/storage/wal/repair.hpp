@@ -42,16 +42,16 @@ public:
 
     // False: only a new directory helps (R5), and nothing was changed. Ensures: durable when it
     // returns true.
-    result<bool> mend(wal_verdict& seen, node_identity& owner, const wal_mending& mending,
-                      identity_store<Files>& identities);
+    [[gnu::cold]] result<bool> mend(wal_verdict& seen, node_identity& owner,
+                                    const wal_mending& mending, identity_store<Files>& identities);
 
 private:
     static bool keeps_front(const wal_verdict& seen, const log_base* snapshot) noexcept {
         if (seen.row != 6) return false;
         return snapshot == nullptr || seen.log.holds(snapshot->at);
     }
-    result<void> write_segment(segment_header header, frame_header frame, byte_span records,
-                               u64 number);
+    [[gnu::cold]] result<void> write_segment(segment_header header, frame_header frame,
+                                             byte_span records, u64 number);
 
     Files files_;
     const wal_options* options_;

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/few.hpp>
 #include <raftkit/core/configuration.hpp>
 #include <raftkit/storage/wal/catalog.hpp>
 
@@ -202,7 +203,7 @@ inline error log_replay::finish() {
     while (covered < term_runs_.size() && term_runs_[covered].index <= base.next()) ++covered;
     term_runs_.erase(term_runs_.begin(), term_runs_.begin() + static_cast<std::ptrdiff_t>(covered));
     if (first) term_runs_.insert(term_runs_.begin(), log_id{base.next(), *first});
-    std::erase_if(members_, [base](const configuration& each) { return each.index <= base; });
+    detail::drop_few(members_, [base](const configuration& each) { return each.index <= base; });
     places_.forget_through(base);
     return {};
 }

@@ -22,6 +22,7 @@
 #include <memory>
 #include <mutex>
 
+#include <raftkit/base/owned.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/thread.hpp>
 #include <raftkit/port/mailbox.hpp>
@@ -134,7 +135,7 @@ public:
         asked_.store(true, std::memory_order_release);
         wake();
     }
-    // A spare was taken while the thread thought that all is prepared.
+    // There is something to prepare, and the thread may have settled down for long.
     void wake_for_preparing() noexcept {
         if (prepared_.exchange(false, std::memory_order_relaxed)) wake();
     }
@@ -180,7 +181,7 @@ private:
         }
         const instant now = monotonic_now();
         const instant prepared = work_.prepare(now);
-        prepared_.store(prepared == never, std::memory_order_relaxed);
+        prepared_.store(prepared > now + milliseconds(5), std::memory_order_relaxed);
         if (!commits_here()) return prepared;
         const std::lock_guard mine(engine_);
         const instant idle = work_.idle(now);
@@ -213,7 +214,7 @@ public:
 
     result<void> start(const wal_work& work) noexcept {
         work_ = work;
-        thread_ = std::make_unique<wal_disk::commit_thread>(work, true);
+        thread_ = detail::make_owned<wal_disk::commit_thread>(work, true);
         return thread_->start();
     }
     persisted flush() noexcept {
@@ -226,7 +227,7 @@ public:
 
 private:
     wal_work work_;
-    std::unique_ptr<wal_disk::commit_thread> thread_;
+    detail::owned<wal_disk::commit_thread> thread_;
 };
 static_assert(wal_runner<thread_runner>);
 
@@ -237,7 +238,7 @@ public:
 
     result<void> start(const wal_work& work) noexcept {
         work_ = work;
-        thread_ = std::make_unique<wal_disk::commit_thread>(work, false);
+        thread_ = detail::make_owned<wal_disk::commit_thread>(work, false);
         thread_->adapt();
         return thread_->start();
     }
@@ -256,15 +257,18 @@ public:
     }
     bool flush_waits() const noexcept { return work_.waiting() && !thread_->commits_here(); }
     instant tick(instant now) noexcept {
-        if (thread_ == nullptr || thread_->commits_here()) return never;
+        if (!thread_ || thread_->commits_here()) return never;
         const std::lock_guard mine(thread_->engine());
-        return work_.idle(now);
+        const instant idle = work_.idle(now);
+        // The last flush() may have asked just before the thread settled down.
+        if (work_.wants_preparing()) thread_->wake_for_preparing();
+        return idle;
     }
     void stop() noexcept { thread_.reset(); }
 
 private:
     wal_work work_;
-    std::unique_ptr<wal_disk::commit_thread> thread_;
+    detail::owned<wal_disk::commit_thread> thread_;
 };
 static_assert(wal_runner<adaptive_runner>);
 

@@ -97,6 +97,20 @@ result<frame_seen> read_frame(file_window<Files>& window, const segment_header& 
     return seen;
 }
 
+// The copy of its placeholder, if the segment after `predecessor` still has it: its header is not
+// known to be durable then.
+template <files Files>
+result<std::optional<segment_header>> read_placeholder_copy(
+    file_window<Files>& window, const segment_header& predecessor) noexcept {
+    const auto page = window.at(window.size() - std::min(window.size(), page_bytes), page_bytes);
+    if (!page) return page.why();
+    std::optional<segment_header> copy = load_segment_header(*page);
+    if (copy && !(copy->is_placeholder() && copy->bytes == window.size() &&
+                  was_named_ahead(*copy, predecessor)))
+        copy.reset();
+    return copy;
+}
+
 // What stands at and behind the first place without a valid frame.
 struct tail_evidence {
     std::optional<frame_header> here;   // at the place itself
@@ -106,6 +120,8 @@ struct tail_evidence {
     bool holds_data = false;            // one of them is a data frame's
     bool sealed = false;                // one of them is a seal: a next segment was there
     bool zeros = true;                  // the place's own sector is empty
+    // A seal in the last sector, which is none of `headers`: the next segment had its name.
+    bool sealed_early = false;
 };
 
 // Frames begin at sector boundaries, so a copy of one inside a record is never looked at unless it
@@ -124,6 +140,10 @@ result<tail_evidence> read_tail(file_window<Files>& window, const segment_header
         }
         const auto header = load_frame_header(*head, in.nonce, offset);
         if (!header) continue;
+        if (header->kind == frame_kind::seal && offset + sector_bytes == in.bytes) {
+            seen.sealed_early = true;
+            continue;
+        }
         seen.headers.push_back(offset);
         if (offset == at.offset) seen.here = header;
         seen.holds_data = seen.holds_data || header->kind == frame_kind::data;

@@ -1,8 +1,9 @@
 #pragma once
 // Segment files: their names and their 4 KiB header. A header is written when all frames of the
-// segment before are durable, into a file that still has a spare's name; so a `wal-` file always
-// has a good header, and what the header says (hard state, base, last entry, where the chain goes
-// on) was true and durable before the file had its name.
+// segment before are durable, so what it says (hard state, base, last entry, where the chain goes
+// on) is true. A file gets a `wal-` name with a durable header, or with a placeholder: a header of
+// version 2 with nothing after `bytes`. A copy of it stands in the last page until the header is
+// durable, because a power cut may leave neither of the two in the first.
 //
 //   u64 magic | u32 crc (of bytes 12..4096) | u32 version
 //   u64 cluster, group, self | u64 seq, nonce, bytes
@@ -25,8 +26,9 @@ namespace wal_disk {
 inline constexpr u64 segment_header_bytes = 4096;
 inline constexpr u64 segment_magic = 0x314c41576b746672;  // "rftkWAL1"
 inline constexpr u32 segment_version = 1;
+inline constexpr u32 placeholder_version = 2;
 inline constexpr u32 segment_flag_filled = 1;
-// One sector for a mark or a seal behind the last frame, and one in reserve.
+// One sector for a mark or a seal after the last frame, and the last one for an early seal.
 inline constexpr u64 segment_footer_bytes = 2 * sector_bytes;
 
 struct segment_header {
@@ -41,6 +43,8 @@ struct segment_header {
     u64 last_frame = 0;  // number and chain of the predecessor's last data frame
     u32 chain = 0;
     bool filled = false;  // no hole: the file was filled with zeros before
+
+    bool is_placeholder() const noexcept { return version == placeholder_version; }
 };
 
 // Bytes of records that one frame can hold in a segment of this size.
@@ -107,6 +111,20 @@ inline std::optional<segment_header> load_segment_header(byte_span from) noexcep
 inline u64 segment_nonce(u64 seed, u64 seq) noexcept {
     u64 mixed = seed + seq * 0xd1342543de82ef95ULL;
     return prng::scramble(mixed) | 1;
+}
+
+// The nonce follows from the predecessor's: no bytes of a client pass for the copy.
+inline segment_header placeholder_after(const segment_header& predecessor, u64 bytes) noexcept {
+    segment_header made;
+    made.version = placeholder_version;
+    made.owner = predecessor.owner;
+    made.seq = predecessor.seq + 1;
+    made.nonce = segment_nonce(predecessor.nonce, made.seq);
+    made.bytes = bytes;
+    return made;
+}
+inline bool was_named_ahead(const segment_header& of, const segment_header& predecessor) noexcept {
+    return of.seq == predecessor.seq + 1 && of.nonce == segment_nonce(predecessor.nonce, of.seq);
 }
 
 enum class file_kind : u8 { other, segment, spare, unfinished };

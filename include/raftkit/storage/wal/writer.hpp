@@ -4,12 +4,17 @@
 // for want of a descriptor or of room may be made again, unless spoilt() says that it is unknown
 // what the disk has now.
 //
-//   4 KiB header | frame | frame | ... | mark, overwritten by the next frame, or seal | a sector
+//   4 KiB header | frame | frame | ... | mark, overwritten by the next frame, or seal | early seal
 
-#include <raftkit/storage/wal/prepare.hpp>
 #include <raftkit/storage/wal/scan.hpp>
+#include <raftkit/storage/wal/successor.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
+
+namespace marks {
+RAFTKIT_DECLARE_MARK(wal_rotated_sealed_early);
+RAFTKIT_DECLARE_MARK(wal_rotated_named_early);  // but not sealed
+}  // namespace marks
 
 namespace wal_disk {
 
@@ -19,29 +24,34 @@ template <files Files>
 class segment_writer {
 public:
     segment_writer(Files files, const wal_options& options, segment_preparer<Files>& spares,
-                   u64 seed)
-        : files_(files), options_(&options), spares_(&spares), seed_(seed) {}
+                   segment_successor<Files>& successor, u64 seed)
+        : files_(files),
+          options_(&options),
+          spares_(&spares),
+          successor_(&successor),
+          seed_(seed),
+          pages_(files, options) {}
     segment_writer(segment_writer&&) = delete;
 
     // The first segment of a new log. Ensures: named and durable.
     result<void> create(const identity& owner) noexcept;
-    // Goes on where recovery found the end. `file` is open for writing.
-    void resume(typename Files::handle file, const segment_header& header,
-                const chain_place& end) noexcept;
+    // Goes on where recovery found the end. `file` is open for writing, and synced.
+    result<void> resume(typename Files::handle file, const segment_header& header,
+                        const chain_place& end, bool placeholder_copy) noexcept;
 
     // Would a frame of this size go into the current segment?
     bool fits(u64 frame_bytes) const noexcept {
         return !next_named_ &&
-               at_.offset + round_up(frame_bytes, sector_bytes) + segment_footer_bytes <=
-                   header_.bytes;
+               at_.offset + round_up(frame_bytes, sector_bytes) + footer_bytes() <= header_.bytes;
     }
     // Bytes of records that one more frame could hold.
     u64 room() const noexcept {
-        const u64 used = at_.offset + segment_footer_bytes + frame_header_bytes;
+        const u64 used = at_.offset + footer_bytes() + frame_header_bytes;
         return header_.bytes > used ? header_.bytes - used : 0;
     }
-    // The next segment, durable and named, then a seal behind the current one. Requires: every
-    // frame is synced. One that was begun is gone on with, whatever is asked for.
+    // The next segment is named and the current one sealed; the next header is durable after the
+    // next sync at the latest. Requires: all_durable(). One that was begun is gone on with,
+    // whatever is asked for.
     result<void> rotate(const segment_header& checkpoint, u64 frame_bytes) noexcept;
     // A rotation waits in the middle: rotate() ends it.
     bool next_is_named() const noexcept { return next_named_; }
@@ -63,8 +73,9 @@ public:
     // Ensures: what was written is on disk.
     result<void> sync() noexcept {
         const u64 written = at_.number;
-        if (auto done = files_.sync_data(file_); !done) return spoil(done);
+        if (auto done = files_.sync_data(file_.handle); !done) return spoil(done);
         durable_ = written;
+        unsynced_page_ = false;
         return {};
     }
     // A sync or a change of names has failed, and proves nothing if it is tried again.
@@ -73,10 +84,11 @@ public:
     const segment_header& segment() const noexcept { return header_; }
     const chain_place& end() const noexcept { return at_; }
     bool has_holes() const noexcept { return zeroed_ < header_.bytes; }
-    bool all_durable() const noexcept { return durable_ == at_.number; }
+    bool all_durable() const noexcept { return durable_ == at_.number && !unsynced_page_; }
+    bool writes_directly() const noexcept { return file_.direct; }
     // Bytes of frames that fit without asking the file system for blocks.
     u64 room_allocated() const noexcept {
-        const u64 used = at_.offset + segment_footer_bytes + frame_header_bytes;
+        const u64 used = at_.offset + footer_bytes() + frame_header_bytes;
         return zeroed_ > used && !next_named_ ? zeroed_ - used : 0;
     }
 
@@ -85,33 +97,48 @@ private:
         spoilt_ = !detail::lacks_descriptor(failed.why());
         return failed;
     }
+    // Whole pages are written, so frames and marks stay out of the page of an early seal.
+    static constexpr u64 early_footer_bytes = page_bytes + sector_bytes;
+    u64 footer_bytes() const noexcept {
+        return sealed_early_ ? early_footer_bytes : segment_footer_bytes;
+    }
+    result<void> erase_copy(u64 bytes) noexcept;
+    result<void> seal_early(u64 frame_bytes) noexcept;
+    frame_header note_of(frame_kind kind, const hard_state& hard, log_id last) const noexcept;
     result<void> write_note(frame_kind kind, const hard_state& hard, log_id last) noexcept;
     result<void> zero_ahead(u64 end) noexcept;
     result<u64> make_file(u64 bytes) noexcept;
     result<void> name_next(u64 number, bool taken, segment_header next) noexcept;
     result<void> write_next(bool taken) noexcept;
+    result<void> put_next_header() noexcept;
+    result<void> replace_placeholder() noexcept;
     result<void> enter_next() noexcept;
-    byte_span padding_to_page(u64 end) noexcept;
 
     Files files_;
     const wal_options* options_;
     segment_preparer<Files>* spares_;
+    segment_successor<Files>* successor_;
     u64 seed_;
-    typename Files::handle file_, next_file_;
+    page_writer<Files> pages_;
+    segment_file<Files> file_, next_file_;
     segment_header header_, next_;
     bool next_named_ = false;  // the next segment has its name: this one takes nothing but its seal
+    bool next_has_placeholder_ = false;
+    bool sealed_early_ = false;
+    bool copy_stands_ = false;    // of this segment's placeholder, in its last page
+    bool unsynced_page_ = false;  // an early seal, or this segment's header
     bool spoilt_ = false;
     chain_place at_;
     u64 durable_ = 0;  // the highest frame that is known to be on disk
-    u64 touched_ = 0;  // pages below this are in the page cache
     u64 zeroed_ = 0;   // the file has no holes below this
     std::string path_, other_path_;
     std::array<std::byte, frame_header_bytes> frame_bytes_{};
-    alignas(page_bytes) std::array<std::byte, segment_header_bytes> header_bytes_{};
+    std::array<std::byte, page_bytes> page_{};
 };
 
 template <files Files>
 result<void> segment_writer<Files>::create(const identity& owner) noexcept {
+    pages_.choose_mode();
     segment_header first;
     first.owner = owner;
     first.seq = 1;
@@ -123,14 +150,17 @@ result<void> segment_writer<Files>::create(const identity& owner) noexcept {
 }
 
 template <files Files>
-void segment_writer<Files>::resume(typename Files::handle file, const segment_header& header,
-                                   const chain_place& end) noexcept {
-    file_ = std::move(file);
+result<void> segment_writer<Files>::resume(typename Files::handle file,
+                                           const segment_header& header, const chain_place& end,
+                                           bool placeholder_copy) noexcept {
+    copy_stands_ = placeholder_copy;
+    pages_.choose_mode();
+    file_ = {std::move(file), {file_kind::segment, header.seq}};
     header_ = header;
     at_ = end;
     durable_ = end.number;
-    touched_ = round_up(end.offset, page_bytes);
     zeroed_ = header.filled ? header.bytes : round_up(end.offset + sector_bytes, page_bytes);
+    return pages_.resume(file_, end.offset, header.filled);
 }
 
 // A file that was not filled before, under an unfinished spare's name; its number.
@@ -140,9 +170,9 @@ result<u64> segment_writer<Files>::make_file(u64 bytes) noexcept {
     name_file(path_, options_->directory, {file_kind::unfinished, number});
     auto opened = files_.open(path_, {true, true, true, false, options_->file_mode});
     if (!opened) return opened.why();
-    next_file_ = std::move(*opened);
-    if (auto sized = files_.truncate(next_file_, bytes); !sized) {
-        next_file_ = typename Files::handle{};
+    next_file_ = {std::move(*opened), {file_kind::unfinished, number}};
+    if (auto sized = files_.truncate(next_file_.handle, bytes); !sized) {
+        next_file_ = {};
         spares_->retire(number, file_kind::unfinished);
         return sized.why();
     }
@@ -158,13 +188,15 @@ result<void> segment_writer<Files>::name_next(u64 number, bool taken,
     next_.nonce = segment_nonce(seed_, next.seq);
     next_.filled = taken;
     const file_kind kind = taken ? file_kind::spare : file_kind::unfinished;
-    name_file(path_, options_->directory, {kind, number});
+    next_file_.name = {kind, number};
     if (auto done = write_next(taken); !done) {
-        next_file_ = typename Files::handle{};
+        next_file_ = {};
         if (!spoilt_) spares_->retire(number, kind);
         return done;
     }
-    name_file(other_path_, options_->directory, {file_kind::segment, next_.seq});
+    name_file(path_, options_->directory, {kind, number});
+    next_file_.name = {file_kind::segment, next_.seq};
+    name_file(other_path_, options_->directory, next_file_.name);
     if (auto done = files_.rename(path_, other_path_); !done) return spoil(done);
     next_named_ = true;
     return {};
@@ -173,30 +205,59 @@ result<void> segment_writer<Files>::name_next(u64 number, bool taken,
 template <files Files>
 result<void> segment_writer<Files>::write_next(bool taken) noexcept {
     if (taken) {
-        auto opened = files_.open(path_, {true, false, false, false, options_->file_mode});
+        auto opened = pages_.open_filled(next_file_.name);
         if (!opened) return opened.why();
         next_file_ = std::move(*opened);
     }
-    store_segment_header(header_bytes_, next_);
-    const byte_span piece(header_bytes_);
-    if (auto done = files_.write_at(next_file_, 0, std::span(&piece, 1)); !done) return done;
-    if (auto done = files_.sync_data(next_file_); !done) return spoil(done);
+    if (auto done = put_next_header(); !done) return done;
+    if (auto done = files_.sync_data(next_file_.handle); !done) return spoil(done);
+    return {};
+}
+
+template <files Files>
+result<void> segment_writer<Files>::put_next_header() noexcept {
+    static_assert(segment_header_bytes == page_bytes);
+    store_segment_header(page_, next_);
+    return pages_.put_page(next_file_, 0, page_);
+}
+
+// Without an early seal the usual one follows, which says that the header is durable.
+template <files Files>
+result<void> segment_writer<Files>::replace_placeholder() noexcept {
+    auto opened = pages_.open_filled({file_kind::segment, next_.seq});
+    if (!opened) return opened.why();
+    next_file_ = std::move(*opened);
+    if (auto done = put_next_header(); !done) return done;
+    if (sealed_early_) {
+        RAFTKIT_MARK(wal_rotated_sealed_early);
+    } else {
+        RAFTKIT_MARK(wal_rotated_named_early);
+        if (auto done = files_.sync_data(next_file_.handle); !done) return spoil(done);
+    }
+    next_has_placeholder_ = false;
     return {};
 }
 
 template <files Files>
 result<void> segment_writer<Files>::enter_next() noexcept {
-    if (auto done = files_.sync_directory(options_->directory); !done) return spoil(done);
-    if (header_.seq != 0) {  // there is a predecessor
+    if (next_has_placeholder_) {
+        if (auto done = replace_placeholder(); !done) return done;
+    }
+    if (!sealed_early_) {
+        if (auto done = files_.sync_directory(options_->directory); !done) return spoil(done);
+    }
+    if (!sealed_early_ && header_.seq != 0) {  // there is a predecessor
         if (auto done = write_note(frame_kind::seal, next_.hard, next_.last); !done) return done;
         if (auto done = sync(); !done) return done;
     }
+    unsynced_page_ = std::exchange(sealed_early_, false);
+    copy_stands_ = was_named_ahead(next_, header_);
     file_ = std::move(next_file_);
-    next_file_ = typename Files::handle{};
+    next_file_ = {};
     next_named_ = false;
     header_ = next_;
     at_.offset = segment_header_bytes;
-    touched_ = segment_header_bytes;
+    file_.cached = segment_header_bytes;
     // A segment of its own is filled by its one frame.
     const bool whole = next_.filled || next_.bytes != options_->segment_bytes;
     zeroed_ = whole ? next_.bytes : segment_header_bytes;
@@ -207,6 +268,7 @@ template <files Files>
 result<void> segment_writer<Files>::rotate(const segment_header& checkpoint,
                                            u64 frame_bytes) noexcept {
     RAFTKIT_ASSERT(durable_ == at_.number);
+    RAFTKIT_ASSERT(!unsynced_page_);
     if (next_named_) return enter_next();
     segment_header next = checkpoint;
     next.version = segment_version;
@@ -215,6 +277,14 @@ result<void> segment_writer<Files>::rotate(const segment_header& checkpoint,
     next.last_frame = at_.number;
     next.chain = at_.chain;
     next.bytes = options_->segment_bytes;
+    const result<bool> named = successor_->claim();
+    if (!named) return spoil(named.why());
+    if (*named) {
+        next_ = next;
+        next_.nonce = placeholder_after(header_, next.bytes).nonce;
+        next_.filled = next_named_ = next_has_placeholder_ = true;
+        return enter_next();
+    }
     const bool oversize = frame_bytes > frame_room(next.bytes) + frame_header_bytes;
     u64 number = oversize ? 0 : spares_->take();
     const bool taken = number != 0;
@@ -228,13 +298,38 @@ result<void> segment_writer<Files>::rotate(const segment_header& checkpoint,
     return enter_next();
 }
 
-// Zeros behind a write up to the end of its page, if the page is not in the cache yet: changing a
-// part of a page that is not there reads it from the disk first.
+// Before `bytes` are written. The copy goes with the first write after the header is durable: from
+// then on a header that can't be read is damage, whatever else is gone.
 template <files Files>
-byte_span segment_writer<Files>::padding_to_page(u64 end) noexcept {
-    if (end <= touched_) return {};
-    touched_ = round_up(end, page_bytes);
-    return byte_span(zero_bytes).first(static_cast<std::size_t>(touched_ - end));
+result<void> segment_writer<Files>::erase_copy(u64 bytes) noexcept {
+    if (!copy_stands_) return {};
+    const u64 last_page = header_.bytes - page_bytes;
+    if (unsynced_page_ && at_.offset + bytes <= last_page) return {};
+    if (unsynced_page_) {
+        if (auto done = sync(); !done) return done;
+    }
+    if (at_.offset <= last_page) {
+        const byte_span zeros = byte_span(zero_bytes).first(page_bytes);
+        if (auto done = pages_.put_page(file_, last_page, zeros); !done) return done;
+    }
+    copy_stands_ = false;
+    return {};
+}
+
+// Once the successor has its name, and if the frame leaves room for it: a seal in the last sector,
+// which becomes durable with that frame.
+template <files Files>
+result<void> segment_writer<Files>::seal_early(u64 frame_bytes) noexcept {
+    if (sealed_early_ || !successor_->named()) return {};
+    if (at_.offset + round_up(frame_bytes, sector_bytes) + early_footer_bytes > header_.bytes)
+        return {};
+    frame_header seal = note_of(frame_kind::seal, {}, {});
+    page_.fill({});
+    store_frame_header(page_.data() + page_bytes - sector_bytes, seal, header_.nonce,
+                       header_.bytes - sector_bytes);
+    if (auto done = pages_.put_page(file_, header_.bytes - page_bytes, page_); !done) return done;
+    sealed_early_ = unsynced_page_ = true;
+    return {};
 }
 
 template <files Files>
@@ -245,7 +340,7 @@ result<void> segment_writer<Files>::zero_ahead(u64 end) noexcept {
     while (zeroed_ < wanted) {
         const u64 bytes = std::min(fill_piece_bytes, wanted - zeroed_);
         const byte_span piece = byte_span(zero_bytes).first(static_cast<std::size_t>(bytes));
-        const auto done = files_.write_at(file_, zeroed_, std::span(&piece, 1));
+        const auto done = files_.write_at(file_.handle, zeroed_, std::span(&piece, 1));
         if (!done && end <= zeroed_) return {};  // enough for this write and its mark
         if (!done) return done;
         zeroed_ += bytes;
@@ -258,6 +353,8 @@ result<void> segment_writer<Files>::write(frame_header& header, std::vector<byte
                                           u64 body_bytes) noexcept {
     header.bytes = static_cast<u32>(frame_header_bytes + body_bytes);
     RAFTKIT_ASSERT(fits(header.bytes));
+    if (auto done = erase_copy(header.bytes); !done) return done;
+    if (auto done = seal_early(header.bytes); !done) return done;
     header.kind = frame_kind::data;
     header.number = at_.number + 1;
     header.chain = at_.chain;
@@ -267,9 +364,8 @@ result<void> segment_writer<Files>::write(frame_header& header, std::vector<byte
     header.body_crc = sum.value();
     store_frame_header(frame_bytes_.data(), header, header_.nonce, at_.offset);
     pieces[0] = frame_bytes_;
-    const u64 end = at_.offset + header.bytes;
-    pieces.push_back(padding_to_page(end));
-    const auto done = files_.write_at(file_, at_.offset, pieces);
+    pieces.emplace_back();
+    const auto done = pages_.append(file_, at_.offset, pieces, header.bytes);
     pieces.pop_back();
     if (!done) return done;
     at_ = at_.after(header);
@@ -277,8 +373,8 @@ result<void> segment_writer<Files>::write(frame_header& header, std::vector<byte
 }
 
 template <files Files>
-result<void> segment_writer<Files>::write_note(frame_kind kind, const hard_state& hard,
-                                               log_id last) noexcept {
+frame_header segment_writer<Files>::note_of(frame_kind kind, const hard_state& hard,
+                                            log_id last) const noexcept {
     frame_header note;
     note.kind = kind;
     note.number = at_.number + 1;
@@ -287,10 +383,16 @@ result<void> segment_writer<Files>::write_note(frame_kind kind, const hard_state
     note.term = hard.term;
     note.voted_for = hard.voted_for;
     note.last = last;
+    return note;
+}
+
+template <files Files>
+result<void> segment_writer<Files>::write_note(frame_kind kind, const hard_state& hard,
+                                               log_id last) noexcept {
+    if (auto done = erase_copy(frame_header_bytes); !done) return done;
+    frame_header note = note_of(kind, hard, last);
     store_frame_header(frame_bytes_.data(), note, header_.nonce, at_.offset);
-    const u64 end = at_.offset + frame_header_bytes;
-    const std::array<byte_span, 2> pieces{byte_span(frame_bytes_), padding_to_page(end)};
-    return files_.write_at(file_, at_.offset, pieces);
+    return pages_.note(file_, at_.offset, frame_bytes_);
 }
 
 }  // namespace wal_disk

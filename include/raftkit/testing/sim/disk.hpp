@@ -94,13 +94,14 @@ private:
         std::swap(life_, other.life_);
         std::swap(writable_, other.writable_);
         std::swap(locks_, other.locks_);
+        std::swap(direct_, other.direct_);
     }
 
     sim_disk* disk_ = nullptr;
     std::shared_ptr<disk_node> node_;
     std::string path_;  // when it was opened; for the trace
     u64 life_ = 0;      // of the process that opened it
-    bool writable_ = false, locks_ = false;
+    bool writable_ = false, locks_ = false, direct_ = false;
 };
 
 // A cheap copyable handle; the disk must outlive it and every file opened through it.
@@ -126,6 +127,7 @@ public:
     result<handle> lock(const std::string& path) noexcept;
     result<u64> free_bytes(const std::string& directory) noexcept;
     bool copies_on_write(const std::string&) noexcept;
+    bool suits_direct_writes(const std::string&) noexcept;
 
 private:
     sim_disk* disk_;
@@ -181,6 +183,10 @@ public:
     // As btrfs and ZFS do: what is written again takes new blocks, and the old ones are free after
     // the next sync of the file.
     void copy_on_write(bool on) noexcept { copies_ = on; }
+    // As ext4 and XFS do: it suits writes past the page cache, and refuses with EINVAL those whose
+    // place, lengths or addresses are no multiples of `alignment`. 0: it ignores the flag. Sectors
+    // that get the bytes they had are as safe as those of a page that the cache writes back.
+    void direct_writes(u64 alignment) noexcept { direct_alignment_ = alignment; }
     u64 used_bytes() const noexcept { return *used_; }
 
     // ---- damage to what is stored; false: there is no such place -------------------------------
@@ -237,6 +243,7 @@ private:
     error handle_error(const sim_file& file, const char* where) const noexcept;
     result<void> write_pieces(sim_file& file, u64 offset, std::span<const byte_span> pieces,
                               u64 limit);
+    bool misaligned(const sim_file& file, u64 offset, std::span<const byte_span> pieces) const;
     void write_torn(sim_file& file, u64 offset, std::span<const byte_span> pieces);
     result<sim_file> open_node(const std::string& path, file_mode mode);
     // Runs a change of names unless the verdict forbids it; one that fails partly may still have
@@ -248,6 +255,7 @@ private:
     prng random_;
     u64 capacity_;
     bool copies_ = false;
+    u64 direct_alignment_ = 0;
     std::shared_ptr<u64> used_ = std::make_shared<u64>(0);
     disk_tree tree_{used_};
     std::vector<fault> faults_;

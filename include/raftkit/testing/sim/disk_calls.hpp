@@ -3,6 +3,7 @@
 // strike it.
 
 #include <algorithm>
+#include <cstdint>
 
 #include <raftkit/testing/sim/disk.hpp>
 
@@ -105,6 +106,7 @@ inline result<sim_file> sim_disk::open_node(const std::string& path, file_mode m
     opened.path_ = path;
     opened.life_ = life_;
     opened.writable_ = mode.write;
+    opened.direct_ = mode.direct;
     return opened;
 }
 
@@ -165,13 +167,23 @@ inline result<void> sim_disk::write_pieces(sim_file& file, u64 offset,
                 return error{errc::no_space, ENOSPC, "testing/sim/disk.write_at", offset};
             }
             if (copies_) image.copy(offset);
-            image.write(offset, part, random_);
+            if (!file.direct_ || direct_alignment_ == 0 || !image.holds(offset, part))
+                image.write(offset, part, random_);
             file.node_->charge();
             offset += part.size();
             piece = piece.subspan(part.size());
         }
     }
     return {};
+}
+
+inline bool sim_disk::misaligned(const sim_file& file, u64 offset,
+                                 std::span<const byte_span> pieces) const {
+    if (!file.direct_ || direct_alignment_ == 0) return false;
+    u64 bits = offset;
+    for (const byte_span piece : pieces)
+        bits |= piece.size() | reinterpret_cast<std::uintptr_t>(piece.data());
+    return bits % direct_alignment_ != 0;
 }
 
 // A crash inside: what the tear says arrives, sector by sector.
@@ -190,6 +202,7 @@ inline void sim_disk::write_torn(sim_file& file, u64 offset, std::span<const byt
                 piece.subspan(static_cast<std::size_t>(at), static_cast<std::size_t>(arrives));
             at += count;
             if (part.empty()) continue;
+            if (file.direct_ && direct_alignment_ != 0 && image.holds(place, part)) continue;
             if (*used_ + image.bytes_to_allocate(place, part.size()) > capacity_) return;
             image.write(place, part, random_);
             if (tear_->on_medium) image.write_out(place);
@@ -202,6 +215,8 @@ inline void sim_disk::write_torn(sim_file& file, u64 offset, std::span<const byt
 inline result<void> sim_files::write_at(handle& file, u64 offset,
                                         std::span<const byte_span> pieces) noexcept {
     const std::lock_guard<std::mutex> hold(disk_->guard_);
+    if (disk_->misaligned(file, offset, pieces))
+        return raftkit::detail::file_error("testing/sim/disk.write_at", EINVAL);
     u64 bytes = 0;
     for (const byte_span piece : pieces) bytes += piece.size();
     auto judged = disk_->begin(disk_call::write, file.path_, offset, bytes);
@@ -365,6 +380,11 @@ inline result<u64> sim_files::free_bytes(const std::string& directory) noexcept 
 inline bool sim_files::copies_on_write(const std::string&) noexcept {
     const std::lock_guard<std::mutex> hold(disk_->guard_);
     return disk_->copies_;
+}
+
+inline bool sim_files::suits_direct_writes(const std::string&) noexcept {
+    const std::lock_guard<std::mutex> hold(disk_->guard_);
+    return disk_->direct_alignment_ != 0;
 }
 
 }  // namespace testing

@@ -112,6 +112,15 @@ public:
         return count;
     }
 
+    // These bytes are there already, on the medium as in the cache.
+    bool holds(u64 offset, byte_span bytes) const noexcept {
+        const auto in = [&](const contents& image) {
+            return offset + bytes.size() <= image.size() &&
+                   std::memcmp(image.data() + offset, bytes.data(), bytes.size()) == 0;
+        };
+        return allocated_.contains(offset / sector_bytes) && in(cache_) && in(medium_);
+    }
+
     // The kernel may write any version of a page back before the next one: which, the seed decides.
     void write(u64 offset, byte_span bytes, prng& random) {
         if (bytes.empty()) return;

@@ -262,6 +262,10 @@ inline void sim_seat::start() {
     log.directory = "log";
     log.segment_bytes = numbers.segment_bytes;
     log.seed = dice_.next() | 1;
+    // Each life may write in the other way than the one before.
+    const bool direct = (log.seed & 2) != 0 && !in_->plan.as_before;
+    disk_.direct_writes(direct ? wal_disk::page_bytes : 0);
+    log.background_rotation = !in_->plan.as_before;
     sim_policies rules;
     rules.trigger.count = numbers.snapshot_every != 0 ? numbers.snapshot_every : ~u64{0};  // never
     rules.compaction.entries = numbers.trailing;

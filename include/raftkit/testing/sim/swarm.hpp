@@ -63,11 +63,11 @@ struct swarm {
     u32 image_weight = 0;      // bytes that a machine's image has beside its registers
     u32 chain_max = 1;         // snapshots in a chain: beyond 1 there are deltas
     duration digest_every;     // digest_interval
-    bool sleeps = false;       // a pause is one of the machine, and its clock stands still
     sabotage defect = sabotage::none;
     // Without what simulations have learned to do since seeds failed that are kept as tests: those
     // would be other runs else.
     bool as_before = false;
+    bool sleeps = false;  // a pause is one of the machine, and its clock stands still
 };
 
 inline duration drawn(prng& dice, duration low, duration high) noexcept {

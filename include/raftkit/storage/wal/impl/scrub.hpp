@@ -29,6 +29,7 @@ private:
     std::string path(u64 seq) const { return path_of(directory_, {file_kind::segment, seq}); }
     result<void> list() noexcept;
     result<std::optional<segment_header>> read_header(u64 seq, handle& file) noexcept;
+    result<bool> is_unbegun(const segment_header& predecessor, handle& file) noexcept;
     result<log_scrubbed> begin_segment() noexcept;
     result<log_scrubbed> read_frames() noexcept;
     result<log_scrubbed> damaged(u64 seq, damaged_part part, u64 offset,
@@ -75,8 +76,21 @@ auto scrub_cycle<Files>::read_header(u64 seq, handle& file) noexcept
     const auto size = files_.size(file);
     if (!size) return size.why();
     auto found = load_segment_header(byte_span(head).first(static_cast<std::size_t>(*read)));
-    if (found && (found->seq != seq || found->bytes != *size)) found.reset();
+    if (found && (found->seq != seq || found->bytes != *size || found->is_placeholder()))
+        found.reset();
     return found;
+}
+
+// The header is a placeholder, or is being written.
+template <class Files>
+result<bool> scrub_cycle<Files>::is_unbegun(const segment_header& predecessor,
+                                            handle& file) noexcept {
+    const auto size = files_.size(file);
+    if (!size) return size.why();
+    file_window<Files> window(files_, file, *size);
+    const auto copy = read_placeholder_copy(window, predecessor);
+    if (!copy) return copy.why();
+    return copy->has_value();
 }
 
 template <class Files>
@@ -93,7 +107,16 @@ result<log_scrubbed> scrub_cycle<Files>::begin_segment() noexcept {
     if constexpr (requires { files_.forget_cached(*own); }) files_.forget_cached(*own);
     const auto header = read_header(seq, *own);
     if (!header) return header.why();
-    const auto next = read_header(after, *other);
+    auto next = read_header(after, *other);
+    if (next && !*next && *header && after == segments_.back()) {
+        const auto unbegun = is_unbegun(**header, *other);
+        if (!unbegun) return unbegun.why();
+        if (*unbegun) {  // this one is still being written
+            ++at_;
+            return log_scrubbed{2 * segment_header_bytes};
+        }
+        next = read_header(after, *other);  // the copy went after the header was written
+    }
     if (!next) return next.why();
     next_ = *next;
     if (!*header) {

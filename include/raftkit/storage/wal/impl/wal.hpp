@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include <raftkit/base/owned.hpp>
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/storage/identity.hpp>
@@ -27,7 +28,7 @@ struct basic_wal<Files, Runner>::parts {
     wal_options options;
     Files files;
     Runner runner;
-    std::unique_ptr<log_engine> engine;  // while it is open
+    detail::owned<log_engine> engine;  // while it is open
 };
 
 template <class Files, class Runner>
@@ -70,7 +71,8 @@ result<recovered_log> basic_wal<Files, Runner>::open(const identity& who, comple
     const u64 seed = numbers.seed != 0 ? numbers.seed : os_random();
     Files& files = parts_->files;
     Runner& runner = parts_->runner;
-    auto made = std::make_unique<typename parts::log_engine>(files, numbers, runner.clock(), seed);
+    auto made =
+        detail::make_owned<typename parts::log_engine>(files, numbers, runner.clock(), seed);
     auto found = made->open(who, port, mending);
     if (!found || found->found) return found;
     if (auto started = runner.start(wal_work::of(*made, port, numbers.sync_inline_max)); !started) {
@@ -91,7 +93,7 @@ void basic_wal<Files, Runner>::close() noexcept {
 
 template <class Files, class Runner>
 bool basic_wal<Files, Runner>::is_open() const noexcept {
-    return parts_ && parts_->engine != nullptr;
+    return parts_ && bool(parts_->engine);
 }
 
 template <class Files, class Runner>

@@ -1,0 +1,45 @@
+#pragma once
+// How fast the log is written. A busy log rotates and retires segments so often that its slowest
+// commits would be those that wait for it; it leaves that work to the background. Others do it on
+// the spot, in the plainer order.
+
+#include <algorithm>
+
+#include <raftkit/base/instant.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace wal_disk {
+
+class write_pace {
+public:
+    explicit write_pace(u64 segment_bytes) noexcept : segment_bytes_(segment_bytes) {}
+
+    void wrote(u64 bytes, instant now) noexcept {
+        if (bytes_ == 0) since_ = now;
+        bytes_ += bytes;
+        if (bytes_ < segment_bytes_ / 8) return;
+        const duration took = std::max(now - since_, microseconds(1));
+        const auto share = static_cast<double>(lead_time.ns) / static_cast<double>(took.ns);
+        lead_ = static_cast<u64>(
+            std::min(static_cast<double>(bytes_) * share, static_cast<double>(segment_bytes_) / 4));
+        busy_until_ = took <= window ? now + window : now;
+        bytes_ = 0;
+    }
+    // An eighth of a segment was written within a second, less than a second ago.
+    bool busy(instant now) const noexcept { return now < busy_until_; }
+    // So many bytes before a segment's end its successor is asked for. Requires: busy.
+    u64 lead_bytes() const noexcept { return lead_; }
+
+private:
+    static constexpr duration window = seconds(1);
+    // Enough for three syncs beside the commits. More would leave a placeholder after more crashes.
+    static constexpr duration lead_time = milliseconds(100);
+
+    u64 segment_bytes_, bytes_ = 0, lead_ = 0;
+    instant since_, busy_until_;
+};
+
+}  // namespace wal_disk
+
+RAFTKIT_NAMESPACE_END

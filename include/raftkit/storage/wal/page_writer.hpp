@@ -1,0 +1,208 @@
+#pragma once
+// How bytes reach a segment's file: through the page cache, or past it. Either way the disk gets
+// whole pages, and the front of the first one with the bytes that it had. A file is written in one
+// way at a time; where the way changes, nothing is left in the cache that is not on the disk.
+//
+//   page cache   pieces from where they lie, and zeros to the end of a page that is not cached
+//   direct       | front of the page, kept from the last frame | pieces, copied | zeros |
+
+#include <errno.h>
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+
+#include <raftkit/io/direct_io.hpp>
+#include <raftkit/io/files.hpp>
+#include <raftkit/storage/wal/options.hpp>
+#include <raftkit/storage/wal/segment.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace marks {
+RAFTKIT_DECLARE_MARK(wal_direct_write);
+RAFTKIT_DECLARE_MARK(wal_direct_refused);
+}  // namespace marks
+
+namespace wal_disk {
+
+inline constexpr u64 fill_piece_bytes = 64u << 10;
+// Never written to; page-aligned for files that bypass the page cache.
+alignas(page_bytes) inline std::array<std::byte, fill_piece_bytes> zero_bytes{};
+
+// A segment that is open for writing.
+template <files Files>
+struct segment_file {
+    typename Files::handle handle;
+    file_name name;
+    bool direct = false;
+    u64 cached = 0;  // of one that is not direct: pages below this are in the page cache
+};
+
+template <files Files>
+class page_writer {
+public:
+    using file = segment_file<Files>;
+
+    page_writer(Files files, const wal_options& options) : files_(files), options_(&options) {}
+
+    // Once, when the directory is there.
+    void choose_mode() noexcept;
+    // Requires: no holes, because a direct write into one waits for the file system's journal.
+    result<file> open_filled(file_name name) noexcept;
+    // Goes on at `end` of a file that is open through the page cache, and synced.
+    result<void> resume(file& of, u64 end, bool filled) noexcept;
+
+    // A frame of `bytes`; the next one follows at the sector boundary. The last piece is ours.
+    result<void> append(file& to, u64 offset, std::span<byte_span> pieces, u64 bytes) noexcept;
+    // A mark or a seal, where the next frame would be.
+    result<void> note(file& to, u64 offset, byte_span header) noexcept {
+        std::array<byte_span, 2> pieces{header, {}};
+        return write(to, offset, pieces, header.size());
+    }
+    // Anywhere in the file.
+    result<void> put_page(file& to, u64 offset, byte_span page) noexcept;
+
+private:
+    static constexpr std::size_t direct_bytes_max = 1u << 20;  // larger frames take several writes
+    // Logs that write less at a time are spared the memory of a huge page.
+    static constexpr u64 huge_from_bytes = 32u << 10;
+
+    result<void> write(file& to, u64 offset, std::span<byte_span> pieces, u64 bytes) noexcept;
+    result<void> write_direct(file& to, u64 offset, std::span<const byte_span> pieces) noexcept;
+    result<void> fall_back(file& of, const error& why) noexcept;
+    result<typename Files::handle> open(file_name name, bool direct) noexcept {
+        name_file(path_, options_->directory, name);
+        return files_.open(path_, {true, false, false, direct, options_->file_mode});
+    }
+
+    Files files_;
+    const wal_options* options_;
+    bool direct_ = false;  // for files that are opened from now on
+    detail::direct_buffer buffer_, huge_buffer_;
+    const std::byte* last_page_ = nullptr;       // of the last direct write, in one of them
+    std::array<std::byte, page_bytes> front_{};  // the page in which the last frame ends
+    std::string path_;
+};
+
+template <files Files>
+void page_writer<Files>::choose_mode() noexcept {
+    using mode = wal_options::write_mode;
+    bool wanted = options_->writes == mode::direct;
+    if constexpr (requires { files_.suits_direct_writes(options_->directory); }) {
+        // A direct write waits for the disk, which none_unsafe promises not to do.
+        if (options_->writes == mode::automatic && options_->sync == wal_sync::data)
+            wanted = files_.suits_direct_writes(options_->directory);
+    }
+    direct_ = wanted && buffer_.allocate(direct_bytes_max);
+    if (direct_ && options_->segment_bytes >= direct_bytes_max) maybe(huge_buffer_.allocate_huge());
+}
+
+template <files Files>
+auto page_writer<Files>::open_filled(file_name name) noexcept -> result<file> {
+    auto opened = open(name, direct_);
+    if (!opened) return opened.why();
+    return file{std::move(*opened), name, direct_};
+}
+
+template <files Files>
+result<void> page_writer<Files>::resume(file& of, u64 end, bool filled) noexcept {
+    of.cached = round_up(end, page_bytes);
+    if (!direct_ || !filled) return {};
+    const auto front = mutable_byte_span(front_).first(static_cast<std::size_t>(end % page_bytes));
+    const auto read = files_.read_at(of.handle, end - front.size(), front);
+    if (!read) return read.why();
+    if (*read != front.size())
+        return error{errc::io, 0, "wal: the newest segment shrank while it was opened", end};
+    auto again = open_filled(of.name);
+    if (!again) return again.why();
+    of = std::move(*again);
+    return {};
+}
+
+template <files Files>
+result<void> page_writer<Files>::append(file& to, u64 offset, std::span<byte_span> pieces,
+                                        u64 bytes) noexcept {
+    if (auto done = write(to, offset, pieces, bytes); !done) return done;
+    if (!to.direct) return {};
+    const u64 front = round_up(offset + bytes, sector_bytes) % page_bytes;
+    std::memcpy(front_.data(), last_page_, static_cast<std::size_t>(front));
+    return {};
+}
+
+template <files Files>
+result<void> page_writer<Files>::put_page(file& to, u64 offset, byte_span page) noexcept {
+    RAFTKIT_ASSERT(offset % page_bytes == 0);
+    RAFTKIT_ASSERT(page.size() == page_bytes);
+    if (to.direct) {
+        const auto done = write_direct(to, offset, std::span(&page, 1));
+        if (done) return done;
+        if (auto buffered = fall_back(to, done.why()); !buffered) return buffered;
+    }
+    return files_.write_at(to.handle, offset, std::span(&page, 1));
+}
+
+template <files Files>
+result<void> page_writer<Files>::write(file& to, u64 offset, std::span<byte_span> pieces,
+                                       u64 bytes) noexcept {
+    pieces.back() = {};
+    if (to.direct) {
+        const auto done = write_direct(to, offset, pieces);
+        if (done) return done;
+        if (auto buffered = fall_back(to, done.why()); !buffered) return buffered;
+    }
+    // Changing a part of a page that is not in the cache would read it from the disk first.
+    if (const u64 end = offset + bytes; end > to.cached) {
+        to.cached = round_up(end, page_bytes);
+        pieces.back() = byte_span(zero_bytes).first(static_cast<std::size_t>(to.cached - end));
+    }
+    return files_.write_at(to.handle, offset, pieces);
+}
+
+template <files Files>
+result<void> page_writer<Files>::write_direct(file& to, u64 offset,
+                                              std::span<const byte_span> pieces) noexcept {
+    RAFTKIT_MARK(wal_direct_write);
+    u64 bytes = 0;
+    for (const byte_span piece : pieces) bytes += piece.size();
+    const bool huge = bytes >= huge_from_bytes && !huge_buffer_.bytes().empty();
+    const mutable_byte_span buffer = (huge ? huge_buffer_ : buffer_).bytes();
+    auto used = static_cast<std::size_t>(offset % page_bytes);
+    offset -= used;
+    std::memcpy(buffer.data(), front_.data(), used);
+    for (byte_span piece : pieces) {
+        while (!piece.empty()) {
+            if (used == buffer.size()) {
+                const byte_span full = buffer;
+                if (auto done = files_.write_at(to.handle, offset, std::span(&full, 1)); !done)
+                    return done;
+                offset += std::exchange(used, 0);
+            }
+            const std::size_t taken = std::min(piece.size(), buffer.size() - used);
+            detail::copy_for_device(buffer.data() + used, piece.first(taken));
+            used += taken;
+            piece = piece.subspan(taken);
+        }
+    }
+    const byte_span pages = buffer.first(static_cast<std::size_t>(round_up(used, page_bytes)));
+    std::memset(buffer.data() + used, 0, pages.size() - used);
+    last_page_ = pages.last(page_bytes).data();
+    return files_.write_at(to.handle, offset, std::span(&pages, 1));
+}
+
+// A file system may take the flag and refuse the writes, as one with blocks larger than a page
+// does. What went before is the file's, whichever descriptor syncs it.
+template <files Files>
+result<void> page_writer<Files>::fall_back(file& of, const error& why) noexcept {
+    if (why.os != EINVAL) return why;
+    RAFTKIT_MARK(wal_direct_refused);
+    direct_ = false;
+    auto again = open(of.name, false);
+    if (!again) return again.why();
+    of = file{std::move(*again), of.name};
+    return {};
+}
+
+}  // namespace wal_disk
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,89 @@
+#pragma once
+// Segments that the log needs no more become spares. They lose their names lowest first, and the
+// directory is synced before one is used again: after a crash the run of segments has no gap.
+
+#include <mutex>
+
+#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/storage/wal/prepare.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace wal_disk {
+
+// run() may be called from two threads, beside add().
+template <files Files>
+class segment_retirer {
+public:
+    segment_retirer(Files files, const wal_options& options, segment_preparer<Files>& spares)
+        : files_(files), options_(&options), spares_(&spares) {
+        queued_.reserve(64);
+        renamed_.reserve(64);
+    }
+    segment_retirer(segment_retirer&&) = delete;
+
+    // `becomes`: a spare, or an unfinished one that is removed. Requires: rising numbers.
+    void add(u64 seq, file_kind becomes) {
+        const std::lock_guard hold(guard_);
+        queued_.push_back({becomes, seq});
+        wanting_ = true;
+    }
+    bool wanting() const noexcept { return wanting_.load(); }
+    // All that was added. If it lacked a descriptor it may be called again; any other error stays.
+    result<void> run() noexcept;
+
+private:
+    result<void> rename_queued() noexcept;
+
+    Files files_;
+    const wal_options* options_;
+    segment_preparer<Files>* spares_;
+    std::mutex guard_;                       // of queued_; never held while the disk is waited for
+    detail::lean_vector<file_name> queued_;  // what each becomes, and its number as a segment
+    std::atomic<bool> wanting_{false};
+    std::mutex working_;  // held through run(); of what follows
+    detail::lean_vector<file_name> renamed_;
+    error failed_;
+    std::string from_, to_;
+};
+
+template <files Files>
+result<void> segment_retirer<Files>::run() noexcept {
+    const std::lock_guard hold(working_);
+    if (failed_) return failed_;
+    result<void> done = rename_queued();
+    if (done && !renamed_.empty()) done = files_.sync_directory(options_->directory);
+    if (!done) {
+        if (!detail::lacks_descriptor(done.why())) failed_ = done.why();
+        return done;
+    }
+    for (const file_name& each : renamed_) spares_->retire(each.number, each.kind);
+    renamed_.clear();
+    const std::lock_guard lists(guard_);
+    wanting_ = !queued_.empty();
+    return {};
+}
+
+template <files Files>
+result<void> segment_retirer<Files>::rename_queued() noexcept {
+    std::unique_lock hold(guard_);
+    std::size_t count = 0;
+    result<void> done;
+    while (done && count < queued_.size()) {
+        const file_name next = queued_[count];
+        hold.unlock();
+        const file_name spare{next.kind, spares_->fresh_number()};
+        name_file(from_, options_->directory, {file_kind::segment, next.number});
+        name_file(to_, options_->directory, spare);
+        done = files_.rename(from_, to_);
+        if (done) renamed_.push_back(spare);
+        if (done) ++count;
+        hold.lock();
+    }
+    queued_.erase(queued_.begin(), queued_.begin() + static_cast<std::ptrdiff_t>(count));
+    return done;
+}
+
+}  // namespace wal_disk
+
+RAFTKIT_NAMESPACE_END

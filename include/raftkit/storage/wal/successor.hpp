@@ -1,0 +1,130 @@
+#pragma once
+// The next segment of a busy log gets its name ahead of need, beside the commits. What its header
+// will say is not known yet, so it has a placeholder; recovery takes such a file for no part of the
+// log (row 7).
+//
+//   none ─want()─▶ wanted ─placeholder, sync─▶ headed ─rename─▶ renamed ─directory─▶ named
+//     ▲                                                            │                   │
+//     └───────────── claim(): before the rename it is given up ◀───┴───────────────────┘
+
+#include <array>
+#include <atomic>
+#include <mutex>
+
+#include <raftkit/storage/wal/prepare.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace wal_disk {
+
+// step() may run on another thread than the rest.
+template <files Files>
+class segment_successor {
+public:
+    segment_successor(Files files, const wal_options& options, segment_preparer<Files>& spares)
+        : files_(files), options_(&options), spares_(&spares) {}
+    segment_successor(segment_successor&&) = delete;
+
+    // False: it was asked for this segment before, and does nothing.
+    bool want(const segment_header& current) noexcept;
+    // The name is durable: a seal may say that the file is there.
+    bool named() const noexcept { return stage_.load() == stage::named; }
+    bool holds_spare() const noexcept { return stage_.load() >= stage::headed; }
+    // Waits for a step that is under way. True: the file has its name. Otherwise it gets none.
+    result<bool> settle() noexcept;
+    // The same, and the file is the caller's.
+    result<bool> claim() noexcept {
+        const result<bool> there = settle();
+        if (there && *there) stage_ = stage::none;
+        return there;
+    }
+
+    bool wanting() const noexcept {
+        const stage now = stage_.load();
+        return now == stage::wanted || now == stage::headed;
+    }
+    // One sync. An error that is no lack of descriptors: nobody knows which names there are.
+    result<void> step() noexcept;
+
+private:
+    enum class stage : u8 { none, wanted, headed, renamed, named };
+
+    void write_placeholder() noexcept;
+    result<void> give_name() noexcept;
+
+    Files files_;
+    const wal_options* options_;
+    segment_preparer<Files>* spares_;
+    std::atomic<stage> stage_{stage::none};
+    segment_header placeholder_;  // changes only while the stage is none
+    std::mutex working_;          // held through a step; of what follows
+    u64 spare_ = 0;
+    error failed_;
+    std::string from_, to_;
+    std::array<std::byte, segment_header_bytes> bytes_{};
+};
+
+template <files Files>
+bool segment_successor<Files>::want(const segment_header& current) noexcept {
+    if (placeholder_.seq == current.seq + 1) return false;
+    RAFTKIT_ASSERT(stage_.load() == stage::none);
+    placeholder_ = placeholder_after(current, options_->segment_bytes);
+    stage_ = stage::wanted;
+    return true;
+}
+
+template <files Files>
+result<bool> segment_successor<Files>::settle() noexcept {
+    const std::lock_guard hold(working_);
+    if (failed_) return failed_;
+    if (stage_.load() >= stage::renamed) return true;
+    if (stage_.exchange(stage::none) == stage::headed) spares_->retire(spare_, file_kind::spare);
+    return false;
+}
+
+template <files Files>
+result<void> segment_successor<Files>::step() noexcept {
+    const std::lock_guard hold(working_);
+    if (stage_.load() == stage::headed) return give_name();
+    if (stage_.load() == stage::wanted) write_placeholder();
+    return {};
+}
+
+// Nothing depends on it yet: after a failure the rotation is done on the spot.
+template <files Files>
+void segment_successor<Files>::write_placeholder() noexcept {
+    spare_ = spares_->ready() > 1 ? spares_->take() : 0;  // the last one is the reserve
+    if (spare_ == 0) return stage_.store(stage::none);
+    name_file(from_, options_->directory, {file_kind::spare, spare_});
+    store_segment_header(bytes_, placeholder_);
+    const byte_span piece(bytes_);
+    auto file = files_.open(from_, {true, false, false, false, options_->file_mode});
+    const auto put = [&](u64 at) { return files_.write_at(*file, at, std::span(&piece, 1)); };
+    if (file && put(0) && put(placeholder_.bytes - page_bytes) && files_.sync_data(*file))
+        return stage_.store(stage::headed);
+    if (file) {
+        spares_->discard(spare_);
+    } else {
+        spares_->retire(spare_, file_kind::spare);
+    }
+    stage_ = stage::none;
+}
+
+// Without a descriptor for the directory the rotation syncs it.
+template <files Files>
+result<void> segment_successor<Files>::give_name() noexcept {
+    name_file(to_, options_->directory, {file_kind::segment, placeholder_.seq});
+    const result<void> renamed = files_.rename(from_, to_);
+    if (!renamed && detail::lacks_descriptor(renamed.why())) return renamed;
+    stage_ = stage::renamed;
+    failed_ = renamed.why();
+    if (failed_) return failed_;
+    const result<void> synced = files_.sync_directory(options_->directory);
+    if (synced) stage_ = stage::named;
+    if (!synced && !detail::lacks_descriptor(synced.why())) failed_ = synced.why();
+    return failed_;
+}
+
+}  // namespace wal_disk
+
+RAFTKIT_NAMESPACE_END
