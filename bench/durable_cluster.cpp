@@ -50,8 +50,6 @@ struct settings {
 const char* obstacle(const system_kind& kind, const std::string& directory) {
     if (kind.member == nullptr)
         return "it was not found at configure time; apt install libraft-dev libuv1-dev";
-    if (kind.name.starts_with("raftkit-") && !kit::has_write_mode<raftkit::wal_options>)
-        return "this raftkit has no wal_options::writes; choose the system raftkit";
     if (kind.writes == write_mode::direct && !probe::allows_direct_writes(directory))
         return "the file system refuses O_DIRECT; give another --directory";
     return nullptr;

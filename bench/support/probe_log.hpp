@@ -21,20 +21,32 @@ constexpr std::size_t round_up(std::size_t bytes, std::size_t unit) {
     _exit(1);
 }
 
-// Whole pages at the address of a page, so that a direct write needs no copy.
+// Whole pages at the address of a page, so that a direct write needs no copy. Huge ones where the
+// system grants them, as the log has for its direct writes.
 class page_buffer {
 public:
-    std::byte* data() { return reinterpret_cast<std::byte*>(pages_.data()); }
-    std::size_t size() const { return pages_.size() * page_bytes; }
+    std::byte* data() { return bytes_.get(); }
+    std::size_t size() const { return size_; }
     void grow_to(std::size_t bytes) {
-        if (bytes > size()) pages_.resize(round_up(bytes, page_bytes) / page_bytes);
+        if (bytes <= size_) return;
+        constexpr std::size_t huge_page_bytes = std::size_t{2} << 20;
+        const std::size_t size = round_up(bytes, huge_page_bytes);
+        memory larger(static_cast<std::byte*>(std::aligned_alloc(huge_page_bytes, size)));
+        if (larger == nullptr) fail("allocate", "a buffer");
+        (void)madvise(larger.get(), size, MADV_HUGEPAGE);
+        std::fill(std::copy_n(data(), size_, larger.get()), larger.get() + size, std::byte{});
+        bytes_ = std::move(larger);
+        size_ = size;
     }
 
 private:
-    struct alignas(page_bytes) page {
-        std::array<std::byte, page_bytes> bytes;
+    struct release {
+        void operator()(std::byte* bytes) const { std::free(bytes); }
     };
-    std::vector<page> pages_;
+    using memory = std::unique_ptr<std::byte, release>;
+
+    memory bytes_;
+    std::size_t size_ = 0;
 };
 
 inline bool allows_direct_writes(const std::string& directory) {
@@ -82,8 +94,8 @@ private:
         page_buffer zeros;
         zeros.grow_to(std::size_t{1} << 20);
         for (std::uint64_t at = 0; at < file_bytes_; at += zeros.size()) {
-            if (pwrite(file, zeros.data(), zeros.size(), static_cast<off_t>(at)) < 0)
-                fail("fill", path);
+            const std::size_t bytes = std::min<std::uint64_t>(zeros.size(), file_bytes_ - at);
+            if (pwrite(file, zeros.data(), bytes, static_cast<off_t>(at)) < 0) fail("fill", path);
         }
         if (fsync(file) != 0) fail("sync", path);
         (void)posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);

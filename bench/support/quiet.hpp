@@ -17,7 +17,7 @@ struct log_directory {
 struct file_listing {
     std::map<std::string, std::uintmax_t> sizes;
     bool filling = false;
-    bool spares_missing = false;
+    bool spares_differ = false;
 
     void add(const log_directory& directory) {
         unsigned spares = 0;
@@ -31,22 +31,22 @@ struct file_listing {
             if (name.ends_with(".tmp")) filling = true;
             if (name.ends_with(".log")) ++spares;
         }
-        if (spares < directory.spares) spares_missing = true;
+        if (directory.spares != 0 && spares != directory.spares) spares_differ = true;
     }
 };
 
 // Gives up after `seconds`, and says so.
 inline void wait_until_quiet(const std::vector<log_directory>& all, double seconds) {
     constexpr std::int64_t moment_ns = 100'000'000;
-    // A log may choose to stay below its number of spares; then it starts no fill for this long.
-    constexpr std::int64_t spares_missing_ns = 1'000'000'000;
+    // A log that was busy waits three seconds before it fills or shrinks to its number of spares.
+    constexpr std::int64_t recycling_ns = 3'500'000'000;
     const std::int64_t until = now_ns() + static_cast<std::int64_t>(seconds * 1e9);
     file_listing before;
     for (std::int64_t changed = now_ns(); now_ns() < until; usleep(20'000)) {
         file_listing seen;
         for (const log_directory& each : all) seen.add(each);
         if (seen.filling || seen.sizes != before.sizes) changed = now_ns();
-        if (now_ns() - changed >= (seen.spares_missing ? spares_missing_ns : moment_ns)) return;
+        if (now_ns() - changed >= (seen.spares_differ ? recycling_ns : moment_ns)) return;
         before = std::move(seen);
     }
     record_warning("the logs' files still changed after " + json::number(seconds) +

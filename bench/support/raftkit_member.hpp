@@ -66,15 +66,10 @@ inline raftkit::node_options numbers(const seat& mine) {
     made.bootstrap = members;
     return made;
 }
-template <class Options>
-inline constexpr bool has_write_mode = requires(Options options) { options.writes; };
-
-template <class Options>
-void set_write_mode([[maybe_unused]] Options& options, [[maybe_unused]] write_mode writes) {
-    if constexpr (has_write_mode<Options>) {
-        if (writes == write_mode::direct) options.writes = Options::write_mode::direct;
-        if (writes == write_mode::buffered) options.writes = Options::write_mode::buffered;
-    }
+inline void set_write_mode(raftkit::wal_options& options, write_mode writes) {
+    using mode = raftkit::wal_options::write_mode;
+    if (writes == write_mode::direct) options.writes = mode::direct;
+    if (writes == write_mode::buffered) options.writes = mode::buffered;
 }
 inline rules rules_for(const seat& mine) {
     rules made;
