@@ -2,8 +2,10 @@
 # Installs what the tests need, builds and runs them on a fresh Debian 12, where bash and apt are all
 # there is. Ends with the minutes of every step; more than 40 in total are a failure.
 #
-#   tests/run.sh              all steps in their order, as far as they fit into the 40 minutes
-#   tests/run.sh --long       the long run: all steps, with all that they have, however long they take
+#   tests/run.sh              the steps in their order; a machine that is too slow for all of them
+#                             in 40 minutes leaves the last ones out, and names them
+#   tests/run.sh --long       the long run: also whole nodes under sanitizers and the browser, and
+#                             every step with all that it has, however long it takes
 #   tests/run.sh STEP...      only these, of the table at `minutes_of`
 #
 # The last line is `N passed, N failed`: the test cases that really ran, over all steps. A build that
@@ -14,7 +16,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
 minutes_max=40
 # In the order in which they run, with what they take where nothing is cached and the release build and
 # its tests take 18: from there it is judged whether a step still fits.
-steps=(clients release compat lint fuzz parts tsan headers benches nodes browser mutants)
+steps=(clients release compat lint fuzz parts tsan headers benches mutants)
 declare -A minutes_of=([clients]=0 [release]=18 [compat]=2 [lint]=2 [fuzz]=2 [parts]=6 [tsan]=6 [headers]=5
                        [benches]=2 [nodes]=30 [browser]=3 [mutants]=0)
 passed=0
@@ -38,7 +40,8 @@ minutes() { awk -v s="$1" 'BEGIN { printf "%.1f", s / 60 }'; }
 packages=(g++ cmake ninja-build ccache doctest-dev libbenchmark-dev
           clang-16 libclang-rt-16-dev clang-format-16 clang-tidy-16
           redis-tools redis-server libraft-dev pkgconf python3 prometheus libcurl4-openssl-dev
-          libsqlite3-dev libhttp-parser-dev nlohmann-json3-dev libzstd-dev libsodium-dev libasio-dev)
+          libsqlite3-dev libhttp-parser-dev nlohmann-json3-dev libzstd-dev libsodium-dev libasio-dev
+          libboost-dev libuv1-dev python3-redis)
 
 missing_packages() {
     local package
@@ -215,10 +218,11 @@ step_lint() {
 # Whether the defects of tests/mutants/list.txt still have their places. One that has not is a warning.
 step_mutants() { tests/mutants/run.sh --moved && ((passed += 1)); }
 
-# They are measured by hand, but must compile.
+# They are measured by hand; here they only have to run.
 step_benches() {
-    configure_and_build benches tests -D RAFTKIT_BUILD_BENCHMARKS=ON -- || { not_built; return; }
-    ((passed += 1))
+    configure_and_build benches tests -D RAFTKIT_BUILD_BENCHMARKS=ON -D RAFTKIT_BENCHES_SMOKE=ON -- ||
+        { not_built; return; }
+    run_counted benches bench/run.sh --smoke --bin build/tests/bin
 }
 
 # Clang makes instrumented code in half the time that g++ takes, and so it sees every test once.
@@ -344,7 +348,7 @@ fits() {
 
 # The clients come first: the tests of the release build use what they bring.
 limited=yes long=
-[[ ${1-} == --long ]] && limited= long=yes && shift
+[[ ${1-} == --long ]] && limited= long=yes steps+=(nodes browser) && shift
 (($#)) && limited= && steps=("$@")
 
 run_step install install
