@@ -15,9 +15,9 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
 
 minutes_max=40
 # In the order in which they run, with what they take where nothing is cached and the release build and
-# its tests take 18: from there it is judged whether a step still fits.
+# its tests take 19: from there it is judged whether a step still fits.
 steps=(clients release compat lint fuzz parts tsan headers benches mutants)
-declare -A minutes_of=([clients]=0 [release]=18 [compat]=2 [lint]=2 [fuzz]=2 [parts]=6 [tsan]=6 [headers]=5
+declare -A minutes_of=([clients]=0 [release]=19 [compat]=1 [lint]=2 [fuzz]=2 [parts]=5 [tsan]=5 [headers]=3
                        [benches]=2 [nodes]=30 [browser]=3 [mutants]=0)
 passed=0
 failed=0
@@ -192,6 +192,7 @@ run_counted() { # step, command...
 
 step_release() {
     configure_and_build release tests -- || { not_built; return; }
+    [[ " ${steps[*]} " == *" release "*"lint "* ]] && start_lint
     run_ctest release build/tests -LE '^(compat|browser)$'
 }
 
@@ -203,16 +204,30 @@ step_compat() {
     run_ctest compat build/tests -L '^compat$' "${all[@]}"
 }
 
-# Layout, and what clang-tidy finds; the long run looks at tests, too.
-step_lint() {
-    local quick=(--quick) tool
+# Layout, and what clang-tidy finds; the long run looks at tests, too. It needs no build, so it begins
+# beside the release's tests at the lowest priority: many of those mostly wait.
+lint_job=
+start_lint() {
+    local quick=(--quick)
     [[ $long ]] && quick=()
-    for tool in clang-format-16 clang-tidy-16; do
-        command -v $tool >/dev/null && continue
-        not_run+=("lint: $tool was not found (apt install $tool)")
+    command -v clang-format-16 >/dev/null && command -v clang-tidy-16 >/dev/null || return 0
+    : >"$logs/lint.job.log"
+    nice -n 19 tests/lint/run.py "${quick[@]}" >>"$logs/lint.job.log" 2>&1 &
+    lint_job=$!
+    trap '[[ $lint_job ]] && kill "$lint_job" 2>/dev/null' EXIT
+}
+step_lint() {
+    [[ $lint_job ]] || start_lint
+    if [[ ! $lint_job ]]; then
+        not_run+=("lint: a tool was not found (apt install clang-format-16 clang-tidy-16)")
         return 0
-    done
-    run_counted lint tests/lint/run.py "${quick[@]}"
+    fi
+    run_counted lint tail -n +1 -f --pid="$lint_job" "$logs/lint.job.log"
+    [[ $late ]] && kill "$lint_job" 2>/dev/null
+    local status=0
+    wait "$lint_job" || status=$?
+    lint_job=
+    [[ $late ]] || return "$status"
 }
 
 # Whether the defects of tests/mutants/list.txt still have their places. One that has not is a warning.

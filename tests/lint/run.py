@@ -7,7 +7,7 @@ are not in old_files.txt.
   tests/lint/run.py --list                     writes old_files.txt anew (needs the repository's history)
 
 Most of what clang-tidy costs are the headers that a file includes, so files that fit together are looked
-at together: the kit's headers, and tests of one folder, each in a namespace of its own."""
+at together: the kit's headers, other headers by folder, and tests by folder, each in a namespace of its own."""
 
 import argparse
 import concurrent.futures
@@ -103,6 +103,8 @@ def group_of(path):
         return stem
     if path.startswith("include/raftkit/") and "/adapters/" not in path:
         return "include"
+    if kind == ".hpp" and not path.startswith("tests/"):
+        return os.path.dirname(path)
     if path.endswith("_test.cpp") and path.count("/") > 1:
         with open(path) as file:
             alone = re.search(r"operator new|^#define|^#if __has_include|^RAFTKIT_NAMESPACE_BEGIN|^namespace raftkit", file.read(), re.M)
