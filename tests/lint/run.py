@@ -154,7 +154,9 @@ def findings(unit):
         done = subprocess.run(["clang-tidy-16", "--quiet", "--config-file=.clang-tidy", "--warnings-as-errors=*",
                                "--header-filter=" + mine, *less, source, "--", "-I.", *FLAGS, *mode],
                               capture_output=True, text=True)
-    return (done.stdout + done.stderr).replace(TOP + "/", "") if done.returncode else ""
+    if done.returncode == 0:
+        return ""
+    return (done.stdout + done.stderr).replace(TOP + "/", "") or "it ended with status %d" % done.returncode
 
 
 def main():
