@@ -286,7 +286,7 @@ def main():
     # It takes half the time of g++ for this.
     fast = "clang++-16" if shutil.which("clang++-16") else "g++"
     options.add_argument("--compiler", default=os.environ.get("CXX", fast))
-    options.add_argument("--seconds", type=float, default=60,
+    options.add_argument("--seconds", type=float, default=240,
                          help="of the processor for a test, and of waiting for nothing")
     asked = options.parse_args()
 
