@@ -66,11 +66,11 @@ public:
         while (arrived_ == 0) usleep(200);
         return arrived_;
     }
-    // A learner that leaves before the leader has heard that it caught up keeps the log from being
-    // compacted until the snapshot's lease ends. It applies an entry only after it has answered.
+    // A learner that leaves before the leader has heard of its install keeps the log from being
+    // compacted until the snapshot's lease ends. It gets new entries only once that was heard.
     void replicate_to(const member& learner) {
         append({});
-        while (learner.node_.status().applied < node_.status().last) usleep(1000);
+        while (learner.node_.status().last < node_.status().last) usleep(1000);
     }
     void append(std::byte command) {
         waited entry;
