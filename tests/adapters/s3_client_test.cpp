@@ -85,8 +85,8 @@ struct folder {
     folder(folder&&) = delete;
     ~folder() { std::filesystem::remove_all(name); }
     std::string serve() const {
-        return "node " + s3rver + " --silent -d " + name +
-               " -a 127.0.0.1 -p 0 --configure-bucket snapshots";
+        return "node -r " + root + "adapters/s3rver_stores_first.js " + s3rver + " --silent -d " +
+               name + " -a 127.0.0.1 -p 0 --configure-bucket snapshots";
     }
 };
 
