@@ -103,7 +103,7 @@ TEST_CASE("a published snapshot that somebody opens by its path finds its files,
 }
 
 TEST_CASE("a referenced file that is missing or another one is corrupt, never wrong bytes") {
-    for (const std::string damage : {"missing", "shorter", "longer", "flipped"}) {
+    for (const std::string damage : {"missing", "a directory", "shorter", "longer", "flipped"}) {
         for (const bool opens_again : {true, false}) {
             CAPTURE(damage);
             CAPTURE(opens_again);
@@ -113,7 +113,11 @@ TEST_CASE("a referenced file that is missing or another one is corrupt, never wr
             std::string other = damage == "shorter" ? table.substr(1) : table + "x";
             if (damage == "flipped") (other = table)[500] ^= 1;
             REQUIRE(at.disk.files().remove(path));
-            if (damage != "missing") at.disk.plant(path, as_bytes(other));
+            if (damage == "a directory") {
+                REQUIRE(at.disk.files().make_directory(path));
+            } else if (damage != "missing") {
+                at.disk.plant(path, as_bytes(other));
+            }
             if (opens_again) {
                 made.reset();  // its lock first
                 made = std::make_unique<file_store>("snap", at.disk.files());
@@ -130,6 +134,24 @@ TEST_CASE("a referenced file that is missing or another one is corrupt, never wr
                 seen = reader->read(1, offset, 100).why().code;
             CHECK(seen == (damage == "longer" ? errc{} : errc::corrupt));  // what it said is there
         }
+    }
+}
+
+TEST_CASE("a directory in the place of a snapshot's own file is damage, not a disk that fails") {
+    for (const char* name : {"manifest.snap", "section-000.snap"}) {
+        CAPTURE(name);
+        with_table at;
+        {
+            file_store made = opened(at.disk);
+            REQUIRE_FALSE(save(made));
+        }
+        const std::string file = published_in(at.disk.files(), "snap")->front() + "/" + name;
+        REQUIRE(at.disk.files().remove(file));
+        REQUIRE(at.disk.files().make_directory(file));
+        const result<store_report> report =
+            file_store("snap", at.disk.files()).recover(conform::store_owner);
+        REQUIRE(report);
+        CHECK(report->quarantined == 1);
     }
 }
 

@@ -34,6 +34,7 @@ result<snapshot_manifest> load_published(Files& files, const std::string& direct
     const auto has = [&](const char* name) { return detail::is_among(name, *names); };
     if (!has(manifest_name)) return damaged("snapshot store: no manifest");
     const result<std::vector<std::byte>> bytes = load_manifest_bytes(files, directory, false);
+    if (bytes.why().os == EISDIR) return damaged("snapshot store: no manifest");
     if (!bytes) return bytes.why();
     result<snapshot_manifest> manifest = decode_manifest(*bytes);
     if (!manifest) return manifest;

@@ -15,6 +15,8 @@
 // hold that are alive, then referenced_files(), then it removes what is in neither. An image lives
 // until its snapshot is published.
 
+#include <errno.h>
+
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -54,12 +56,18 @@ struct section_file {
     typename Files::handle& bytes() noexcept { return referenced ? *referenced : own; }
 };
 
+// No file is there, and asking again would find none: the disk itself is sound.
+inline bool names_no_file(const error& why) noexcept {
+    return why.code == errc::not_found || why.os == EISDIR || why.os == ENOTDIR ||
+           why.os == ENAMETOOLONG || why.os == ELOOP;
+}
+
 // Section `number` of the snapshot in `directory`. What is missing is `corrupt`.
 template <class Files>
 result<section_file<Files>> open_section(Files& files, const std::string& directory,
                                          const section_meta& of, u32 number) noexcept {
     const auto failed = [number](error why, const char* missing) {
-        return why.code != errc::not_found ? why : error{errc::corrupt, why.os, missing, number};
+        return names_no_file(why) ? error{errc::corrupt, why.os, missing, number} : why;
     };
     auto own = files.open(directory + "/" + section_file_name(number), {});
     if (!own) return failed(own.why(), "snapshot/store/file: a section is missing");
