@@ -272,7 +272,7 @@ private:
     void lift_fence() noexcept;
 
     // consensus/replicate.hpp, consensus/persist.hpp
-    void append_own(entry_kind kind, run_view made) noexcept;
+    void append_own(entry_kind kind, run_view& made) noexcept;
     result<void> may_propose(u64 bytes) const noexcept;
     void flush_leader() noexcept;
     void flush_peer(leader_state& office, progress& peer, bool round_begins) noexcept;

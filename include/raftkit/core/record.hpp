@@ -71,10 +71,10 @@ inline void seal_record(std::byte* at, log_id where, u8 kind, u8 flags,
     const u32 padded = static_cast<u32>(round_up(payload_bytes, 8));
     if (padded != payload_bytes)
         std::memset(at + record_header_bytes + payload_bytes, 0, padded - payload_bytes);
-    store_le(at + 4, payload_bytes);
-    store_le(at + 8, where.index.value);
-    store_le(at + 16, where.term.value);
-    store_le(at + 24, u32{kind} | u32{flags} << 8);
+    // In the words that the checksum reads: a load of parts of two stores waits for both to end.
+    store_le(at + 4, payload_bytes | where.index.value << 32);
+    store_le(at + 12, where.index.value >> 32 | where.term.value << 32);
+    store_le(at + 20, where.term.value >> 32 | u64{kind} << 32 | u64{flags} << 40);
     store_le(at + 28, record_header_crc(at));
     store_le(at, record_payload_crc(at, payload_bytes));
 }

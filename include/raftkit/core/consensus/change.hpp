@@ -158,7 +158,7 @@ inline void basic_consensus<Unused>::append_membership(configuration next) noexc
     next.index = log_.last_index().next();
     std::vector<std::byte> body;
     encode(next, body);
-    const run_view made =
+    run_view made =
         builder_.append({next.index, hard_.term}, entry_kind::membership, body, 0);
     if (made.empty()) return;
     append_own(entry_kind::membership, made);

@@ -239,7 +239,7 @@ inline void basic_consensus<Unused>::become_leader() noexcept {
     // serve reads (§8).
     office.barrier = log_.last_index().next();
     const log_id at{office.barrier, hard_.term};
-    const run_view made = builder_.append(at, entry_kind::barrier, {}, 0);
+    run_view made = builder_.append(at, entry_kind::barrier, {}, 0);
     if (made.empty()) {  // out of memory: a leader without a barrier is of no use
         become_follower(hard_.term, {});
         return;

@@ -35,7 +35,7 @@ template <class Unused>
         return error{errc::busy, 0, "core.propose: uncommitted_bytes_max"};
     }
     const log_id at{log_.last_index().next(), hard_.term};
-    const run_view made = builder_.append(at, kind, command, unix_ns);
+    run_view made = builder_.append(at, kind, command, unix_ns);
     if (made.empty()) return error{errc::busy, 0, "core.propose: out of memory"};
     append_own(kind, made);
     return at;
@@ -63,15 +63,16 @@ inline result<log_id> basic_consensus<Unused>::propose(entry_kind kind, buffer c
     if (stamp_bytes != 0) store_le(record + record_header_bytes, unix_ns);
     seal_record(record, at, static_cast<u8>(kind), stamp_bytes != 0 ? record_flag_timed : u8{0},
                 payload);
-    const run_view made{
+    run_view made{
         owner, static_cast<u32>(record - owner->bytes()), record_bytes(payload), at.index, at.term,
         1};
     append_own(kind, made);  // the tail takes its own reference
     return at;
 }
 
+// No copy of the view: that reads wider than it was stored, and so waits for the record's checksum.
 template <class Unused>
-inline void basic_consensus<Unused>::append_own(entry_kind kind, run_view made) noexcept {
+inline void basic_consensus<Unused>::append_own(entry_kind kind, run_view& made) noexcept {
     made.commands_only = kind == entry_kind::command;
     log_.append(made);
     uncommitted_bytes_ += made.bytes;
