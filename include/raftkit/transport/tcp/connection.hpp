@@ -48,6 +48,7 @@ public:
     instant opened{};         // when it was
     u64 large_bytes = 0;      // of the last frame that some peers might refuse for its size
     instant large_sent{};
+    bool brought_append = false;
     bool readable = false;  // listed by the transport for its next drain
     void* owner = nullptr;  // for `ready`
 

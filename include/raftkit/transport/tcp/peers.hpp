@@ -2,7 +2,8 @@
 // The peers of a TCP transport: what is known of each, when to dial it, and over which connection
 // to send. A node dials every peer whose address it knows, once a lane (bulk only when there is
 // something to send), and sends on what it dialled; until that is open, and for peers without an
-// address, it sends on what the peer dialled.
+// address, it sends on what the peer dialled. Appends are answered over the connection that brought
+// them: TCP then acknowledges each with its answer, not with a packet of its own.
 
 #include <algorithm>
 #include <optional>
@@ -62,6 +63,9 @@ struct tcp_link {  // one lane to one peer
     tcp_connection* sender() const noexcept {
         if (dialled != nullptr && dialled->is_open()) return dialled;
         return accepted != nullptr && accepted->is_open() ? accepted : nullptr;
+    }
+    tcp_connection* answerer() const noexcept {
+        return accepted != nullptr && accepted->brought_append ? accepted : sender();
     }
 };
 

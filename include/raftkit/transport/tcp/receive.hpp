@@ -60,12 +60,22 @@ void tcp_state::take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) 
     } else if (const auto* mail = std::get_if<envelope>(&frame);
                mail != nullptr && from.lane == wire_lane::control) {
         ++counters_.frames_received;
+        if (std::holds_alternative<append_request>(mail->body)) note_append(from);
         return sink(*mail);
     } else if (const auto* bulk = std::get_if<bulk_envelope>(&frame)) {
         ++counters_.frames_received;
         return sink(*bulk);
     }
     end_for_garbage(from);  // a sound frame in the wrong place
+}
+
+// A leader that falls back on the connection that we dialled has given up its own.
+inline void tcp_state::note_append(tcp_connection& from) noexcept {
+    if (!from.dialled()) {
+        from.brought_append = true;
+    } else if (tcp_connection* theirs = peer_for(from.peer).control.accepted) {
+        theirs->brought_append = false;
+    }
 }
 
 template <class Sink>

@@ -6,12 +6,18 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
+inline bool answers_append(const envelope& mail) noexcept {
+    return std::holds_alternative<append_reply>(mail.body);
+}
+inline bool answers_append(const bulk_envelope&) noexcept { return false; }
+
 template <class Mail>
 void tcp_state::send(const Mail& mail, node_id to) noexcept {
     tcp_peer* peer = peers_.find(to);
     const wire_lane lane = lane_of(mail);
     if (peer != nullptr && open_) {
-        tcp_connection* over = peer->link(lane).sender();
+        const tcp_link& link = peer->link(lane);
+        tcp_connection* over = answers_append(mail) ? link.answerer() : link.sender();
         if (write(over, mail)) return;
         if constexpr (std::is_same_v<Mail, bulk_envelope>) {
             if (over == nullptr && lane == wire_lane::bulk && park(to, *peer, mail)) return;

@@ -114,6 +114,7 @@ private:
     void read_from(tcp_connection& from, Sink& sink) noexcept;
     template <class Sink>
     void take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept;
+    void note_append(tcp_connection& from) noexcept;
     template <class Sink>
     void report(Sink& sink) noexcept;
 
