@@ -204,6 +204,16 @@ std::string silent_members(const server& of) {
     return ids;
 }
 
+// Those that are known to run the first release; a follower knows it of its leader.
+std::string wire_1_members(const node_status& now) {
+    std::string ids = now.leader_speaks == 1 ? std::to_string(now.leader.value) : "";
+    for (raftkit::u32 at = 0; at < now.peer_count; ++at) {
+        if (now.peers[at].speaks == 1)
+            ids += (ids.empty() ? "" : ",") + std::to_string(now.peers[at].id.value);
+    }
+    return ids;
+}
+
 void raft_lines(server& of, lines& out) {
     const node_status now = of.status();
     out.title("Raft");
@@ -225,6 +235,8 @@ void raft_lines(server& of, lines& out) {
         out.add("silent_members", silent_members(of));
         out.add("spare_voters", now.spare_voters);  // how many more may fail
     }
+    out.add("wire", unsigned{now.speaks});
+    out.add("wire_1_members", wire_1_members(now));
 }
 
 struct section {

@@ -16,12 +16,18 @@ constexpr serving::option_row rows[] = {
      [](serving::options& o, const std::string& t) {
          return serving::take_number(t, 1, 60u << 20, of(o).value_bytes_max);
      }},
-    {"follower", "redirect|stale", "what a follower does with reads (redirect)",
+    {"follower", "HOW", "reads at a follower: redirect, stale or linearizable (redirect)",
      [](serving::options& o, const std::string& t) -> std::string {
-         if (t != "redirect" && t != "stale")
-             return "give redirect or stale, " + serving::not_this(t);
-         of(o).stale_followers = t == "stale";
+         if (t != "redirect" && t != "stale" && t != "linearizable")
+             return "give redirect, stale or linearizable, " + serving::not_this(t);
+         of(o).follower = t == "redirect" ? follower_reads::redirect
+                          : t == "stale"  ? follower_reads::stale
+                                          : follower_reads::linearizable;
          return {};
+     }},
+    {"staleness-ms", "N", "how old reads after READONLY may be; 0: as --follower says (0)",
+     [](serving::options& o, const std::string& t) {
+         return serving::take_number(t, 0, 3'600'000, of(o).staleness_ms);
      }},
 };
 

@@ -5,10 +5,13 @@
 
 namespace kvd {
 
+enum class follower_reads : unsigned char { redirect, stale, linearizable };
+
 struct options : serving::options {
     raftkit::u64 max_memory = 0;  // 0: no limit
     raftkit::u64 value_bytes_max = 4u << 20;
-    bool stale_followers = false;
+    follower_reads follower = follower_reads::redirect;
+    raftkit::u64 staleness_ms = 0;
 };
 
 using serving::wish;

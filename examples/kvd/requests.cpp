@@ -39,6 +39,7 @@ std::string error_text(const request& of, raftkit::error why) {
         case errc::timed_out: return "CLUSTERDOWN timed out";
         case errc::stopped: return "CLUSTERDOWN the node is stopping";
         case errc::busy:
+            if (of.use == request::what_for::read) return "CLUSTERDOWN " + to_string(why);
             if (write && static_cast<errc>(why.detail) == errc::no_space)
                 return "ERR no space for the log";
             return write ? "CLUSTERDOWN the leader is busy or handing over, try again"
@@ -98,15 +99,23 @@ session::flow session::start_read(std::vector<queued_command> commands, bool tra
     made.commands = std::move(commands);
     made.transaction = transaction;
     made.deadline = server_->deadline();
+    const options& told = server_->values();
+    const bool bounded = readonly && told.staleness_ms != 0;
     // What a removed node has grows older for ever.
-    const bool stale = !server_->leading() && !server_->removed() &&
-                       (readonly || server_->values().stale_followers);
-    if (stale) {
+    const bool member = !server_->removed();
+    if (member && (bounded || told.follower == follower_reads::linearizable)) {
+        if (bounded)
+            made.staleness_max =
+                raftkit::milliseconds(static_cast<raftkit::i64>(told.staleness_ms));
+        made.waits_for_leader = true;
+        server_->read_anywhere(made);
+    } else if (member && !server_->leading() &&
+               (readonly || told.follower == follower_reads::stale)) {
         made.confirmed = true;
         finished();
-        return flow::on;
+    } else {
+        server_->read(made);
     }
-    server_->read(made);
     return flow::on;
 }
 

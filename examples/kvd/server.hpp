@@ -57,6 +57,7 @@ public:
     raftkit::instant deadline() const;
     void propose(raftkit::byte_span entry, raftkit::operation& done);
     void read(raftkit::operation& done);
+    void read_anywhere(raftkit::any_member::read& done);
     void snapshot(raftkit::snapshot_ticket& done);
     void transfer(raftkit::leadership_transfer& done);
     void change_members(raftkit::membership_change& done);

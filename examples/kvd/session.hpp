@@ -38,7 +38,7 @@ inline queued_command queue_of(const command_row& row, words args) {
 }
 
 // One request of a session; outlives it if the session goes first.
-struct request : raftkit::operation {
+struct request : raftkit::any_member::read {
     enum class what_for : unsigned char {
         answered,
         write,

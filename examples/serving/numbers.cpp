@@ -36,6 +36,8 @@ raftkit::node_options node_numbers(const options& of, raftkit::u64 command_bytes
     made.election_timeout_max = of.election_max;
     made.snapshot_lease = std::max(made.snapshot_lease, of.election_max * 2);
     made.heartbeat_interval = of.heartbeat;
+    made.lease_reads = of.lease_reads;
+    made.lease_drift_max = std::min(made.lease_drift_max, of.election_min / 2);
     made.apply_slice = std::min(made.apply_slice, of.heartbeat);
     made.command_bytes_max =
         std::max(made.command_bytes_max, static_cast<raftkit::u32>(command_bytes_max));
@@ -47,6 +49,7 @@ raftkit::wal_options log_numbers(const options& of) {
     raftkit::wal_options made;
     made.directory = of.data;
     made.segment_bytes = raftkit::round_up(of.segment_bytes, 4096);
+    made.background_rotation = of.disk_format >= 2;
     return made;
 }
 

@@ -223,6 +223,14 @@ constexpr option_row common[] = {
      [](options& o, const std::string& t) {
          return take_number(t, 16 * 1024, u64{4} << 30, o.segment_bytes);
      }},
+    {"disk-format", "1|2", "1: the first release opens --data also after a crash; slower (2)",
+     [](options& o, const std::string& t) { return take_number(t, 1, 2, o.disk_format); }},
+    {"lease-reads", "yes|no", "the leader answers reads without asking a majority (no)",
+     [](options& o, const std::string& t) -> std::string {
+         if (t != "yes" && t != "no") return "give yes or no, " + not_this(t);
+         o.lease_reads = t == "yes";
+         return {};
+     }},
     {"election-ms", "MIN-MAX", "election timeout (1000-2000)",
      [](options& o, const std::string& t) { return take_range(o, t); }},
     {"heartbeat-ms", "N", "at most MIN/5 (MIN/10)",

@@ -38,6 +38,8 @@ struct options {
     std::string advice;                                      // a line for the log; empty: none
     std::vector<std::string> allowed_hosts;  // names by which browsers may ask (browser_rules.hpp)
     log_level log = log_level::all;
+    bool lease_reads = false;
+    raftkit::u64 disk_format = 2;
 };
 
 struct option_row {

@@ -49,6 +49,14 @@ if(TARGET kvd_judge)
         "KVD_PROXY=$<TARGET_FILE:kvd_proxy>;KVD_JUDGE=$<TARGET_FILE:kvd_judge>")
     set_tests_properties("e2e/nemesis" PROPERTIES COST 60)  # early, so that others run beside it
 endif()
+# Among the first, for it compiles: beside tests that mostly wait.
+if(TARGET kvd_judge)
+    add_test(NAME e2e/upgrade
+        COMMAND bash "${PROJECT_SOURCE_DIR}/tests/compat/upgrade.sh" "${CMAKE_CURRENT_BINARY_DIR}/ac834ba"
+            "$<TARGET_FILE:kvd>" "$<TARGET_FILE:kvload>" ${CMAKE_CXX_COMPILER_LAUNCHER} "${CMAKE_CXX_COMPILER}")
+    set_tests_properties(e2e/upgrade PROPERTIES LABELS e2e TIMEOUT 900 SKIP_RETURN_CODE 77 COST 100
+        ENVIRONMENT "KVD_JUDGE=$<TARGET_FILE:kvd_judge>")
+endif()
 if(TARGET sqlited)
     set_property(TEST "e2e/sqlited" APPEND PROPERTY ENVIRONMENT "SQLITED=$<TARGET_FILE:sqlited>")
 endif()

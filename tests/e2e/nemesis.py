@@ -122,7 +122,8 @@ class Plan:
         self.election = draw.choice(["150-300", "200-400", "300-700"])
         self.options = ["--snapshot-entries", draw.choice([100, 400, 2000]), "--trailing",
                         draw.choice([0, 20, 300]), "--segment-bytes", draw.choice([16384, 65536]),
-                        "--request-ms", 800]
+                        "--request-ms", 800,
+                        "--follower", of(seed, "reads").choice(["redirect", "linearizable", "linearizable"])]
         self.hands = {"net": self.fill(of(seed, "net"), (0.2, 1.2), lambda d: draw_net(d, ids) +
                                        (round(d.uniform(0.5, 3), 2),)),
                       "process": self.fill(of(seed, "process"), (0.5, 2.5), lambda d: draw_process(d, ids)),

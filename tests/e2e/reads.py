@@ -1,9 +1,9 @@
-"""Linearizable reads at the two moments at which one that is answered too early shows. Random faults
-seldom meet them, so the schedules are made on purpose."""
+"""Linearizable reads, at the leader and elsewhere, at the moments at which one that is answered too early
+shows. Random faults seldom meet them, so the schedules are made on purpose."""
 
 import time
 
-from support import SLOW, Error, encode, run, tests_of, wait_until
+from support import SLOW, Cluster, Error, encode, run, tests_of, wait_until
 from wires import FaultyCluster
 
 
@@ -26,6 +26,12 @@ def lead(cluster, node):
     wait_until(leads, what="node %d to lead" % node.id)
 
 
+def cut_off(cluster, node):
+    for each in cluster.nodes:
+        if each is not node:
+            cluster.wires.cut([(node.id, each.id), (each.id, node.id)], "drop")
+
+
 def test_deposed_leader():  # scenario F102
     """a leader that does not know yet that another was elected answers no read with what was before"""
     # Its patience keeps it in office while the others, who have less, replace it.
@@ -34,8 +40,7 @@ def test_deposed_leader():  # scenario F102
         lead(cluster, old)
         assert old.ask("SET", "k", "old") == "OK"
         assert old.ask("GET", "k") == b"old"
-        for each in others:
-            cluster.wires.cut([(old.id, each.id), (each.id, old.id)], "drop")
+        cut_off(cluster, old)
         wait_until(lambda: any(each.ask("SET", "k", "new") == "OK" for each in others), what="another leader")
         with old.connect() as one:
             one.send(encode("GET", "k") * 20)
@@ -64,6 +69,53 @@ def test_new_leader():  # scenarios F99 and F100, known bug 93
                     seen = other.ask("GET", "k")
             assert seen == b"%d" % turn, (turn, seen)
             old = new
+
+
+def test_followers_read():  # scenario F106
+    """with --follower linearizable every node sees each write at once, and a cut one answers nothing old"""
+    with begun("--follower", "linearizable", "--request-ms", 500) as cluster:
+        leader = cluster.leader()
+        followers = [node for node in cluster.nodes if node is not leader]
+        with leader.connect() as writer, followers[0].connect() as one, followers[1].connect() as other:
+            assert other.ask("READONLY") == "OK"
+            for turn in range(100):
+                assert writer.ask("SET", "k", turn) == "OK"
+                assert (one, other)[turn % 2].ask("GET", "k") == b"%d" % turn
+            assert one.ask("SET", "k", "x").startswith("MOVED")
+            cut_off(cluster, followers[0])
+            assert writer.ask("SET", "k", "new") == "OK"
+            assert one.ask("GET", "k").startswith("CLUSTERDOWN")
+
+
+def test_bounded_staleness():
+    """with --staleness-ms a READONLY client is answered by a follower that is cut off, but not for longer"""
+    with begun("--staleness-ms", int(1500 * SLOW), "--request-ms", 300) as cluster:
+        follower = cluster.followers()[0]
+        assert cluster.leader().ask("SET", "k", "old") == "OK"
+        assert follower.ask("GET", "k").startswith("MOVED")
+        with follower.connect() as one:
+            assert one.ask("READONLY") == "OK"
+            assert one.ask("GET", "k") == b"old"
+            cut_off(cluster, follower)
+            assert one.ask("GET", "k") == b"old"
+            time.sleep(1.5 * SLOW)
+            assert one.ask("GET", "k").startswith("CLUSTERDOWN")
+
+
+def test_crash_is_noticed():
+    """the followers of a leader that was killed don't wait for their time-out, unless it may have a lease"""
+    for leases in ("no", "yes"):
+        election = "1500-1600" if leases == "yes" else "60000-61000"
+        with Cluster(3, ("--heartbeat-ms", 50, "--lease-reads", leases), election, start=False) as cluster:
+            if leases == "no":
+                cluster.nodes[0].election = "300-400"  # it leads, and nobody else's time-out ends
+            cluster.start()
+            cluster.leader().kill()
+            if leases == "no":
+                assert cluster.leader().ask("SET", "k", 1) == "OK"
+            else:
+                time.sleep(0.5)
+                assert all(node.raft()["role"] == "follower" for node in cluster.alive())
 
 
 if __name__ == "__main__":

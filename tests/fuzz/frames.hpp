@@ -4,7 +4,7 @@
 #include "records.hpp"
 
 #include <raftkit/base/checksum.hpp>
-#include <raftkit/transport/wire.hpp>
+#include <raftkit/transport/wire/notes.hpp>
 
 namespace fuzz {
 
@@ -29,7 +29,9 @@ inline void reseal_frames(mutable_byte_span input) {
     using namespace raftkit;
     while (input.size() >= frame_header_bytes) {
         std::byte* at = input.data();
-        store_le(at + 8, wire_version);
+        const u8 number = load_le<u8>(at + 9);
+        const auto about_kind = static_cast<u8>(raftkit::detail::note_kind::about);
+        store_le(at + 8, number < about_kind ? wire_version : raftkit::detail::note_version);
         const u32 body = load_le<u32>(at + 4);
         const u16 fixed = load_le<u16>(at + 10);
         const auto kind = static_cast<frame_kind>(load_le<u8>(at + 9));
@@ -40,8 +42,8 @@ inline void reseal_frames(mutable_byte_span input) {
         if (fixed > now) return;
         const mutable_byte_span tail = input.subspan(frame_header_bytes + fixed, now - fixed);
         if (kind == frame_kind::append_request) reseal_records(tail);
-        const bool summed =
-            kind == frame_kind::snapshot_offer || kind == frame_kind::snapshot_piece;
+        const bool summed = kind == frame_kind::snapshot_offer ||
+                            kind == frame_kind::snapshot_piece || number == about_kind;
         store_le(at + 12, summed ? mask_crc(crc32c(tail)) : u32{0});
         store_le(at, mask_crc(crc32c({at + 4, std::size_t{frame_header_bytes} + fixed - 4})));
         input = input.subspan(frame_header_bytes + now);

@@ -89,13 +89,16 @@ std::vector<std::pair<std::string, std::string>> said_by(const kvd::options& of)
         {"trailing", std::to_string(of.trailing)},
         {"segment-bytes", std::to_string(of.segment_bytes)},
         {"election-ms", ms(of.election_min) + "-" + ms(of.election_max)},
+        {"disk-format", std::to_string(of.disk_format)},
+        {"lease-reads", of.lease_reads ? "yes" : "no"},
         {"request-ms", ms(of.request)},
         {"max-client-memory", std::to_string(of.client_memory)},
         {"timeout", std::to_string(of.idle_seconds)},
         {"tcp-keepalive", std::to_string(of.keepalive_seconds)},
         {"max-memory", std::to_string(of.max_memory)},
         {"value-bytes-max", std::to_string(of.value_bytes_max)},
-        {"follower", of.stale_followers ? "stale" : "redirect"}};
+        {"follower", std::array{"redirect", "stale", "linearizable"}[std::size_t(of.follower)]},
+        {"staleness-ms", std::to_string(of.staleness_ms)}};
     if (!of.client_peers.empty()) said.emplace_back("client-peers", list(of.client_peers));
     if (!of.listen.empty()) said.emplace_back("listen", of.listen);
     if (of.heartbeat.ns % 1'000'000 == 0) said.emplace_back("heartbeat-ms", ms(of.heartbeat));

@@ -69,6 +69,29 @@ void check_records(const wire_frame& decoded) {
     FUZZ_PROPERTY(check_run(back.span(), back.first, back.term, back.count).sound);
 }
 
+fuzz::bytes note_frame(const core::note& body) {
+    encoded_frame made;
+    FUZZ_PROPERTY(detail::encode_note(body, made));
+    fuzz::bytes input;
+    fuzz::put(input, made);
+    return input;
+}
+
+// A note may have more than is understood; what is understood is said again and means the same.
+// Returns its bytes; 0: it is none.
+u32 check_note(byte_span rest) {
+    const auto head = detail::peek_note(rest.data());
+    if (!head || head->frame_bytes() > rest.size()) return 0;
+    FUZZ_PROPERTY(head->body_bytes <= detail::note_body_max);
+    const fuzz::exact_copy alone(rest.first(head->frame_bytes()));
+    const auto body = detail::decode_note(*head, alone.bytes().data());
+    if (!body) return 0;
+    const fuzz::bytes again = note_frame(*body);
+    const auto same = detail::decode_note(*detail::peek_note(again.data()), again.data());
+    FUZZ_PROPERTY(same && *same == *body);
+    return head->frame_bytes();
+}
+
 void run_wire(byte_span input) {
     if (input.size() > body_bytes_max) return;
     const buffer held = buffer::copy_of(input);
@@ -76,6 +99,12 @@ void run_wire(byte_span input) {
     block& from = *held.owner();
     u32 at = 0;
     while (held.size() - at >= frame_header_bytes) {
+        if (detail::is_note_frame(from.bytes() + at)) {
+            const u32 bytes = check_note(held.bytes().subspan(at));
+            if (bytes == 0) return;
+            at += bytes;
+            continue;
+        }
         const auto head = peek_frame(from.bytes() + at, body_bytes_max);
         if (!head) return;
         FUZZ_PROPERTY(head->body_bytes <= body_bytes_max);
@@ -154,6 +183,9 @@ std::vector<fuzz::seed> wire_seeds() {
     fuzz::bytes stream;
     for (const fuzz::seed& each : made) fuzz::append(stream, each.input);
     made.push_back({"stream", stream});
+    made.push_back({"about", note_frame(core::about{2, 1, 2, 1, 1, 3, 0, 77, true})});
+    made.push_back({"read_ask", note_frame(core::read_ask{5, true})});
+    made.push_back({"read_tell", note_frame(core::read_tell{5, {9}, {1}, errc::ok})});
     return made;
 }
 

@@ -5,6 +5,7 @@
 #include <poll.h>
 
 #include <array>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -71,6 +72,14 @@ struct tcp_node {
     void operator()(const detail::peer_unreached& seen) noexcept {
         unreached.push_back(to_string(seen.why));
     }
+    void take_note(const core::note_envelope& got) noexcept {
+        const auto* program = std::get_if<core::about>(&got.body);
+        if (program == nullptr) return notes.push_back(got);
+        programs[got.peer.value] = *program;
+    }
+    void process_ended(node_id peer, u64 process) noexcept {
+        ended += std::to_string(peer.value) + ":" + std::to_string(process) + " ";
+    }
 
     void drain() { transport.drain(*this); }
     std::string address() const { return transport.listening_at(); }
@@ -88,6 +97,9 @@ struct tcp_node {
     std::string states;
     std::vector<peer_refused> refusals;
     std::vector<std::string> unreached;
+    std::map<u64, core::about> programs;
+    std::vector<core::note_envelope> notes;
+    std::string ended;
     bool distrusts = false;  // every append
 };
 

@@ -17,6 +17,7 @@
 // replacing.md describes every member, the optional ones too.
 
 #include <raftkit/concepts/storage.hpp>
+#include <raftkit/core/note.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -83,6 +84,13 @@ template <class T>
 concept transport_know = requires(T& t, node_id peer) { t.know(peer, u64{}); };
 template <class T>
 concept transport_distrust = requires(T& t, const node_id peer) { t.distrust(peer); };
+// Wire 2: notes, which arrive through drain().
+template <class T>
+concept transport_notes =
+    transport_drain<T> && requires(T& t, const core::about& self, const core::note_envelope& e) {
+        { t.announce(self) } noexcept -> gives_nothing;
+        { t.send_note(e) } noexcept -> gives_nothing;
+    };
 
 }  // namespace need
 

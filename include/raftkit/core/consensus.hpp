@@ -60,6 +60,10 @@ public:
     // committed is to lead on without them.
     void give_way() noexcept;
     void peer_changed(node_id peer, bool reachable) noexcept;
+    // Its process has ended, as far as anybody can tell, and had promised to take no lease. If it
+    // led, nobody waits for its time-out. To be wrong costs an election.
+    void peer_crashed(node_id peer) noexcept;
+    void tell_commit(node_id peer) noexcept;  // now: a read waits for it there
     void persisted(ticket upto) noexcept;
     void loaded(request_id id, error status, std::span<const run> entries) noexcept;
     void applied(index_t upto) noexcept;
@@ -103,6 +107,8 @@ public:
     const identity& who() const noexcept { return who_; }
     term_t term_at(index_t at) const noexcept { return log_.term_at(at); }
     term_t term() const noexcept { return hard_.term; }
+    node_id leader() const noexcept;  // 0: none is known
+    index_t applied() const noexcept { return applied_; }
     index_t commit() const noexcept { return commit_; }
     u64 rejected() const noexcept { return rejected_; }
     bool leads() const noexcept { return role_.template is<leader_state>(); }
@@ -200,7 +206,6 @@ private:
     const leader_state* leading() const noexcept { return role_.template get_if<leader_state>(); }
     candidate_state* campaigning() noexcept { return role_.template get_if<candidate_state>(); }
     role_kind role() const noexcept;
-    node_id leader() const noexcept;
     bool running() const noexcept { return !stopped_; }
     stamp now_stamp() const noexcept { return {hard_version_, book_version_, reset_version_}; }
     stamp carried() const noexcept { return issued_.empty() ? durable_ : issued_.back().carries; }
@@ -254,6 +259,7 @@ private:
     void become_leader() noexcept;
     void leave_office() noexcept;
     void campaign(bool forced) noexcept;
+    duration turn_to_campaign(node_id without) noexcept;
     void count_votes() noexcept;
     void own_vote_durable() noexcept;
     bool may_vote() const noexcept;
@@ -268,6 +274,7 @@ private:
     bool at_least_as_new_as_ours(log_id candidate) const noexcept;
     void check_quorum() noexcept;
     void introduce_self() noexcept;
+    bool introduces_self() const noexcept;
     void try_join() noexcept;
     void lift_fence() noexcept;
 

@@ -23,10 +23,19 @@ public:
         if (now < hesitates_until_)
             timeout_ = timeout_ + nanoseconds(numbers.election_timeout_max.ns >> passed_);
         deadline_ = now + timeout_;
+        hurries_ = 0;
     }
     // The leader was heard: the same timeout begins again. It is drawn anew when it runs out.
     void put_off(instant now) noexcept { deadline_ = now + timeout_; }
     void run_out(instant now) noexcept { deadline_ = now; }
+    // Once, and not while it hesitates; then `again` more times may follow.
+    void hurry(instant now, duration wait, u32 again) noexcept {
+        if (now < hesitates_until_) return;
+        deadline_ = earliest(deadline_, now + wait);
+        hurries_ = again;
+    }
+    u32 hurries() const noexcept { return hurries_; }
+    void calm() noexcept { hurries_ = 0; }
     // For a minute others are to lead, if they can: timeouts are longer by the longest one, by half
     // as much after each that passes, and no longer after the third. Longer ones break no promise.
     void hesitate(instant now) noexcept {
@@ -46,6 +55,7 @@ private:
     duration timeout_;
     instant hesitates_until_{};
     u32 passed_ = 0;  // timeouts since it hesitates
+    u32 hurries_ = 0;
 };
 
 // Who answered what in one round. A voter's first answer counts; duplicates do not (scenario A13).

@@ -78,6 +78,7 @@ public:
     instant heard_at = long_ago;  // any message of it in this term
     u64 read_round = 0;           // highest confirmed
     index_t told_commit;          // highest commit index sent to it
+    bool awaits_commit = false;   // for a read
     log_cursor cursor;
 
     index_t match() const noexcept { return match_; }

@@ -18,6 +18,7 @@ struct peer_status {  // only a leader has them
     index_t match, next;
     u64 lag = 0;  // entries behind `last`
     u64 inflight_bytes = 0;
+    u8 speaks = 0;  // the newest wire of its program, which a node fills in; 0: not heard yet
 };
 
 struct status {

@@ -109,7 +109,9 @@ struct host {
     void submit(operation& request, operation::kind what) noexcept {
         switch (what) {
             case operation::kind::propose: here.propose(static_cast<proposal&>(request)); break;
-            case operation::kind::read: here.read(request); break;
+            case operation::kind::read_anywhere:
+                here.read_anywhere(static_cast<any_member::read&>(request));
+                break;
             case operation::kind::change:
                 here.change_members(static_cast<membership_change&>(request));
                 break;

@@ -18,7 +18,9 @@
 #include <raftkit/node/background.hpp>
 #include <raftkit/node/other_members.hpp>
 #include <raftkit/node/parts.hpp>
+#include <raftkit/node/peer_programs.hpp>
 #include <raftkit/node/pending.hpp>
+#include <raftkit/node/read_questions.hpp>
 #include <raftkit/node/requests.hpp>
 #include <raftkit/node/sleep_watch.hpp>
 #include <raftkit/node/snapshots.hpp>
@@ -89,6 +91,10 @@ private:
     static constexpr duration publish_every = milliseconds(1);
     // Followers that can take over do so within a round or two: whoever stops a node waits for it.
     static constexpr duration hand_over_max = seconds(1);
+
+    static constexpr bool has_notes = need::transport_notes<typename Parts::transport_type>;
+    static constexpr u64 asked_bit = u64{1} << 63;  // of the rounds for questions
+    static constexpr u32 asked_by_one_max = 32;     // that wait for a majority
 
     bool is_witness() const noexcept { return detail::keeps_no_state(parts_.machine); }
 
@@ -167,18 +173,41 @@ private:
     error judge_proposal(const operation& proposal, u64 bytes) noexcept;
     void not_appended(operation& request, error why) noexcept;
     void propose_large(proposal& request) noexcept;
-    void flush_reads(bool turn_begins) noexcept;
-    void read_stale(operation& request) noexcept;
+    void end_requests(errc why) noexcept;
     i64 stamp() const noexcept;
-    node_id leader() const noexcept {
-        return parts_.core ? parts_.core->status().leader : node_id{};
-    }
+    node_id leader() const noexcept { return parts_.core ? parts_.core->leader() : node_id{}; }
+
+    // notes
+    void introduce_program() noexcept;
+    u8 speaks(node_id peer) const noexcept;
+    void send_note(node_id to, const core::note& body) noexcept;
+    void receive(const core::note_envelope& mail) noexcept;
+    void process_ended(node_id peer, u64 process) noexcept;
+
+    // reads
+    void read_stale(operation& request) noexcept;
+    void serve_reads(operation& chain, index_t at) noexcept;
+    void end_reads(operation& chain, error why) noexcept;
+    bool knows_time(bool turn_begins) noexcept;
+    bool may_use_lease(bool turn_begins) noexcept;
+    void flush_reads(bool turn_begins) noexcept;
+    void on(const read_ready& ready) noexcept;
+    void ask_leader(bool turn_begins) noexcept;
+    bool takes_questions(node_id leader) noexcept;
+    void wait_for_leader(operation& chain) noexcept;
+    void told(node_id by, const core::read_tell& answer) noexcept;
+    void asked(node_id by, const core::read_ask& question) noexcept;
+    void confirm_asked(bool turn_begins) noexcept;
+    void answer_asked(const read_ready& ready) noexcept;
+    void tell(node_id to, const core::read_tell& answer) noexcept;
 
     struct mail_sink {
         driver* to;
         void operator()(const envelope& mail) noexcept { to->receive(mail); }
         void operator()(const bulk_envelope& mail) noexcept { to->receive(mail); }
         void operator()(peer_state seen) noexcept { to->on(seen); }
+        void take_note(const core::note_envelope& mail) noexcept { to->receive(mail); }
+        void process_ended(node_id peer, u64 process) noexcept { to->process_ended(peer, process); }
         // A transport may tell whom it does not talk to, and who of the two does not want to.
         template <class Refusal>
             requires requires(const Refusal& seen) {
@@ -224,10 +253,23 @@ private:
         bool running = false;
         bool more = false;
     };
+    struct asked_question {
+        node_id by;
+        core::read_ask question;
+        request_id round;  // 0: not with the core yet
+    };
 
     Parts& parts_;
     pending pending_;
     requests requests_;
+    core::about program_;  // our own
+    detail::peer_programs programs_;
+    detail::read_questions questions_;
+    node_id denied_by_;  // who answered the last question with `not_leader`
+    node_id unheard_;    // a leader that has not said what it speaks
+    instant unheard_since_{};
+    detail::lean_vector<asked_question> asked_;
+    u64 asked_count_ = 0;
     suspension::watch sleeps_;
     using snapshots_type = detail::snapshots_of<Parts>;
     detail::owned<snapshots_type> snapshots_;  // made when the identity is known
@@ -289,8 +331,10 @@ RAFTKIT_NAMESPACE_END
 
 #include <raftkit/node/driver/bootstrap.hpp>
 #include <raftkit/node/driver/disk.hpp>
+#include <raftkit/node/driver/notes.hpp>
 #include <raftkit/node/driver/open_close.hpp>
 #include <raftkit/node/driver/poll.hpp>
+#include <raftkit/node/driver/reads.hpp>
 #include <raftkit/node/driver/repair.hpp>
 #include <raftkit/node/driver/requests.hpp>
 #include <raftkit/node/driver/status.hpp>

@@ -74,6 +74,8 @@ public:
     void propose(proposal& asked) noexcept;
     void read(operation& asked) noexcept;  // linearizable: when it finishes, machine() may be read
     void read_stale(operation& asked) noexcept;  // the same without the round
+    // As read(), on followers and learners too: they ask their leader how far they have to apply.
+    void read_anywhere(any_member::read& asked) noexcept;
     void change_members(membership_change& asked) noexcept;
     void transfer(leadership_transfer& asked) noexcept;
     void snapshot_now(snapshot_ticket& asked) noexcept
@@ -174,6 +176,11 @@ void RAFTKIT_NODE::read(operation& asked) noexcept { submit(asked, operation::ki
 RAFTKIT_NODE_MEMBER
 void RAFTKIT_NODE::read_stale(operation& asked) noexcept {
     submit(asked, operation::kind::read_stale);
+}
+
+RAFTKIT_NODE_MEMBER
+void RAFTKIT_NODE::read_anywhere(any_member::read& asked) noexcept {
+    submit(asked, operation::kind::read_anywhere);
 }
 
 RAFTKIT_NODE_MEMBER

@@ -112,8 +112,9 @@ public:
 
 protected:
     // `at_end` runs on the loop, after a read barrier.
-    error wait_for_read(duration patience, void (*at_end)(waited<operation>&, byte_span) noexcept,
-                        void* with);
+    using waited_read = waited<any_member::read>;
+    error wait_for_read(duration staleness_max, duration patience,
+                        void (*at_end)(waited_read&, byte_span) noexcept, void* with);
 
     void* host_;
     const host_calls* calls_;
@@ -168,9 +169,16 @@ public:
     template <class Done>
         requires std::invocable<Done&, error, std::string_view>
     void call(std::string_view command, duration patience, Done done);
-    // f(const Machine&) runs on the loop after a barrier: it sees every call that ended before.
+    // f(const Machine&) runs on the loop after a barrier: it sees every call that ended before, on
+    // whichever member. Any member answers, if its leader speaks wire 2; else `not_leader`.
     template <class F>
-    auto read(F&& f, duration patience) -> result<std::invoke_result_t<F, const Machine&>>;
+    auto read(F&& f, duration patience) -> result<std::invoke_result_t<F, const Machine&>> {
+        return read_recent(std::forward<F>(f), duration{}, patience);
+    }
+    // The same for every call that ended `staleness_max` before: mostly without a message.
+    template <class F>
+    auto read_recent(F&& f, detail::any_duration staleness_max, detail::any_duration patience)
+        -> result<std::invoke_result_t<F, const Machine&>>;
 
     template <std::invocable<error, std::string_view> Done>
     void call(std::string_view command, detail::chrono_duration auto patience, Done done) {
@@ -228,7 +236,8 @@ void replicated<Machine>::call(std::string_view command, duration patience, Done
 
 template <class Machine>
 template <class F>
-auto replicated<Machine>::read(F&& f, duration patience)
+auto replicated<Machine>::read_recent(F&& f, detail::any_duration staleness_max,
+                                      detail::any_duration patience)
     -> result<std::invoke_result_t<F, const Machine&>> {
     using answer = std::invoke_result_t<F, const Machine&>;
     struct question {
@@ -237,8 +246,8 @@ auto replicated<Machine>::read(F&& f, duration patience)
         std::optional<std::conditional_t<std::is_void_v<answer>, char, answer>> said;
     } with{f, static_cast<const Machine*>(calls_->machine(host_)), {}};
     const error why = wait_for_read(
-        patience,
-        [](waited<operation>& self, byte_span) noexcept {
+        staleness_max, patience,
+        [](waited_read& self, byte_span) noexcept {
             if (self.how) return;
             question& mine = *static_cast<question*>(self.with);
             if constexpr (std::is_void_v<answer>) {

@@ -60,6 +60,9 @@ struct node_status : core::status {
     // they are, and how many this node was started with; 0: unknown.
     node_id differs;
     u32 members_there = 0, members_here = 0;
+    // The newest wire that this node speaks, and its leader; 0: not heard yet. Reads at any member
+    // need 2 of both.
+    u8 speaks = 0, leader_speaks = 0;
 
     node_status() noexcept = default;
 };

@@ -23,7 +23,8 @@ struct operation {
         snapshot,
         open_snapshot,
         wait_applied,
-        serving
+        serving,
+        read_anywhere
     };
 
     finish_fn finish = nullptr;
@@ -71,5 +72,15 @@ struct snapshot_ticket : operation {
     snapshot_id id;            // result: the durable snapshot
     bool nothing_new = false;  // result: no entry was applied since that snapshot
 };
+
+namespace any_member {
+struct read : operation {  // for node::read_anywhere()
+    using operation::operation;
+    // It sees all that ended so long before it began, and needs no message if the leader was asked
+    // since. 0: linearizable.
+    duration staleness_max{};
+    duration staleness{};  // result: the same, as it turned out
+};
+}  // namespace any_member
 
 RAFTKIT_NAMESPACE_END

@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include <raftkit/core/note.hpp>
 #include <raftkit/io/poller.hpp>
 #include <raftkit/port/mailbox.hpp>
 
@@ -50,8 +51,12 @@ inline received_bulk own_mail(const bulk_envelope& mail) noexcept {
     }
     return owned;
 }
+struct received_note {
+    core::note_envelope mail;
+};
+inline received_note own_mail(const core::note_envelope& mail) noexcept { return {mail}; }
 
-using inproc_mail = std::variant<received, received_bulk, peer_state>;
+using inproc_mail = std::variant<received, received_bulk, peer_state, received_note>;
 
 enum class inproc_lane : u8 { control, bulk, told };  // told: of peers; always taken, never many
 struct inproc_weight {
@@ -62,6 +67,10 @@ inline inproc_weight weight_of(const inproc_mail& mail) noexcept {
     constexpr u64 itself = sizeof(inproc_mail);
     if (const auto* one = std::get_if<received>(&mail))
         return {inproc_lane::control, itself + one->keep.size()};
+    if (const auto* note = std::get_if<received_note>(&mail)) {
+        if (!std::holds_alternative<core::about>(note->mail.body))
+            return {inproc_lane::control, itself};
+    }
     const auto* bulk = std::get_if<received_bulk>(&mail);
     if (bulk == nullptr) return {inproc_lane::told, 0};
     const bool piece = std::holds_alternative<snapshot_piece>(bulk->mail.body);
@@ -72,6 +81,7 @@ struct inproc_inbox : watcher {
     identity who;
     completion_port port;
     bool posting = false;
+    core::about program;  // under the hub's lock
     waker alarm;
     poller* loop = nullptr;
     u64 lane_bytes_max = 0;
@@ -83,7 +93,8 @@ struct inproc_inbox : watcher {
         if (posting) {
             if (auto* one = std::get_if<received>(&mail)) return port.post(std::move(*one));
             if (auto* bulk = std::get_if<received_bulk>(&mail)) return port.post(std::move(*bulk));
-            return port.post(*std::get_if<peer_state>(&mail));
+            if (auto* state = std::get_if<peer_state>(&mail)) port.post(*state);
+            return;
         }
         {
             const std::lock_guard<std::mutex> hold(guard);
@@ -159,9 +170,26 @@ private:
                 continue;
             other->put(peer_state{made->who.self, true});
             made->put(peer_state{other->who.self, true});
+            introduce(*made, *other);
+            introduce(*other, *made);
         }
         seats_.push_back(std::move(made));
         return {};
+    }
+    void announce(detail::inproc_inbox& from, const core::about& program) {
+        const std::lock_guard<std::mutex> lock(guard_);
+        from.program = program;
+        if (find(from.who.group, from.who.self) != &from) return;
+        for (const auto& other : seats_) {
+            const bool ours =
+                other->who.group == from.who.group && other->who.cluster == from.who.cluster;
+            if (ours && other.get() != &from) introduce(from, *other);
+        }
+    }
+    // Who has announced nothing speaks wire 1, and is told nothing.
+    static void introduce(const detail::inproc_inbox& from, detail::inproc_inbox& to) {
+        if (to.program.speaks_max < 2) return;
+        to.put(detail::received_note{{from.who.self, from.who.incarnation, from.program}});
     }
     void leave(const detail::inproc_inbox& gone) {
         const std::lock_guard<std::mutex> lock(guard_);
@@ -237,16 +265,35 @@ public:
     void send(const bulk_envelope& mail) noexcept {
         if (open_) hub_->send(inbox_->who, mail);
     }
+    void announce(const core::about& self) noexcept
+        requires Drained
+    {
+        announced_ = true;
+        hub_->announce(*inbox_, self);
+    }
+    void send_note(const core::note_envelope& mail) noexcept
+        requires Drained
+    {
+        if (open_) hub_->send(inbox_->who, mail);
+    }
     void members(const configuration&) noexcept {}
 
     template <class Sink>
         requires Drained
     void drain(Sink& sink) noexcept {
+        // A transport that is derived from this one inherits announce(), and may drop notes.
+        if constexpr (!core::note_sink<Sink>) {
+            if (std::exchange(announced_, false)) hub_->announce(*inbox_, {});
+        }
         inbox_->take(turn_);
         for (const detail::inproc_mail& each : turn_) {
             if (const auto* one = std::get_if<received>(&each)) sink(one->mail);
             if (const auto* bulk = std::get_if<received_bulk>(&each)) sink(bulk->mail);
             if (const auto* state = std::get_if<peer_state>(&each)) sink(peer_state(*state));
+            if constexpr (core::note_sink<Sink>) {
+                if (const auto* note = std::get_if<detail::received_note>(&each))
+                    sink.take_note(note->mail);
+            }
         }
         turn_.clear();
     }
@@ -263,7 +310,7 @@ public:
 private:
     inproc_hub* hub_;
     std::shared_ptr<detail::inproc_inbox> inbox_;
-    bool open_ = false;
+    bool open_ = false, announced_ = false;
     std::vector<detail::inproc_mail> turn_;
 };
 

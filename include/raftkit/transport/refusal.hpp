@@ -12,7 +12,8 @@ enum class refusal_reason : u8 {
     wrong_target,
     other_incarnation,
     own_id,
-    garbage  // never said: a peer that sends garbage just loses its connection
+    garbage,       // never said: a peer that sends garbage just loses its connection
+    other_version  // never said to one that speaks wire 1, which would take it for garbage
 };
 
 constexpr const char* text_of(refusal_reason reason) noexcept {
@@ -23,8 +24,9 @@ constexpr const char* text_of(refusal_reason reason) noexcept {
         case refusal_reason::other_incarnation: return "its data directory is not the one we knew";
         case refusal_reason::own_id: return "it has our own id";
         case refusal_reason::garbage: return "what it sent is damaged";
+        case refusal_reason::other_version: return "it speaks no version that we speak";
     }
-    return "?";
+    return "a reason that this program does not know";
 }
 
 RAFTKIT_NAMESPACE_END

@@ -23,6 +23,10 @@ RAFTKIT_NAMESPACE_BEGIN
 class poller;
 struct bulk_envelope;  // core/message.hpp, as envelope
 struct envelope;
+namespace core {
+struct about;  // core/note.hpp, as note_envelope
+struct note_envelope;
+}  // namespace core
 
 namespace detail {
 class tcp_state;
@@ -42,6 +46,10 @@ public:
 
     void send(const envelope& mail) noexcept;
     void send(const bulk_envelope& mail) noexcept;
+    // Wire 2. What this program says of itself, to every peer and again on each connection; before
+    // open(), and whenever it changes. Without it the transport speaks wire 1.
+    void announce(const core::about& self) noexcept;
+    void send_note(const core::note_envelope& mail) noexcept;  // dropped for a peer that speaks 1
     // End of a turn: small frames of one connection leave together. A host that calls it once must
     // go on to.
     void flush() noexcept;
@@ -58,7 +66,8 @@ public:
     void distrust(node_id peer) noexcept;
 
     // Calls sink(const envelope&), sink(const bulk_envelope&), sink(peer_state), and sink(const
-    // peer_refused&) if it takes that. What a message points to is valid during the call.
+    // peer_refused&) if it takes that; and what a core::note_sink has. What a message points to is
+    // valid during the call.
     template <class Sink>
     void drain(Sink& sink) noexcept;
 

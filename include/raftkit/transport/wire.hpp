@@ -11,7 +11,7 @@
 //   fixed part, a multiple of 8 bytes | tail
 //
 // Who sent a frame, and which incarnation, is not in it: the hello at the start of the connection
-// said so.
+// said so. This is version 1; what version 2 adds is in wire/notes.hpp.
 
 #include <array>
 

@@ -45,6 +45,11 @@ struct witness {
     error stop_cause;
     bool was_stopped = false;
     bool keeps_orders = false;  // to campaign: they never leave
+    bool speaks_1 = false;      // as the first release
+    bool keeps_notes = false;   // they are listed, and never leave
+    core::about program;
+    std::vector<core::note_envelope> notes;
+    std::vector<std::pair<node_id, u64>> ended;  // processes, for its next turn
 };
 struct listener {
     witness* to = nullptr;
@@ -100,6 +105,8 @@ struct doorman {
         stranger ? void(++door->refused) : (*inside)(mail);
     }
     void operator()(peer_state seen) noexcept { (*inside)(seen); }
+    void take_note(const core::note_envelope& mail) noexcept { inside->take_note(mail); }
+    void process_ended(node_id peer, u64 process) noexcept { inside->process_ended(peer, process); }
     Door* door;
     Sink* inside;
 };
@@ -119,6 +126,14 @@ struct heard_transport : inproc_transport {
         to->pieces += std::holds_alternative<snapshot_piece>(mail.body);
         inproc_transport::send(mail);
     }
+    void announce(const core::about& self) noexcept {
+        to->program = self;
+        inproc_transport::announce(to->speaks_1 ? core::about{} : self);
+    }
+    void send_note(const core::note_envelope& mail) noexcept {
+        to->notes.push_back(mail);
+        if (!to->keeps_notes) inproc_transport::send_note(mail);
+    }
     void know(node_id peer, u64 incarnation) noexcept {
         if (incarnation == 0) {
             known.erase(peer.value);
@@ -135,6 +150,8 @@ struct heard_transport : inproc_transport {
     void drain(Sink& sink) noexcept {
         doorman<heard_transport, Sink> judge{this, &sink};
         inproc_transport::drain(judge);
+        for (const auto& [peer, process] : std::exchange(to->ended, {}))
+            sink.process_ended(peer, process);
     }
     void distrust(node_id peer) noexcept { distrusted.push_back(peer); }
     witness* to;

@@ -44,11 +44,38 @@ inline void basic_consensus<Unused>::advance(instant now) noexcept {
     }
     if (now_ < timer_.deadline()) return;
     const bool overslept = timer_.overslept(now_, options_);
+    const u32 hurries = timer_.hurries();
     timer_.passed();
     timer_.restart(now_, options_, random_);
     // Not inside a promise of ours either: the numbers of the timer may have become smaller since.
     if (!overslept && !sticky() && may_campaign()) campaign(false);
+    // The others may not have noticed the crash yet, and to ask them again raises no term.
+    if (hurries != 0 && role() == role_kind::pre_candidate)
+        timer_.hurry(now_, options_.heartbeat_interval, hurries - 1);
     touch();
+}
+
+template <class Unused>
+inline void basic_consensus<Unused>::peer_crashed(node_id peer) noexcept {
+    if (!running() || !started_ || leads() || !peer || leader() != peer) return;
+    heard_ = false;
+    become_follower(hard_.term, {});
+    timer_.hurry(now_, turn_to_campaign(peer), 2);
+}
+
+// All hear of a crash at the same moment: each voter has its own part of a heartbeat, so that their
+// votes are not split.
+template <class Unused>
+inline duration basic_consensus<Unused>::turn_to_campaign(node_id without) noexcept {
+    i64 voters = 1, before = 0;
+    for (const member& each : members_.latest().members) {
+        if (each.id == without || each.id == who_.self || !members_.latest().votes(each.id))
+            continue;
+        ++voters;
+        before += each.id < who_.self;
+    }
+    const i64 part = options_.heartbeat_interval.ns / voters;
+    return {part * before + static_cast<i64>(random_.below(static_cast<u64>(part / 2) + 1))};
 }
 
 // The configuration before one that may not be committed yet; null if there is none.
@@ -285,6 +312,11 @@ inline void basic_consensus<Unused>::introduce_self() noexcept {
 }
 
 template <class Unused>
+inline bool basic_consensus<Unused>::introduces_self() const noexcept {
+    return fence_.up() || flow_.machine_lost || (!may_vote() && members_.latest().votes(who_.self));
+}
+
+template <class Unused>
 inline std::vector<node_id> basic_consensus<Unused>::waits_for() const {
     std::vector<node_id> missing;
     if (may_vote() || !members_.latest().votes(who_.self)) return missing;
@@ -329,6 +361,8 @@ inline void basic_consensus<Unused>::on(node_id from, const introduce& who) noex
         touch();
         return;
     }
+    // Who speaks wire 1 answers the marker of wire 2. A removed one's term would depose a leader.
+    if (!introduces_self()) return;
     // What was told to an earlier life may be less than what that one went on to promise.
     if (who.asker != 0 && who.asker != who_.incarnation) return reject();
     if (who.term > hard_.term) become_follower(who.term, {});

@@ -28,6 +28,14 @@ inline result<void> basic_consensus<Unused>::read(request_id id, bool lease_allo
     return {};
 }
 
+template <class Unused>
+inline void basic_consensus<Unused>::tell_commit(node_id id) noexcept {
+    progress* each = peer(id);
+    if (each == nullptr || each->told_commit >= commit_) return;
+    each->awaits_commit = true;
+    touch();
+}
+
 // The others' promises, on which leases stand, ran out meanwhile.
 template <class Unused>
 inline void basic_consensus<Unused>::slept() noexcept {

@@ -119,7 +119,8 @@ template <class Unused>
                each.is_replicating();
     };
     for (progress& each : office->peers) {
-        flush_peer(*office, each, round_begins || (notice_due && untold(each)));
+        const bool awaited = std::exchange(each.awaits_commit, false);
+        flush_peer(*office, each, round_begins || ((notice_due || awaited) && untold(each)));
         behind |= untold(each);
     }
     office->heartbeat_due = false;

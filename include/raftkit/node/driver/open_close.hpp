@@ -33,6 +33,7 @@ result<void> driver<Parts>::open() {
     background_.archive.open();
     listing_ = std::move(found.listing);  // handed on at the first poll, which says what time it is
     parts_.announce_frames();
+    introduce_program();
     if (result<void> opened = parts_.transport.open(parts_.self, parts_.port()); !opened)
         return opened.why();
     transport_open_ = true;
@@ -163,7 +164,7 @@ void driver<Parts>::fail(error why) noexcept {
     fatal_ = why;
     stop_core(why);
     pending_.end_all(errc::io, "node: stopped by a failure", parts_.ender());
-    requests_.end_all(errc::stopped, parts_.ender());
+    end_requests(errc::stopped);
     enter(node_phase::failed);
     close(parts_.now);
 }
@@ -247,7 +248,7 @@ template <class Parts>
 void driver<Parts>::finish_close() noexcept {
     if (snapshots_) snapshots_->give_back();
     pending_.end_all(errc::stopped, "node: closed", parts_.ender());
-    requests_.end_all(errc::stopped, parts_.ender());
+    end_requests(errc::stopped);
     stop_core(fatal_);
     // What was handed to the machine is applied; whoever still waits hears the end.
     while (parts_.queue.has_work()) (void)parts_.queue.step(nullptr, {});

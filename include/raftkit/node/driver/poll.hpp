@@ -68,6 +68,7 @@ instant driver<Parts>::poll(instant now) noexcept {
     }
     pending_.expire(parts_.now, parts_.ender());
     requests_.expire(parts_.now, parts_.ender());
+    if (questions_.is_late(parts_.now)) questions_.sweep(parts_.now, parts_.ender());
     flush_wire();
     if constexpr (requires { parts_.storage.tick(now); }) {
         if (parts_.storage_open) storage_tick_at_ = parts_.storage.tick(parts_.now);
@@ -96,6 +97,7 @@ instant driver<Parts>::deadline() const noexcept {
         (!apply_.running && parts_.queue.has_work()) || (parts_.core && parts_.core->has_effects());
     if (at_once) return parts_.now;
     instant next = earliest(pending_.deadline(), requests_.deadline());
+    next = earliest(next, questions_.deadline());
     if (!apply_.running) next = earliest(next, parts_.queue.reads_due());
     if (parts_.core) next = earliest(next, parts_.core->deadline());
     if (snapshots_ && parts_.core) next = earliest(next, snapshots_->deadline());
@@ -252,22 +254,8 @@ void driver<Parts>::do_machine(effects& what) noexcept {
         for (const run_view& each : what.apply) hand_over(each);
     }
     if ((what.has & effects::reading) == 0) return;
-    for (const read_ready& each : what.reads) {
-        operation* chain = requests_.confirmed(each.id);
-        if (chain == nullptr) continue;
-        error why = each.status;
-        if (why.code == errc::not_leader && why.detail == 0) why.detail = leader().value;
-        if (!why) {
-            for (operation* one = chain; one != nullptr; one = one->next) --parts_.operations;
-            parts_.queue.read(*chain, each.at);
-            continue;
-        }
-        while (chain != nullptr) {
-            operation& next = *chain;
-            chain = std::exchange(next.next, nullptr);
-            parts_.end(next, why);
-        }
-    }
+    for (const read_ready& each : what.reads) on(each);
+    flush_wire();  // answers must not wait for the disk
 }
 
 // Operations travel with the range, so that `pending` belongs to the raft context alone.

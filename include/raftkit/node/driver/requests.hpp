@@ -57,8 +57,9 @@ error driver<Parts>::refuses(const operation& request, u64 bytes) const noexcept
     if (!parts_.core && !waits) return {errc::not_started, 0, "node: recovering"};
     const bool appends =
         request.what == operation::kind::propose || request.what == operation::kind::change;
-    const bool reads =
-        request.what == operation::kind::read || request.what == operation::kind::read_stale;
+    const bool reads = request.what == operation::kind::read ||
+                       request.what == operation::kind::read_stale ||
+                       request.what == operation::kind::read_anywhere;
     if (is_witness() && (appends || reads)) {
         const node_id other = parts_.core->leads() ? node_id{} : leader();
         return {errc::not_leader, 0, "node: a witness", other.value};
@@ -113,7 +114,10 @@ template <class Parts>
 void driver<Parts>::begin(operation& request) noexcept {
     if (request.what == operation::kind::job) return request.finish(request, {}, {});
     ++parts_.operations;
-    if (holds(request)) return requests_.hold(request);
+    // Within its bound a read needs no leader.
+    const bool may_go_alone =
+        request.what == operation::kind::read_anywhere && parts_.phase == node_phase::serving;
+    if (!may_go_alone && holds(request)) return requests_.hold(request);
     u64 bytes = 0;
     const bool proposes = request.what == operation::kind::propose;
     if (proposes) {
@@ -130,6 +134,8 @@ void driver<Parts>::begin(operation& request) noexcept {
         case operation::kind::propose: return propose_large(static_cast<proposal&>(request));
         case operation::kind::read: return requests_.collect_read(request);
         case operation::kind::read_stale: return read_stale(request);
+        case operation::kind::read_anywhere:
+            return questions_.collect(static_cast<any_member::read&>(request));
         case operation::kind::change: {
             const membership_change& change = static_cast<membership_change&>(request);
             return appended(request, parts_.core->change_members(change.next, change.force));
@@ -224,33 +230,9 @@ i64 driver<Parts>::stamp() const noexcept {
 }
 
 template <class Parts>
-void driver<Parts>::read_stale(operation& request) noexcept {
-    --parts_.operations;
-    request.next = nullptr;
-    parts_.queue.read(request, {});
-}
-
-// All reads of one poll share one round.
-template <class Parts>
-void driver<Parts>::flush_reads(bool turn_begins) noexcept {
-    if (!requests_.has_collected()) return;
-    refresh_time();
-    // The instant of a turn says nothing of what was asked for later, and without a clock there is
-    // no other.
-    const bool leases =
-        parts_.options.lease_reads && (turn_begins || parts_.clocks.monotonic != nullptr);
-    if (leases && parts_.clocks.slept != nullptr && sleeps_.slept(parts_.clocks.slept))
-        parts_.core->slept();
-    const result<void> begun = parts_.core->read(requests_.next_round(), leases);
-    operation* chain = requests_.take_collected();
-    if (begun) return requests_.asked(chain);
-    error why = begun.why();
-    if (why.code == errc::not_leader && why.detail == 0) why.detail = leader().value;
-    while (chain != nullptr) {
-        operation& next = *chain;
-        chain = std::exchange(next.next, nullptr);
-        parts_.end(next, why);
-    }
+void driver<Parts>::end_requests(errc why) noexcept {
+    requests_.end_all(why, parts_.ender());
+    questions_.close_all([&](operation& chain) { end_reads(chain, {why, 0, "request"}); });
 }
 
 // Cancellations and new options are no events: other threads set a flag, and wake the node.
@@ -259,6 +241,7 @@ void driver<Parts>::take_changes() noexcept {
     if (!parts_.inbox.take_nudge()) return;
     pending_.cancel_asked(parts_.ender());
     requests_.cancel_asked(parts_.ender());
+    questions_.sweep(parts_.now, parts_.ender());
     parts_.queue.sweep_reads(parts_.now);
     if (snapshots_) snapshots_->cancel_asked();
     const std::unique_ptr<node_options> next(

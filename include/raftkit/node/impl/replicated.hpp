@@ -99,16 +99,18 @@ RAFTKIT_INLINE result<node_id> node_handle::wait_for_leader(any_duration patienc
     return explain_first_start(why, now);
 }
 
-RAFTKIT_INLINE error node_handle::wait_for_read(
-    duration patience, void (*at_end)(waited<operation>&, byte_span) noexcept, void* with) {
+RAFTKIT_INLINE error node_handle::wait_for_read(duration staleness_max, duration patience,
+                                                void (*at_end)(waited_read&, byte_span) noexcept,
+                                                void* with) {
     const instant deadline = monotonic_now() + patience;
     const auto read = [&] {
-        waited<operation> asked;
+        waited_read asked;
+        asked.staleness_max = staleness_max;
         asked.deadline = deadline;
         asked.waits_for_leader = true;
         asked.with = with;
         asked.at_end = at_end;
-        return wait_for(asked, operation::kind::read);
+        return wait_for(asked, operation::kind::read_anywhere);
     };
     const error why = try_until(deadline, [&] {
         const error first = read();

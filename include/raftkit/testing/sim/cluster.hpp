@@ -72,8 +72,9 @@ private:
         index_t began;
         std::vector<std::byte> bytes;
     };
-    struct asked_read : asked<operation> {
+    struct asked_read : asked<any_member::read> {
         index_t began;
+        instant began_at;
     };
     struct asked_import : asked<operation> {
         foreign_state state;
@@ -85,7 +86,9 @@ private:
     void run_until(instant until);
     sim_seat* somebody(prng& dice);
     void write(sim_seat& at, prng& dice);
-    void read(sim_seat& at);
+    void read(prng& dice);
+    void note_answered();
+    index_t answered_by(instant then) const;
     void ended(asked_write& mine, error why, byte_span reply);
     void ended(asked_read& mine, error why, byte_span);
     void ended(asked_import& mine, error why, byte_span);
@@ -163,7 +166,8 @@ private:
     std::vector<std::unique_ptr<asked<snapshot_ticket>>> tickets_;
     std::vector<std::unique_ptr<sim_seat>> seats_;
     std::vector<replacement> replacing_;
-    std::optional<fault::interrupt> interrupt_;  // of the next snapshot that is sent
+    std::optional<fault::interrupt> interrupt_;          // of the next snapshot that is sent
+    std::vector<std::pair<instant, index_t>> answered_;  // since when clients have heard of each
     u64 next_value_ = 0;
     bool quiet_ = false;
     i64 rest_between_ = 1;  // times the clients' means
@@ -275,28 +279,13 @@ inline void cluster::ended(asked_write& mine, error why, byte_span reply) {
             if (reply.size() != 8) return world_.fail(mine.at, "a write without its reply");
             world_.check.acknowledged_command(mine.at, {load_le<u64>(reply.data())}, mine.bytes);
             world_.clients.write_ended(mine.began, {load_le<u64>(reply.data())});
-            return;
+            return note_answered();
         case outcome::not_done:
             RAFTKIT_MARK(sim_write_refused);
             mine.refused = true;  // said to be certainly not executed
             return;
         case outcome::unknown: RAFTKIT_MARK(sim_write_unknown); return;
     }
-}
-
-inline void cluster::read(sim_seat& at) {
-    auto mine = request<asked_read>(at);
-    mine->began = world_.clients.begin();
-    at.node().read(*mine);
-    reads_.push_back(std::move(mine));
-    at.nudge();
-}
-
-inline void cluster::ended(asked_read& mine, error why, byte_span) {
-    sim_seat& at = seat(mine.at);
-    if (why) RAFTKIT_MARK(sim_read_refused);
-    if (why || at.disk().crashed()) return;
-    world_.clients.read_ended(mine.began, at.node().machine().state().at.index);
 }
 
 template <class Request, class Prepare>
@@ -321,9 +310,7 @@ inline void cluster::clients() {
             write(*at, dice);
         }
     });
-    client(1, world_.plan.read_every, [this](prng& dice) {
-        if (sim_seat* at = somebody(dice)) read(*at);
-    });
+    client(1, world_.plan.read_every, [this](prng& dice) { read(dice); });
 }
 
 }  // namespace testing
@@ -332,6 +319,7 @@ RAFTKIT_NAMESPACE_END
 
 #include <raftkit/testing/sim/cluster/import.hpp>
 #include <raftkit/testing/sim/cluster/perform.hpp>
+#include <raftkit/testing/sim/cluster/read.hpp>
 #include <raftkit/testing/sim/cluster/replace.hpp>
 
 #include <raftkit/testing/sim/cluster/phases.hpp>

@@ -53,7 +53,11 @@
     X(sim_write_refused) /* certainly not executed */                            \
     X(sim_write_unknown)                                                         \
     X(sim_reply_lost) /* executed, but what it answered is below a snapshot */   \
-    X(sim_read_refused)
+    X(sim_read_refused)                                                          \
+    X(sim_read_at_follower)                                                      \
+    X(sim_read_within_bound) /* without a message */                             \
+    X(sim_read_needs_wire_2) /* its leader is of the first release */            \
+    X(sim_dial_refused)
 
 RAFTKIT_NAMESPACE_BEGIN
 

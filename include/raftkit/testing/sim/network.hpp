@@ -9,6 +9,7 @@
 #include <raftkit/base/flat_map.hpp>
 #include <raftkit/testing/sim/parcel.hpp>
 #include <raftkit/testing/sim/scheduler.hpp>
+#include <raftkit/transport/wire/notes.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -27,6 +28,10 @@ struct mail_slot {
     void* who = nullptr;
     void (*deliver)(void* who, parcel&& mail) = nullptr;
     u64 incarnation = 0;
+    // Of one that speaks wire 2.
+    core::about program{};
+    void (*deliver_note)(void* who, const core::note_envelope& mail) = nullptr;
+    void (*refused_by)(void* who, node_id peer) = nullptr;  // after every connection to it ended
 };
 
 // What a partition stops, as those inside see it.
@@ -118,9 +123,57 @@ public:
         }
         carry(from, incarnation, to, std::move(mail));
     }
+    // The same for a note, which goes through its bytes as well.
+    void send_note(node_id from, const core::note_envelope& mail) {
+        encoded_frame made;
+        RAFTKIT_ASSERT(raftkit::detail::encode_note(mail.body, made) && made.tail.size == 0);
+        const auto head = raftkit::detail::peek_note(made.head.data());
+        RAFTKIT_ASSERT(head && *raftkit::detail::decode_note(*head, made.head.data()) == mail.body);
+        const node_id to = mail.peer;
+        ++sent;
+        if (!connected(from, to) || dice_.chance(faults.loss)) return void(++lost);
+        const core::note_envelope arrives{from, mail.incarnation, mail.body};
+        for (int copies = dice_.chance(faults.repeat) ? 2 : 1; copies > 0; --copies) {
+            time_->after(draw_delay(from, to), 0, [this, to, arrives] {
+                const mail_slot* slot = slots_.find(to);
+                if (slot == nullptr || slot->deliver_note == nullptr ||
+                    !connected(arrives.peer, to))
+                    return void(++lost);
+                ++delivered;
+                slot->deliver_note(slot->who, arrives);
+            });
+        }
+    }
+    // Null while nobody is there.
+    const core::about* program_at(node_id at) const noexcept {
+        const mail_slot* slot = slots_.find(at);
+        return slot != nullptr ? &slot->program : nullptr;
+    }
+    void announce(node_id at, const core::about& program) noexcept {
+        if (mail_slot* slot = slots_.find(at)) slot->program = program;
+    }
+    // The machine of a process that has ended closes its connections, and refuses new ones.
+    void process_ended(node_id who) {
+        for (const auto& [id, slot] : slots_) {
+            time_->after(draw_delay(who, id), 0, [this, who, at = id] {
+                if (connected(who, at) && connected(at, who) && !slots_.contains(who))
+                    refuse(at, who);
+            });
+        }
+    }
+    // So does a firewall that rejects, wherever both directions are cut.
+    void reject_at_cuts() {
+        for (const auto& [link, cut] : cuts_) {
+            if (!connected(link.second, link.first)) refuse(link.first, link.second);
+        }
+    }
 
 private:
-    void carry(node_id from, u64 incarnation, node_id to, parcel&& mail) {
+    void refuse(node_id at, node_id by) {
+        const mail_slot* slot = slots_.find(at);
+        if (slot != nullptr && slot->refused_by != nullptr) slot->refused_by(slot->who, by);
+    }
+    duration draw_delay(node_id from, node_id to) {
         const auto span = static_cast<u64>((faults.delay_max - faults.delay_min).ns);
         duration delay{faults.delay_min.ns + static_cast<i64>(dice_.below(span + 1))};
         if (dice_.chance(faults.linger)) {
@@ -129,6 +182,10 @@ private:
                 duration{static_cast<i64>(dice_.below(static_cast<u64>(faults.linger_max.ns) + 1))};
         }
         if (const duration* more = slow_.find({from, to})) delay = delay + *more;
+        return delay;
+    }
+    void carry(node_id from, u64 incarnation, node_id to, parcel&& mail) {
+        const duration delay = draw_delay(from, to);
         mail.address(from, incarnation);
         time_->after(delay, 0, [this, from, to, mail = std::move(mail)]() mutable {
             const mail_slot* slot = slots_.find(to);

@@ -58,6 +58,7 @@ public:
     sim_disk& disk() noexcept { return disk_; }
     u64 incarnation() const noexcept { return witness_ ? witness_->incarnation : 0; }
     u64 installs() const noexcept { return installs_; }
+    bool speaks_1() const noexcept { return witness_ && witness_->speaks_1; }
     u64 life() const noexcept { return life_; }
     u64 rotted() const noexcept { return rotted_; }
     // It refused to start for what happened to its disk, and stays down.
@@ -206,6 +207,9 @@ inline void sim_seat::make_witness() {
     witness_->id = id_;
     witness_->disk = &disk_;
     witness_->seat = this;
+    // Its own dice: a life is the same whichever program it has.
+    witness_->speaks_1 =
+        in_->plan.old_members && prng(in_->plan.seed * 977 ^ group()).below(2) == 0;
     witness_->look = [](void* self) { static_cast<sim_seat*>(self)->look(); };
     witness_->wake = [](void* self) { static_cast<sim_seat*>(self)->nudge(); };
 }
@@ -299,6 +303,7 @@ inline void sim_seat::kill(death how, duration down_for) {
     in_->time.drop(group());
     wake_.stop();
     in_->net.detach(id_);
+    if (in_->plan.crashes_show && how == death::process) in_->net.process_ended(id_);
     in_->check.crashed(id_);
     opened_ = false;
     node_.reset();
@@ -403,6 +408,12 @@ inline void sim_seat::deliver() {
             mark_sent(mail.bulk()->body);
         }
         in_->net.send(id_, std::move(mail));
+    }
+    for (const core::note_envelope& mail : std::exchange(witness_->notes_leaving, {})) {
+        in_->log.note(id_.value << 56 ^ mail.peer.value << 48 ^ mail.body.index());
+        if (in_->log.in_words())
+            in_->say(id_, "-> " + words(mail.peer) + " " + note_words(mail.body));
+        in_->net.send_note(id_, mail);
     }
     if (witness_->failed) in_->check.failed(id_);
 }

@@ -68,6 +68,11 @@ struct swarm {
     // would be other runs else.
     bool as_before = false;
     bool sleeps = false;  // a pause is one of the machine, and its clock stands still
+    // Wire 2, and what stands on it.
+    bool reads_anywhere = false;  // clients read at any member, some with a bound
+    bool old_members = false;     // each life may be one of a program that speaks wire 1
+    bool crashes_show = false;    // the peers of a process that ends are refused by its machine
+    bool cuts_reject = false;     // and by a firewall, where a link is cut both ways
 };
 
 inline duration drawn(prng& dice, duration low, duration high) noexcept {
@@ -154,6 +159,14 @@ inline void draw_imports(swarm& made) noexcept {
     if (dice.below(4) == 0) made.import_every = every;
 }
 
+inline void draw_programs(swarm& made) noexcept {
+    prng dice(made.seed ^ 0x3172e2);
+    made.reads_anywhere = dice.below(4) != 0;
+    made.old_members = dice.below(4) == 0;
+    made.crashes_show = dice.below(2) == 0;
+    made.cuts_reject = dice.below(4) == 0;
+}
+
 // What only clusters of real nodes go by. Own dice: the clusters of bare cores stay what they are.
 inline void draw_hosts(swarm& made) noexcept {
     prng dice(made.seed ^ 0xb0a7);
@@ -171,6 +184,7 @@ inline void draw_hosts(swarm& made) noexcept {
     draw_disks(made, fixed);
     draw_digests(made);
     draw_imports(made);
+    draw_programs(made);
 }
 
 inline swarm draw_swarm(u64 seed) noexcept {

@@ -21,6 +21,8 @@ struct world {
           log(in_words),
           check(std::move(bootstrap)),
           dice(drawn_plan.seed * 4 + 3) {
+        if (plan.as_before)
+            plan.reads_anywhere = plan.old_members = plan.crashes_show = plan.cuts_reject = false;
         net.faults = plan.wire;
         check.limit(plan.numbers);
         running_now = {plan.seed, &log};

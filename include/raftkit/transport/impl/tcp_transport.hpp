@@ -39,6 +39,12 @@ RAFTKIT_INLINE void tcp_transport::send(const envelope& mail) noexcept {
 RAFTKIT_INLINE void tcp_transport::send(const bulk_envelope& mail) noexcept {
     state_->send(mail, mail.peer);
 }
+RAFTKIT_INLINE void tcp_transport::announce(const core::about& self) noexcept {
+    state_->announce(self);
+}
+RAFTKIT_INLINE void tcp_transport::send_note(const core::note_envelope& mail) noexcept {
+    state_->send_note(mail);
+}
 RAFTKIT_INLINE void tcp_transport::flush() noexcept { state_->flush(); }
 
 RAFTKIT_INLINE void tcp_transport::members(const configuration& now) noexcept {

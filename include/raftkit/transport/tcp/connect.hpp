@@ -135,7 +135,9 @@ inline void tcp_state::dial_next(node_id id, tcp_peer& peer, wire_lane lane) noe
         return;
     }
     link.drop_parked();
-    if (why) unreached(id, peer, why);
+    if (!why) return;
+    unreached(id, peer, why);
+    if (lane == wire_lane::control) dial_failed(id, peer, why);
 }
 
 // Descriptors ran out: the connection still waits and would wake us for ever, so we look away for a
@@ -184,8 +186,10 @@ inline void tcp_state::connection_ready(tcp_connection& which, u32 events) noexc
 
 inline void tcp_state::connected(tcp_connection& which) noexcept {
     if (const auto outcome = connect_outcome(which.socket()); !outcome) {
-        if (tcp_peer* peer = peers_.find(which.peer))
+        if (tcp_peer* peer = peers_.find(which.peer)) {
             unreached(which.peer, *peer, about(outcome.why(), address_of(which.peer, which)));
+            if (which.lane == wire_lane::control) dial_failed(which.peer, *peer, outcome.why());
+        }
         return end(which);
     }
     which.phase = connection_phase::greeting;

@@ -8,13 +8,14 @@
 #include <array>
 #include <cstring>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include <raftkit/base/ring.hpp>
 #include <raftkit/io/poller.hpp>
 #include <raftkit/io/socket.hpp>
-#include <raftkit/transport/wire.hpp>
+#include <raftkit/transport/wire/notes.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -49,8 +50,11 @@ public:
     u64 large_bytes = 0;      // of the last frame that some peers might refuse for its size
     instant large_sent{};
     bool brought_append = false;
-    bool readable = false;  // listed by the transport for its next drain
-    void* owner = nullptr;  // for `ready`
+    bool marked = false;              // our marker went out: frames of version 2 may come
+    u8 speaks = 0;                    // what both do; 0: nothing came after the hello yet
+    std::optional<core::about> said;  // by the peer, of its program
+    bool readable = false;            // listed by the transport for its next drain
+    void* owner = nullptr;            // for `ready`
 
     bool dialled() const noexcept { return dialled_; }
     bool is_closed() const noexcept { return phase == connection_phase::closed; }
@@ -127,16 +131,24 @@ public:
     }
     // The last read had room for more than it got, and ended with a frame: the socket is empty.
     bool read_all() const noexcept { return parsed_ == filled_ && filled_ < input_room(); }
-    // Gives every whole frame to `take(wire_frame&)`, as long as it leaves the connection open. An
-    // error: close it.
-    template <class Take>
-    result<void> take_frames(u32 body_bytes_max, Take&& take) noexcept {
+    // Gives every whole frame to `take(wire_frame&)` or `take_note(const core::note&)`, as long as
+    // that leaves the connection open. An error: close it.
+    template <class Take, class TakeNote = void (*)(const core::note&)>
+    result<void> take_frames(
+        u32 body_bytes_max, Take&& take, TakeNote take_note = [](const core::note&) {}) noexcept {
         while (!is_closed() && filled_ - parsed_ >= frame_header_bytes) {
             const std::byte* const at = input_->bytes() + parsed_;
-            const auto head = peek_frame(at, body_limit(body_bytes_max));
+            const auto head = peek(at, body_bytes_max);
             if (!head) return head.why();
             if (filled_ - parsed_ < head->frame_bytes()) return wait_for_rest(*head, at);
             head_checked_ = false;
+            if (detail::is_note_frame(at)) {
+                const auto body = detail::decode_note(*head, at);
+                if (!body) return body.why();
+                parsed_ += head->frame_bytes();
+                take_note(*body);
+                continue;
+            }
             auto decoded = decode_frame(*head, *input_, parsed_, peer, incarnation);
             if (!decoded) return decoded.why();
             parsed_ += head->frame_bytes();
@@ -144,6 +156,11 @@ public:
             take(*decoded);
         }
         return {};
+    }
+    // After an error of take_frames().
+    bool greets_in_other_version() const noexcept {
+        return phase == connection_phase::greeting && filled_ - parsed_ >= frame_header_bytes &&
+               detail::is_foreign_hello(input_->bytes() + parsed_);
     }
 
 private:
@@ -170,8 +187,10 @@ private:
         return {};
     }
     // A stranger may send a hello and no more.
-    u32 body_limit(u32 body_bytes_max) const noexcept {
-        return phase == connection_phase::open ? body_bytes_max : frame_fixed_max;
+    result<frame_head> peek(const std::byte* at, u32 body_bytes_max) const noexcept {
+        if (detail::is_note_frame(at) && speaks >= detail::note_version)
+            return detail::peek_note(at);
+        return peek_frame(at, phase == connection_phase::open ? body_bytes_max : frame_fixed_max);
     }
 
     void push(encoded_frame& made, u64 done) noexcept {
@@ -238,7 +257,7 @@ private:
     bool make_room(u32 body_bytes_max, u32 reserve_max) noexcept {
         u32 needed = frame_header_bytes;
         if (filled_ - parsed_ >= frame_header_bytes) {
-            const auto head = peek_frame(input_->bytes() + parsed_, body_limit(body_bytes_max));
+            const auto head = peek(input_->bytes() + parsed_, body_bytes_max);
             if (!head) return false;
             needed = head_checked_ ? room_for(*head, reserve_max) : head->head_bytes();
         }

@@ -68,6 +68,12 @@ inline void tcp_state::take_hello(tcp_connection& from, const hello& greeting) n
     if (!from.dialled() && !link.dropped)
         link.retry_at = earliest(link.retry_at, monotonic_now() + options_.reconnect_min);
     from.phase = connection_phase::open;
+    if (from.lane == wire_lane::control) {
+        peer->opened_last = from.opened;
+        peer->process = 0;
+    }
+    send_marker(from);
+    if (from.is_closed()) return;
     note_reachable(greeting.from, *peer);
     send_parked(link);
 }

@@ -78,9 +78,13 @@ struct tcp_peer {
     tcp_link control, bulk;
     instant unreached_since = never, unreached_reported = never;
     // A member of an earlier version hangs up on frames that are larger than its own limit.
-    u64 refused_bytes = 0;  // 0: none is known
-    u32 hang_ups = 0;       // in a row
-    instant large_again{};  // no such frame is sent before
+    u64 refused_bytes = 0;               // 0: none is known
+    u32 hang_ups = 0;                    // in a row
+    instant large_again{};               // no such frame is sent before
+    std::optional<core::about> program;  // as the host was told
+    // What the connection that opened last said of itself; 0: nothing, or its end was reported.
+    u64 process = 0;
+    instant opened_last{}, probe_again{};
 
     void moved_to(const std::string& where) {
         if (address == where) return;
@@ -89,6 +93,9 @@ struct tcp_peer {
         bulk.untried.clear();
     }
     tcp_link& link(wire_lane lane) noexcept { return lane == wire_lane::bulk ? bulk : control; }
+    bool has_open_connection() const noexcept {
+        return control.sender() != nullptr || bulk.sender() != nullptr;
+    }
     bool connected() const noexcept {
         return control.dialled != nullptr || control.accepted != nullptr ||
                bulk.dialled != nullptr || bulk.accepted != nullptr;

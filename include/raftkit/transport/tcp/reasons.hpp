@@ -13,6 +13,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
+inline constexpr const char* unknown_refusal = "transport: refused, for an unknown reason";
+
 constexpr const char* place_of(refusal_reason reason, bool by_peer) noexcept {
     switch (reason) {
         case refusal_reason::other_cluster:
@@ -29,13 +31,16 @@ constexpr const char* place_of(refusal_reason reason, bool by_peer) noexcept {
             return by_peer ? "transport: refused, runs twice" : "transport: has this node's id";
         case refusal_reason::garbage:
             return by_peer ? "transport: hangs up on large entries" : "transport: damaged";
+        case refusal_reason::other_version:
+            return by_peer ? "transport: refused, of another version"
+                           : "transport: of another version";
     }
-    return "transport";
+    return unknown_refusal;
 }
 
 // `address`: where it is called, or the host that it called from.
 inline error about_peer(errc code, const char* place, node_id peer, std::string_view address) {
-    std::string who = "node " + std::to_string(peer.value);
+    std::string who = peer ? "node " + std::to_string(peer.value) : "a node";
     if (!address.empty()) who.append(" at ").append(address);
     return about({code, 0, place}, who);
 }

@@ -37,9 +37,12 @@ void tcp_state::read_from(tcp_connection& from, Sink& sink) noexcept {
             return taken.why().code == errc::too_large ? end_for_garbage(from) : hung_up(from);
         }
         reading_ = &from;
-        const auto sound =
-            from.take_frames(body_max, [&](wire_frame& frame) { take_frame(from, frame, sink); });
+        const auto sound = from.take_frames(
+            body_max, [&](wire_frame& frame) { take_frame(from, frame, sink); },
+            [&](const core::note& body) { take_note(from, body, sink); });
         reading_ = nullptr;
+        if (!sound && from.greets_in_other_version())
+            return refuse(from, from.peer, refusal_reason::other_version);
         if (!sound) return end_for_garbage(from);
         if (from.is_closed() || *taken >= left || from.read_all()) return;
         left -= *taken;
@@ -50,15 +53,21 @@ template <class Sink>
 void tcp_state::take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept {
     if (const auto* refused = std::get_if<refusal>(&frame); refused != nullptr && from.peer) {
         ++counters_.refused;
-        refusals_.push_back({from.peer, refused->reason, true,
-                             about_peer(errc::foreign, place_of(refused->reason, true), from.peer,
-                                        address_of(from.peer, from))});
+        const bool said = refused->reason != refusal_reason::garbage;  // by no version so far
+        const char* place = said ? place_of(refused->reason, true) : unknown_refusal;
+        refusals_.push_back(
+            {from.peer, refused->reason, true,
+             about_peer(errc::foreign, place, from.peer, address_of(from.peer, from))});
         return end(from);
     }
     if (from.phase == connection_phase::greeting) {
+        // A transport that is derived from this one inherits announce(), and may drop notes.
+        if constexpr (!core::note_sink<Sink>) own_program_.reset();
         if (const auto* greeting = std::get_if<hello>(&frame)) return take_hello(from, *greeting);
     } else if (const auto* mail = std::get_if<envelope>(&frame);
                mail != nullptr && from.lane == wire_lane::control) {
+        if (const auto theirs = marker_in(*mail)) return take_marker(from, *theirs);
+        if (from.speaks == 0) take_marker(from, {wire_version, wire_version});
         ++counters_.frames_received;
         if (std::holds_alternative<append_request>(mail->body)) note_append(from);
         return sink(*mail);
@@ -67,6 +76,13 @@ void tcp_state::take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) 
         return sink(*bulk);
     }
     end_for_garbage(from);  // a sound frame in the wrong place
+}
+
+template <class Sink>
+void tcp_state::take_note(tcp_connection& from, const core::note& body, Sink& sink) noexcept {
+    ++counters_.frames_received;
+    if (const auto* theirs = std::get_if<core::about>(&body)) return take_about(from, *theirs);
+    if constexpr (core::note_sink<Sink>) sink.take_note({from.peer, from.incarnation, body});
 }
 
 // A leader that falls back on the connection that we dialled has given up its own.
@@ -82,6 +98,14 @@ template <class Sink>
 void tcp_state::report(Sink& sink) noexcept {
     for (std::size_t i = 0; i < states_.size(); ++i) sink(peer_state(states_[i]));
     states_.clear();
+    if constexpr (core::note_sink<Sink>) {
+        for (std::size_t i = 0; i < programs_.size(); ++i)
+            sink.take_note(core::note_envelope(programs_[i]));
+        for (std::size_t i = 0; i < gone_.size(); ++i)
+            sink.process_ended(gone_[i].peer, gone_[i].process);
+    }
+    programs_.clear();
+    gone_.clear();
     if constexpr (requires(const peer_refused& refused) { sink(refused); }) {
         for (std::size_t i = 0; i < refusals_.size(); ++i)
             sink(static_cast<const peer_refused&>(refusals_[i]));

@@ -26,28 +26,32 @@ void tcp_state::send(const Mail& mail, node_id to) noexcept {
     ++counters_.frames_dropped;
 }
 
-// A frame that the other side would refuse for its size must not cost the connection. One may be
-// larger than the buffer: an entry that was written when, or where, larger ones were allowed.
 template <class Mail>
 bool tcp_state::write(tcp_connection* over, const Mail& mail) noexcept {
     if (over == nullptr) return false;
     encoded_frame made;
-    if (!encode(mail, made) || made.size() > frame_body_max) return false;
+    return encode(mail, made) && write_frame(*over, made);
+}
+
+// A frame that the other side would refuse for its size must not cost the connection. One may be
+// larger than the buffer: an entry that was written when, or where, larger ones were allowed.
+inline bool tcp_state::write_frame(tcp_connection& over, encoded_frame& made) noexcept {
+    if (made.size() > frame_body_max) return false;
     const u64 room = std::max(options_.buffer_bytes_max / 2, made.size() + small_frames_max);
     // What only waits for the end of the turn must not cost this frame its room.
-    if (over->queued_bytes() + made.size() > room && !over->is_stuck() && !over->flush()) {
-        hung_up(*over);
+    if (over.queued_bytes() + made.size() > room && !over.is_stuck() && !over.flush()) {
+        hung_up(over);
         return false;
     }
-    const u64 queued = over->queued_bytes();
+    const u64 queued = over.queued_bytes();
     if (queued + made.size() > room) return false;
     const bool large = made.size() > options_.message_bytes_max + small_frames_max;
-    if (large && !takes_large(*over, made.size())) return false;
+    if (large && !takes_large(over, made.size())) return false;
     ++counters_.frames_sent;
-    if (!over->send(made, host_flushes_, gathered_bytes_max)) {
-        hung_up(*over);
-    } else if (host_flushes_ && queued == 0 && over->queued_bytes() != 0) {
-        unflushed_.push_back(over);
+    if (!over.send(made, host_flushes_, gathered_bytes_max)) {
+        hung_up(over);
+    } else if (host_flushes_ && queued == 0 && over.queued_bytes() != 0) {
+        unflushed_.push_back(&over);
     }
     return true;
 }

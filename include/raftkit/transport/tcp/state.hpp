@@ -40,6 +40,8 @@ public:
 
     template <class Mail>
     void send(const Mail& mail, node_id to) noexcept;
+    void announce(const core::about& self) noexcept;
+    void send_note(const core::note_envelope& mail) noexcept;
     void flush() noexcept;
     template <class Sink>
     void drain(Sink& sink) noexcept;
@@ -102,7 +104,19 @@ private:
     bool calls_from_listed_host(const tcp_link& link, const tcp_connection& which) const noexcept;
     std::string address_of(node_id id, const tcp_connection& over) const;
 
+    // ---- notes.hpp
+    void send_marker(tcp_connection& over) noexcept;
+    [[gnu::cold]] void take_marker(tcp_connection& from, spoken_versions theirs) noexcept;
+    [[gnu::cold]] void take_about(tcp_connection& from, const core::about& theirs) noexcept;
+    void note_program(node_id id, tcp_peer& peer) noexcept;
+    void write_note(tcp_connection& over, const core::note& body) noexcept;
+
+    // ---- crash.hpp
+    void probe_soon(tcp_peer& peer) noexcept;
+    void dial_failed(node_id id, tcp_peer& peer, const error& why) noexcept;
+
     // ---- send.hpp
+    bool write_frame(tcp_connection& over, encoded_frame& made) noexcept;
     template <class Mail>
     bool write(tcp_connection* over, const Mail& mail) noexcept;
     bool takes_large(tcp_connection& over, u64 bytes) noexcept;
@@ -114,6 +128,8 @@ private:
     void read_from(tcp_connection& from, Sink& sink) noexcept;
     template <class Sink>
     void take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept;
+    template <class Sink>
+    void take_note(tcp_connection& from, const core::note& body, Sink& sink) noexcept;
     void note_append(tcp_connection& from) noexcept;
     template <class Sink>
     void report(Sink& sink) noexcept;
@@ -144,6 +160,13 @@ private:
     lean_vector<peer_state> states_;
     lean_vector<peer_refused> refusals_;
     lean_vector<peer_unreached> unreached_;
+    std::optional<core::about> own_program_;  // none: the host speaks wire 1
+    lean_vector<core::note_envelope> programs_;
+    struct ended_process {
+        node_id peer;
+        u64 process;
+    };
+    lean_vector<ended_process> gone_;
     tcp_counters counters_;
     tcp_connection* reading_ = nullptr;  // whose frame the sink looks at
 };
@@ -152,8 +175,10 @@ private:
 RAFTKIT_NAMESPACE_END
 
 #include <raftkit/transport/tcp/connect.hpp>
+#include <raftkit/transport/tcp/crash.hpp>
 #include <raftkit/transport/tcp/disconnect.hpp>
 #include <raftkit/transport/tcp/greet.hpp>
+#include <raftkit/transport/tcp/notes.hpp>
 #include <raftkit/transport/tcp/receive.hpp>
 #include <raftkit/transport/tcp/send.hpp>
 #include <raftkit/transport/tcp/setup.hpp>

@@ -165,9 +165,8 @@ inline bool decode_body(frame_reader& from, hello& m) noexcept {
     return from.complete() && ours && from.tail().size == 0;
 }
 inline bool decode_body(frame_reader& from, refusal& m) noexcept {
-    const u64 reason =
-        from.take_at_most(from.fields().take_u8(), static_cast<u64>(refusal_reason::own_id));
-    m.reason = static_cast<refusal_reason>(reason);
+    m.reason =
+        static_cast<refusal_reason>(from.fields().take_u8());  // any: later versions have more
     return from.complete() && from.tail().size == 0;
 }
 
@@ -184,24 +183,29 @@ result<wire_frame> decode_mail(frame_reader& from, node_id peer, u64 incarnation
     return wire_frame(Mail{peer, incarnation, body});
 }
 
-}  // namespace detail
-
-inline result<frame_head> peek_frame(const std::byte* at, u32 body_bytes_max) noexcept {
-    const frame_head head{load_le<u32>(at), load_le<u32>(at + 4),
-                          static_cast<frame_kind>(load_le<u8>(at + 9)), load_le<u16>(at + 10),
-                          load_le<u32>(at + 12)};
-    if (load_le<u8>(at + 8) != wire_version)
-        return error{errc::incompatible, 0, "transport/wire.version"};
-    if (head.kind < frame_kind::hello || head.kind > frame_kind::snapshot_piece) {
-        return detail::bad_frame("transport/wire.kind", static_cast<u64>(head.kind));
-    }
+// What the headers of all versions share.
+inline result<frame_head> peek_head(const std::byte* at, u32 body_bytes_max, u8 kind_min,
+                                    u8 kind_max) noexcept {
+    const u8 kind = load_le<u8>(at + 9);
+    const frame_head head{load_le<u32>(at), load_le<u32>(at + 4), static_cast<frame_kind>(kind),
+                          load_le<u16>(at + 10), load_le<u32>(at + 12)};
+    if (kind < kind_min || kind > kind_max) return bad_frame("transport/wire.kind", kind);
     if (head.body_bytes > body_bytes_max)
         return error{errc::too_large, 0, "transport/wire.length", head.body_bytes};
     if (head.fixed_bytes > frame_fixed_max || head.fixed_bytes > head.body_bytes ||
         head.fixed_bytes % 8 != 0) {
-        return detail::bad_frame("transport/wire.fixed_length", head.fixed_bytes);
+        return bad_frame("transport/wire.fixed_length", head.fixed_bytes);
     }
     return head;
+}
+
+}  // namespace detail
+
+inline result<frame_head> peek_frame(const std::byte* at, u32 body_bytes_max) noexcept {
+    if (load_le<u8>(at + 8) != wire_version)
+        return error{errc::incompatible, 0, "transport/wire.version"};
+    return detail::peek_head(at, body_bytes_max, static_cast<u8>(frame_kind::hello),
+                             static_cast<u8>(frame_kind::snapshot_piece));
 }
 
 inline bool detail::head_is_sound(const frame_head& head, const std::byte* at) noexcept {

@@ -24,12 +24,13 @@ public:
         put(id.at);
         fields_.put_u64(id.nonce);
     }
-    void seal(frame_kind kind, bytes_view tail = {}, bool summed = false) noexcept {
+    void seal(frame_kind kind, bytes_view tail = {}, bool summed = false,
+              u8 version = wire_version) noexcept {
         const auto padded = static_cast<u32>(round_up(fields_.position(), 8));
         fields_.put_zeros(padded - fields_.position());
         std::byte* head = into_.head.data();
         store_le(head + 4, u32{padded - frame_header_bytes + tail.size});
-        store_le(head + 8, wire_version);
+        store_le(head + 8, version);
         store_le(head + 9, static_cast<u8>(kind));
         store_le(head + 10, static_cast<u16>(padded - frame_header_bytes));
         store_le(head + 12, summed ? mask_crc(crc32c(tail.bytes())) : u32{0});

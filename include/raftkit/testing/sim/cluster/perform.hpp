@@ -17,6 +17,7 @@ inline void cluster::under_faults() {
         if (world_.log.in_words()) world_.say({}, "nemesis: " + words(each.what));
         ++counted_.performed[each.what.index()];
         std::visit([this](const auto& what) { perform(what); }, each.what);
+        if (world_.plan.cuts_reject) world_.net.reject_at_cuts();
     }
     run_until(end);
 }

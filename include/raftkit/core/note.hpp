@@ -1,0 +1,59 @@
+#pragma once
+// Notes: what nodes say to each other since wire 2, beside `message`. None of them enters the core.
+// They are a variant of their own, because programs visit that one; a transport that can't carry
+// them is complete without.
+
+#include <variant>
+
+#include <raftkit/base/error.hpp>
+#include <raftkit/core/types.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace core {
+
+inline constexpr u8 wire_newest = 2;
+
+// What a peer's program can do. As it stands here: one that speaks wire 1, and says nothing.
+struct about {
+    u8 speaks_max = 1, speaks_min = 1;
+    u16 level_max = 1, level_min = 1, traits = 0;
+    u32 commands_max = 0, commands_min = 0;
+    u64 process = 0;              // drawn at each start
+    bool takes_no_lease = false;  // for as long as that process runs
+    friend bool operator==(const about&, const about&) = default;
+};
+
+// Up to where must a member have applied, to see all that ended before it asked?
+struct read_ask {
+    u64 number = 0;  // of this question alone, also of a repeated one
+    bool lease_allowed = false;
+    friend bool operator==(const read_ask&, const read_ask&) = default;
+};
+struct read_tell {
+    u64 number = 0;
+    index_t index;
+    node_id leader;  // with `not_leader`; 0: none is known
+    errc status = errc::ok;
+    friend bool operator==(const read_tell&, const read_tell&) = default;
+};
+
+using note = std::variant<about, read_ask, read_tell>;
+
+struct note_envelope {  // to or from, as `envelope`
+    node_id peer;
+    u64 incarnation = 0;
+    note body;
+};
+static_assert(std::is_trivially_copyable_v<note_envelope>);
+
+// What a node gives to its transport's drain(). By name: a sink that takes anything is not meant.
+template <class Sink>
+concept note_sink = requires(Sink& sink, const note_envelope& mail) {
+    sink.take_note(mail);
+    sink.process_ended(mail.peer, u64{});
+};
+
+}  // namespace core
+
+RAFTKIT_NAMESPACE_END

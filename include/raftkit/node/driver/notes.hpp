@@ -1,0 +1,64 @@
+#pragma once
+// Wire 2 at the node: what it says of itself, and what it makes of the notes of others. Over a
+// transport without notes every peer counts as one that speaks wire 1. Included by driver.hpp alone.
+
+#include <raftkit/base/prng.hpp>
+#include <raftkit/io/clock.hpp>
+#include <raftkit/node/driver.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+// A seed that a program has fixed is the same in its next life; the time is not.
+template <class Parts>
+void driver<Parts>::introduce_program() noexcept {
+    const u64 seed = parts_.options.seed;
+    prng draws(seed != 0 ? seed ^ static_cast<u64>(parts_.now.ns) : os_random());
+    questions_.number_from(draws.next());
+    if constexpr (has_notes) {
+        program_.speaks_max = core::wire_newest;
+        program_.process = draws.next() | 1;
+        program_.takes_no_lease = !parts_.options.lease_reads;
+        parts_.transport.announce(program_);
+    }
+}
+
+template <class Parts>
+u8 driver<Parts>::speaks(node_id peer) const noexcept {
+    if (peer == parts_.self.self) return program_.speaks_max;
+    return has_notes ? programs_.speaks(peer) : u8{1};
+}
+
+template <class Parts>
+void driver<Parts>::send_note(node_id to, const core::note& body) noexcept {
+    if constexpr (has_notes) {
+        if (speaks(to) != 1) parts_.transport.send_note({to, parts_.self.incarnation, body});
+    }
+}
+
+template <class Parts>
+void driver<Parts>::receive(const core::note_envelope& mail) noexcept {
+    if (!mail.peer || mail.peer == parts_.self.self) return;
+    // Another directory under a known name is nobody: it would get no entries.
+    const u64 known = parts_.core ? parts_.core->peers().find(mail.peer) : 0;
+    const bool same =
+        known == 0 || mail.incarnation == 0 || same_directory(known, mail.incarnation);
+    if (const auto* program = std::get_if<core::about>(&mail.body)) {
+        programs_.heard(mail.peer, *program, parts_.core ? &parts_.core->members() : nullptr);
+        return questions_.lost_on_way_to(mail.peer);
+    }
+    if (const auto* answer = std::get_if<core::read_tell>(&mail.body))
+        return told(mail.peer, *answer);
+    const core::read_ask& question = *std::get_if<core::read_ask>(&mail.body);
+    if (!same) return tell(mail.peer, {question.number, {}, {}, errc::not_member});
+    asked(mail.peer, question);
+}
+
+// A leader with a lease may live, and serve reads, behind a firewall that rejects.
+template <class Parts>
+void driver<Parts>::process_ended(node_id peer, u64 process) noexcept {
+    const core::about* program = programs_.of(peer);
+    if (!parts_.core || program == nullptr || program->process != process) return;
+    if (program->takes_no_lease) parts_.core->peer_crashed(peer);
+}
+
+RAFTKIT_NAMESPACE_END

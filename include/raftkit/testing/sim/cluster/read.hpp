@@ -1,0 +1,68 @@
+#pragma once
+// Bodies of testing/sim/cluster.hpp: clients that read, and what they must have seen (I-8). One with
+// a bound is held against what had been answered that long before. Included by it.
+
+#include <raftkit/testing/sim/cluster.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing {
+
+inline void cluster::read(prng& dice) {
+    sim_seat* at = somebody(dice);
+    if (at == nullptr) return;
+    sim_seat& any = seat(all_[dice.below(all_.size())]);
+    const bool anywhere =
+        world_.plan.reads_anywhere && dice.below(4) != 0 && any.up() && !any.speaks_1();
+    if (anywhere) at = &any;
+    auto mine = request<asked_read>(*at);
+    mine->began = world_.clients.begin();
+    mine->began_at = world_.time.now();
+    if (anywhere) {
+        mine->staleness_max = one_of(dice, {duration{}, duration{}, milliseconds(50), seconds(1)});
+        mine->waits_for_leader = dice.below(2) == 0 && at->id().value <= world_.plan.voters &&
+                                 world_.plan.change_every.ns == 0;
+        at->node().read_anywhere(*mine);
+    } else {
+        at->node().read(*mine);
+    }
+    reads_.push_back(std::move(mine));
+    at->nudge();
+}
+
+inline void cluster::note_answered() {
+    const index_t now = world_.clients.begin();
+    if (answered_.empty() || answered_.back().second < now)
+        answered_.emplace_back(world_.time.now(), now);
+}
+
+inline index_t cluster::answered_by(instant then) const {
+    const auto later = std::partition_point(answered_.begin(), answered_.end(),
+                                            [then](const auto& each) { return each.first < then; });
+    return later == answered_.begin() ? index_t{} : (later - 1)->second;
+}
+
+inline void cluster::ended(asked_read& mine, error why, byte_span) {
+    sim_seat& at = seat(mine.at);
+    if (why) RAFTKIT_MARK(sim_read_refused);
+    if (why && std::string_view(why.where).ends_with("wire 1")) RAFTKIT_MARK(sim_read_needs_wire_2);
+    if (why || at.disk().crashed()) return;
+    if (!at.leads() && mine.what == operation::kind::read_anywhere)
+        RAFTKIT_MARK(sim_read_at_follower);
+    if (mine.staleness > mine.staleness_max)
+        return world_.fail(mine.at, "I-8 a read beyond its bound");
+    index_t must_see = mine.began;
+    if (mine.staleness.ns != 0) {
+        RAFTKIT_MARK(sim_read_within_bound);
+        // The slowest clock of a plan loses 30 %.
+        const duration real =
+            world_.plan.clock_every.ns != 0 ? mine.staleness * 3 / 2 : mine.staleness;
+        must_see = answered_by(mine.began_at - real);
+    }
+    world_.clients.read_ended(must_see, at.node().machine().state().at.index);
+    note_answered();
+}
+
+}  // namespace testing
+
+RAFTKIT_NAMESPACE_END

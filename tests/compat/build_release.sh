@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# build_release.sh COMMIT FOLDER COMPILER...: makes FOLDER/kvd of an earlier release, once.
+set -euo pipefail
+commit=$1 into=$2
+shift 2
+kit=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+[[ -x $into/kvd ]] && exit 0
+if ! git -C "$kit" cat-file -e "$commit^{commit}" 2>/dev/null; then
+    echo "raftkit: not run: this checkout has no commit $commit (git fetch --unshallow)"
+    exit 77
+fi
+mkdir -p "$into"
+cd "$into"
+git -C "$kit" archive "$commit" include examples/kvd examples/serving | tar -x
+
+# Without the optimiser it is built in half the time, and fast enough.
+objects=()
+for source in examples/kvd/*.cpp examples/serving/*.cpp; do
+    objects+=("${source//\//_}.o")
+    "$@" -std=c++20 -DNDEBUG -Iinclude -Iexamples -c "$source" -o "${objects[-1]}"
+done
+"${@: -1}" "${objects[@]}" -pthread -o kvd

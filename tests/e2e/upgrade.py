@@ -1,0 +1,107 @@
+"""The kvd of the first release and today's in one cluster: upgraded and downgraded one by one under
+judged load, with snapshots that cross in both directions."""
+
+import os
+import subprocess
+import threading
+import time
+
+from recorder import History, Mixed
+from support import KVD, Cluster, Error, run, tests_of, wait_until
+
+OLD = os.environ["KVD_OLD"]
+NEW_WORDS = ("--follower", "linearizable", "--disk-format", "1")
+
+
+def begin(node, program):
+    node.program = program
+    node.start(*(NEW_WORDS if program == KVD else ()))
+
+
+def cluster_of(*programs, election="300-600"):
+    cluster = Cluster(len(programs), ("--snapshot-entries", 300, "--trailing", 0, "--segment-bytes", 65536,
+                                      "--request-ms", 1500), election, start=False)
+    for node, program in zip(cluster.nodes, programs):
+        begin(node, program)
+    return cluster
+
+
+def lead(cluster, node):
+    def leads():
+        now = cluster.leader()
+        if now is not node:
+            now.ask("RAFT", "TRANSFER", node.id)
+        return now is node
+    wait_until(leads, what="node %d to lead" % node.id)
+
+
+def exchange(cluster, node, program, leader, crash):
+    """It is away for so long that it needs a snapshot, which `leader` sends."""
+    node.kill() if crash else node.stop()
+    lead(cluster, leader)
+    cluster.write(400, "filler")
+    assert not isinstance(leader.ask("SNAPSHOT"), Error)
+    begin(node, program)
+    cluster.caught_up(node)
+    assert node.raft()["snapshots_installed"] > 0
+
+
+def test_rolling():
+    """up and down again, node by node: every history is linearizable, and nobody hangs up"""
+    with cluster_of(OLD, OLD, OLD) as cluster:
+        cluster.leader()
+        history, stop = History(os.path.join(cluster.folder, "history")), threading.Event()
+        clients = [Mixed(number, 1, cluster.nodes, history, stop) for number in range(1, 5)]
+        for each in clients:
+            each.start()
+        one, two, three = cluster.nodes
+        try:
+            for node, program, leader, crash in (
+                    (one, KVD, two, False), (two, KVD, one, True), (three, KVD, one, False),
+                    (one, OLD, two, True), (two, OLD, one, False), (three, OLD, one, True)):
+                exchange(cluster, node, program, leader, crash)
+        finally:
+            stop.set()
+        for each in clients:
+            each.join()
+        history.close()
+        assert not any(each.broken for each in clients), [each.broken for each in clients]
+        assert sum(each.counts["got"] for each in clients) > 100
+        judged = subprocess.run([os.environ["KVD_JUDGE"], history.path], capture_output=True, text=True)
+        assert judged.returncode == 0, judged.stdout
+        for node in cluster.nodes:
+            assert "damaged" not in node.log_text(), node.log_text()
+
+
+def test_who_speaks_what():
+    """a follower reads under a new leader and redirects under an old one; both say who is old"""
+    with cluster_of(KVD, KVD, OLD) as cluster:
+        new, other, old = cluster.nodes
+        lead(cluster, new)
+        assert new.ask("SET", "k", "1") == "OK"
+        assert other.ask("GET", "k") == b"1"
+        wait_until(lambda: new.raft()["wire_1_members"] == old.id, what="the old member to be named")
+        assert new.raft()["wire"] == 2
+        lead(cluster, old)
+        assert other.ask("GET", "k").endswith("127.0.0.1:%d" % old.client)
+        assert other.raft()["wire_1_members"] == old.id
+        term = old.raft()["term"]
+        for node in (new, other):  # each connection begins with a marker
+            node.kill()
+            begin(node, KVD)
+            cluster.caught_up(node)
+        assert old.raft()["term"] == term
+
+
+def test_old_leader_promises_nothing():
+    """the crash of an old leader is noticed by its time-out: it may have had a lease"""
+    with cluster_of(KVD, KVD, OLD, election="1000-1200") as cluster:
+        old = cluster.nodes[2]
+        lead(cluster, old)
+        old.kill()
+        time.sleep(0.4)
+        assert all(node.raft()["role"] == "follower" for node in cluster.alive())
+
+
+if __name__ == "__main__":
+    run(tests_of(globals()))

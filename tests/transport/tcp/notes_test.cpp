@@ -1,0 +1,212 @@
+// Wire 2 over TCP: who speaks it, what programs say of themselves, and a process that ends.
+#include <raftkit/transport/tcp/notes.hpp>
+
+#include <map>
+#include <string>
+
+#include <doctest/doctest.h>
+
+#include "transport/tcp_support.hpp"
+
+using namespace tcp_support;
+
+namespace {
+
+core::about program_of(u64 process) { return {.speaks_max = 2, .process = process}; }
+
+// Node 1 speaks wire 2; node 2 as well if it has a process.
+struct pair_of_nodes : network {
+    explicit pair_of_nodes(u64 process) : a(add(who(1))) {
+        a.transport.announce(program_of(100));
+        begin(process);
+    }
+    void begin(u64 process, const std::string& address = "") {
+        tcp_options options;
+        options.listen = address;
+        b = &add(who(2), options);
+        if (process != 0) b->transport.announce(program_of(process));
+        connect(a, 2, *b);
+        connect(*b, 1, a);
+        REQUIRE(until([&] {
+            return a.programs.contains(2) && a.programs[2].process == process &&
+                   a.transport.counters().accepted == nodes.size() - 1 &&
+                   b->transport.counters().accepted == 1;
+        }));
+        for (int k = 0; k < 4; ++k) turn();
+    }
+    std::string end() {
+        const std::string address = b->address();
+        nodes.back().reset();
+        return address;
+    }
+    tcp_node& a;
+    tcp_node* b = nullptr;
+};
+
+void put_marker(raw_peer& from, u8 max, u8 min) {
+    encoded_frame made;
+    detail::encode_marker({max, min}, made);
+    from.put(made.head_span());
+}
+void put_note(raw_peer& from, const core::note& body) {
+    encoded_frame made;
+    REQUIRE(detail::encode_note(body, made));
+    from.put(made.head_span());
+}
+// Version and kind of each frame that it got.
+std::string frames_to(raw_peer& peer) {
+    std::string all;
+    for (std::size_t at = 0; at < peer.received.size();
+         at += 16 + load_le<u32>(&peer.received[at + 4]))
+        all += std::to_string(int(peer.received[at + 8])) + "." +
+               std::to_string(int(peer.received[at + 9])) + " ";
+    return all;
+}
+
+}  // namespace
+
+TEST_CASE("two that speak wire 2 hear each other's program and notes, and never the marker") {
+    pair_of_nodes net(200);
+    CHECK(net.b->programs[1] == program_of(100));
+    net.a.transport.send_note({{2}, 0, core::read_ask{5}});
+    net.b->transport.send_note({{1}, 0, core::read_tell{5, {6}, {}}});
+    REQUIRE(net.until([&] { return net.a.notes.size() == 1 && net.b->notes.size() == 1; }));
+    CHECK(net.a.notes[0].body == core::note(core::read_tell{5, {6}, {}}));
+    CHECK(net.b->notes[0].peer == node_id{1});
+    CHECK(net.b->notes[0].incarnation == who(1).incarnation);
+    CHECK(net.a.mail.empty());
+    CHECK(net.b->mail.empty());
+    core::about changed = program_of(200);
+    changed.takes_no_lease = true;
+    net.b->transport.announce(changed);
+    CHECK(net.until([&] { return net.a.programs[2] == changed; }));
+}
+
+TEST_CASE("who speaks wire 1 gets the marker and no note, and is known by its first frame") {
+    network net;
+    tcp_node& a = net.add(who(1));
+    a.transport.announce(program_of(100));
+    raw_peer old(a);
+    old.say_hello(2, 1);
+    REQUIRE(net.until([&] { return a.states == "2+"; }));
+    a.transport.send_note({{2}, 0, core::read_ask{1}});
+    old.put_frame(envelope{{1}, 0, introduce{{3}, true}});
+    REQUIRE(net.until([&] { return a.programs.contains(2); }));
+    CHECK(a.programs[2] == core::about{});
+    a.transport.send_note({{2}, 0, core::read_ask{2}});
+    net.turn();
+    CHECK(old.listen());
+    CHECK(frames_to(old) == "1.1 1.8 ");
+    CHECK(a.transport.counters().frames_dropped == 2);
+    // Nor does it get to send one.
+    put_note(old, core::read_ask{3});
+    CHECK(net.until([&] { return !old.listen(); }));
+    CHECK(a.notes.empty());
+}
+
+TEST_CASE("a peer that was exchanged for another program is known at once") {
+    pair_of_nodes net(200);
+    net.begin(300, net.end());
+    const std::string address = net.end();
+    tcp_options options;
+    options.listen = address;
+    tcp_node& old = net.add(who(2), options);
+    REQUIRE(net.until([&] { return old.states == "1+"; }));
+    old.transport.send(envelope{{1}, 0, timeout_now{{1}}});
+    CHECK(net.until([&] { return net.a.programs[2] == core::about{}; }));
+    CHECK(old.mail.empty());
+}
+
+TEST_CASE("a later release gets wire 2, unless it has given that up: then both are told why") {
+    for (const u8 least : {u8{2}, u8{3}}) {
+        network net;
+        tcp_node& a = net.add(who(1));
+        a.transport.announce(program_of(100));
+        raw_peer later(a);
+        later.say_hello(2, 1);
+        put_marker(later, 5, least);
+        const std::string wanted = least == 2 ? "1.1 1.8 2.13 " : "1.1 1.8 1.2 ";
+        REQUIRE(net.until([&] { return later.listen(), frames_to(later) == wanted; }));
+        CHECK(a.refusals.size() == (least == 2 ? 0 : 1));
+        if (least == 3) CHECK(later.received[later.received.size() - 8] == std::byte{6});
+    }
+}
+
+TEST_CASE("a hello of an unknown version is refused with a reason, and any reason is understood") {
+    network net;
+    tcp_node& a = net.add(who(1));
+    raw_peer later(a);
+    encoded_frame made;
+    encode(hello{1, 1, {2}, {1}, 2 << 16}, made);
+    made.head[8] = std::byte{3};
+    later.put(made.head_span());
+    REQUIRE(net.until([&] { return !later.listen(); }));
+    CHECK(frames_to(later) == "1.2 ");
+    REQUIRE(a.refusals.size() == 1);
+    CHECK(a.refusals[0].reason == refusal_reason::other_version);
+    CHECK(to_string(a.refusals[0].why).starts_with("a node at 127.0.0.1 runs a release"));
+    const std::map<u8, std::string> texts{
+        {6, "too far apart"}, {5, "does not know"}, {77, "does not know"}};
+    for (const auto& [number, text] : texts) {
+        a.refusals.clear();
+        raw_peer refuses(a);
+        refuses.say_hello(2, 1);
+        refuses.put_frame(refusal{refusal_reason{number}});
+        REQUIRE(net.until([&] { return !a.refusals.empty(); }));
+        CHECK(a.refusals[0].by_peer);
+        CHECK(to_string(a.refusals[0].why).find(text) != std::string::npos);
+    }
+}
+
+TEST_CASE("a process has ended when its connections have, and a new one is refused") {
+    pair_of_nodes net(200);
+    net.end();
+    REQUIRE(net.until([&] { return !net.a.ended.empty(); }));
+    const u64 dials = net.a.transport.counters().dials;
+    REQUIRE(net.until([&] { return net.a.transport.counters().dials > dials + 1; }));
+    CHECK(net.a.ended == "2:200 ");
+}
+
+TEST_CASE("no process has ended while it is connected, or while its port takes connections") {
+    network net;
+    tcp_node& a = net.add(who(1));
+    a.transport.announce(program_of(100));
+    auto listener = detail::listen_at("127.0.0.1:0");
+    const std::string address = text_of(*local_address(*listener));
+    listener->close();
+    a.transport.pin_address({2}, address);
+    raw_peer b(a);
+    b.say_hello(2, 1);
+    put_marker(b, 2, 1);
+    put_note(b, program_of(200));
+    REQUIRE(net.until([&] { return a.programs.contains(2); }));
+    const u64 dials = a.transport.counters().dials;
+    REQUIRE(net.until([&] { return a.transport.counters().dials > dials + 1; }));
+    net.turn();
+    listener = detail::listen_at(address);
+    b.socket().close();
+    REQUIRE(net.until([&] { return a.states == "2+2-"; }));
+    for (int k = 0; k < 10; ++k) net.turn();
+    CHECK(a.ended == "");
+}
+
+TEST_CASE("an append is answered over the connection that brought it") {
+    network net;
+    tcp_node& a = net.add(who(1));
+    tcp_node& listed = net.add(who(2));
+    net.connect(a, 2, listed);
+    REQUIRE(net.until([&] { return a.states == "2+"; }));
+    raw_peer leader(a);
+    leader.say_hello(2, 1);
+    leader.put_frame(envelope{{1}, 0, append_request{}});
+    REQUIRE(net.until([&] { return a.has("append"); }));
+    a.transport.send(envelope{{2}, 0, append_reply{}});
+    a.transport.send(envelope{{2}, 0, timeout_now{{4}}});
+    REQUIRE(net.until([&] {
+        return leader.listen() && listed.has("term 4") && frames_to(leader) == "1.1 1.6 ";
+    }));
+    listed.transport.send(envelope{{1}, 0, append_request{}});
+    REQUIRE(net.until([&] { return a.mail.size() == 2; }));
+    a.transport.send(envelope{{2}, 0, append_reply{}});
+    CHECK(net.until([&] { return listed.mail.size() == 2; }));
+}

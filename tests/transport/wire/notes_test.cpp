@@ -1,0 +1,117 @@
+#include <raftkit/transport/wire/notes.hpp>
+
+#include <string>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+using namespace raftkit;
+
+namespace {
+
+using bytes = std::vector<std::byte>;
+
+bytes bytes_in(const encoded_frame& made) {
+    bytes all(made.head_span().begin(), made.head_span().end());
+    all.insert(all.end(), made.tail.bytes().begin(), made.tail.bytes().end());
+    return all;
+}
+bytes frame_of(const core::note& body) {
+    encoded_frame made;
+    REQUIRE(detail::encode_note(body, made));
+    return bytes_in(made);
+}
+std::string hex(const bytes& all, std::size_t from) {
+    std::string text;
+    for (std::size_t at = from; at < all.size(); ++at) {
+        if (at != from && at % 8 == 0) text += ' ';
+        for (const int shift : {4, 0}) text += "0123456789abcdef"[int(all[at]) >> shift & 15];
+    }
+    return text;
+}
+result<core::note> read(const bytes& frame) {
+    const auto head = detail::peek_note(frame.data());
+    if (!head) return head.why();
+    if (head->frame_bytes() != frame.size()) return error{errc::corrupt};
+    return detail::decode_note(*head, frame.data());
+}
+// As a later version might write it.
+bytes with_more(bytes frame, std::size_t fixed_more, const bytes& records_before = {}) {
+    const std::size_t fixed = load_le<u16>(frame.data() + 10) + fixed_more;
+    const auto tail_at = [&] { return frame.begin() + std::ptrdiff_t(frame_header_bytes + fixed); };
+    frame.insert(tail_at() - std::ptrdiff_t(fixed_more), fixed_more, std::byte{0xee});
+    frame.insert(tail_at(), records_before.begin(), records_before.end());
+    store_le(frame.data() + 4, u32(frame.size() - frame_header_bytes));
+    store_le(frame.data() + 10, u16(fixed));
+    if (frame[9] == std::byte{13})
+        store_le(frame.data() + 12, mask_crc(crc32c(byte_span(frame).subspan(16 + fixed))));
+    store_le(frame.data(), mask_crc(crc32c({frame.data() + 4, 12 + fixed})));
+    return frame;
+}
+
+const core::about program{2, 1, 3, 2, 5, 7, 6, 0x1122, true};
+const core::note all_kinds[] = {program, core::about{2, 1}, core::read_ask{9, true},
+                                core::read_tell{9, {8}, {7}, errc::not_leader}};
+
+}  // namespace
+
+TEST_CASE("the marker is these bytes, and a question to who speaks wire 1") {
+    encoded_frame made;
+    detail::encode_marker({}, made);
+    const bytes marker = bytes_in(made);
+    CHECK(hex(marker, 4) ==
+          "28000000 0108280000000000 0000000000000000 72746b737065616b 0201000000000000 "
+          "0000000000000000 0000000000000000");
+    const buffer held = buffer::copy_of(marker);
+    const auto decoded =
+        decode_frame(*peek_frame(held.bytes().data(), 112), *held.owner(), 0, {1}, 0);
+    REQUIRE(decoded);
+    const envelope& mail = std::get<envelope>(*decoded);
+    CHECK_FALSE(std::get<introduce>(mail.body).answer);
+    CHECK(detail::marker_in(mail)->max == 2);
+    CHECK(detail::marker_in(mail)->min == 1);
+    CHECK_FALSE(detail::marker_in({{1}, 0, introduce{}}));
+    CHECK_FALSE(detail::marker_in({{1}, 0, introduce{{}, true, detail::marker_magic}}));
+}
+
+TEST_CASE("notes are these bytes, and nothing to who speaks wire 1") {
+    const bytes about = frame_of(program);
+    CHECK(hex(about, 4).starts_with("20000000 020d1800"));
+    CHECK(hex(about, 16) == "0201030002000500 0700000006000000 2211000000000000 0400010001000000");
+    CHECK(hex(frame_of(all_kinds[2]), 4) ==
+          "10000000 020e100000000000 0900000000000000 0100000000000000");
+    CHECK(hex(frame_of(all_kinds[3]), 4) ==
+          "20000000 020f200000000000 0900000000000000 0800000000000000 0700000000000000 "
+          "0200000000000000");
+    for (const core::note& each : all_kinds) {
+        CHECK(*read(frame_of(each)) == each);
+        CHECK(peek_frame(frame_of(each).data(), 1000).why().code == errc::incompatible);
+    }
+}
+
+TEST_CASE("what a later version adds to a note is skipped") {
+    for (const core::note& each : all_kinds) CHECK(*read(with_more(frame_of(each), 16)) == each);
+    bytes unknown(16, std::byte{0x55});
+    store_le(unknown.data(), u16{999});
+    store_le(unknown.data() + 2, u16{7});
+    CHECK(*read(with_more(frame_of(program), 0, unknown)) == core::note(program));
+    store_le(unknown.data() + 2, u16{21});  // it would end behind the frame
+    CHECK_FALSE(read(with_more(frame_of(program), 0, unknown)));
+    const auto later = read(frame_of(core::read_tell{1, {}, {}, errc{200}}));
+    CHECK(std::get<core::read_tell>(*later).status == errc::busy);
+}
+
+TEST_CASE("a note with any bit flipped, or with numbers that can't be, is refused") {
+    for (const core::note& each : all_kinds) {
+        const bytes whole = frame_of(each);
+        for (std::size_t bit = 0; bit < whole.size() * 8; ++bit) {
+            bytes other = whole;
+            other[bit / 8] ^= std::byte(1 << bit % 8);
+            if (read(other)) FAIL_CHECK("bit " << bit);
+        }
+    }
+    CHECK_FALSE(read(frame_of(core::about{1, 1})));
+    CHECK_FALSE(read(frame_of(core::about{2, 3})));
+    CHECK_FALSE(read(frame_of(core::about{2, 1, 1, 2})));
+    CHECK_FALSE(read(frame_of(core::read_tell{1, index_max, {}})));
+}
