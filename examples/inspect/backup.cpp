@@ -148,21 +148,23 @@ error extract(const request& asked) {
 
 namespace {
 
-error write_stream(snapshot_reader_t& from, std::FILE* to) {
-    stream_writer into(to, from.manifest());
+error write_stream(snapshot_reader_t& from, std::FILE* to, const request& asked) {
+    snapshot_manifest written = from.manifest();
+    if (asked.level_1) core::copy_level({}, written.meta.members);
+    stream_writer into(to, written);
     if (const auto begun = into.begin(); !begun) return begun.why();
     progress bar("exporting");
     return copy_snapshot(from, std::move(into), bar).why();
 }
 
 // It has its name when it is whole.
-error write_file(snapshot_reader_t& from, const std::string& path) {
+error write_file(snapshot_reader_t& from, const std::string& path, const request& asked) {
     const std::string draft = path + ".unfinished";
     posix_files files;
     const auto steps = [&]() -> error {
         const stream file(std::fopen(draft.c_str(), "wb"));
         if (file == nullptr) return failed("create", draft);
-        if (const error why = write_stream(from, file.get())) return why;
+        if (const error why = write_stream(from, file.get(), asked)) return why;
         auto written = files.open(draft, {.write = true});
         if (!written) return written.why();
         if (const auto synced = files.sync_data(*written); !synced) return synced.why();
@@ -179,8 +181,8 @@ error take_out(const request& asked) {
     auto from = open_snapshot(asked.words[0]);
     if (!from) return from.why();
     const std::string& path = asked.words[1];
-    if (path == "-") return write_stream(*from, stdout);
-    if (const error why = write_file(*from, path)) return why;
+    if (path == "-") return write_stream(*from, stdout, asked);
+    if (const error why = write_file(*from, path, asked)) return why;
     std::printf("%s: %llu bytes of state at index %llu\n", path.c_str(),
                 n(from->manifest().meta.bytes), n(from->manifest().meta.id.at.index.value));
     return {};

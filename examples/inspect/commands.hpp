@@ -16,6 +16,7 @@ struct request {
     bool yes = false;                   // --yes
     std::vector<std::string> learners;  // --learner ID=ADDRESS
     bool durable_machine = false;       // --durable-machine
+    bool level_1 = false;               // --level 1
 };
 
 using snapshot_reader_t = snapshot_disk::file_snapshot_reader<posix_files>;

@@ -30,7 +30,9 @@ constexpr command_row commands[] = {
     {"diff", 2, diff,
      "diff SNAPSHOT SNAPSHOT      what the second one has otherwise: keys, or chunks"},
     {"extract", 2, extract, "extract SNAPSHOT INTO       its sections as files of a new directory"},
-    {"export", 2, take_out, "export SNAPSHOT FILE        all of it in one file; -: to stdout"},
+    {"export", 2, take_out,
+     "export SNAPSHOT FILE        all of it in one file; -: to stdout\n"
+     "                              --level 1: so that the first release reads it"},
     {"import", 2, take_in,
      "import FILE STORE           into a directory of snapshots; -: from stdin"},
     {"recover", 2, recover,
@@ -66,6 +68,10 @@ bool take_word(request& into, int count, char** words, int& at) {
         into.yes = true;
     } else if (std::strcmp(word, "--durable-machine") == 0) {
         into.durable_machine = true;
+    } else if (std::strcmp(word, "--level") == 0 && at + 1 < count &&
+               std::strcmp(words[at + 1], "1") == 0) {
+        into.level_1 = true;
+        ++at;
     } else if (std::strcmp(word, "--learner") == 0 && at + 1 < count) {
         into.learners.push_back(words[++at]);
     } else if (word[0] != '-' || word[1] == '\0') {
@@ -86,6 +92,8 @@ int exit_code_of(error (*command)(const request&), const request& asked) {
 }
 
 int run_command(const command_row& command, const request& asked) {
+    if (asked.level_1 && command.run != take_out)
+        return bad_arguments("--level needs the command export");
     if (asked.words.size() == command.words) return exit_code_of(command.run, asked);
     remark(std::string(command.name) + " takes " + std::to_string(command.words) +
            (command.words == 1 ? " argument" : " arguments") + ", not " +
@@ -109,6 +117,7 @@ int run_summary(const request& asked) {
         return 3;
     }
     if (asked.entries) return bad_arguments("--entries needs the command show");
+    if (asked.level_1) return bad_arguments("--level needs the command export");
     if (asked.yes || !asked.learners.empty())
         return bad_arguments("--yes and --learner need the command recover");
     return exit_code_of(summary, asked);
@@ -122,6 +131,8 @@ int main(int count, char** words) {
         const std::string word = words[at];
         if (word == "--help" || word == "-h") return print_usage(stdout), 0;
         if (take_word(asked, count, words, at)) continue;
+        if (word == "--level")
+            return bad_arguments("--level needs the value 1, the only older level");
         return bad_arguments(word == "--learner" ? "--learner needs a value, ID=ADDRESS"
                                                  : "unknown option " + in_quotes(word));
     }

@@ -43,6 +43,8 @@ constexpr subcommand_row subcommands[] = {
     {"raft", "add", 4, " <id> <host:port>",
      "Add a member by its peer address. It learns, and does not vote yet."},
     {"raft", "leader", 2, "", "The id of the leader, 0 if none is known."},
+    {"raft", "level", -2, " [<level>]",
+     "The cluster's level; or raise it, and shut older programs out."},
     {"raft", "members", 2, "", "The members: id, role, peer address, client address."},
     {"raft", "metrics", 2, "", "What Prometheus reads."},
     {"raft", "promote", -3, " <id> [FORCE]", "Let a member vote that has caught up."},

@@ -34,6 +34,11 @@ public:
 
     explicit keyspace(raftkit::u64 seed) : values_(seed) {}
 
+    // The set of commands that an entry may hold; 0: those of the first release. A node skips what
+    // it does not know, so a new or changed one needs the next number, and is logged only once
+    // status().commands has reached that.
+    static constexpr raftkit::u32 commands = 0;
+
     // StateMachine
     void apply(raftkit::command_range batch, raftkit::reply_sink& out);
     raftkit::result<raftkit::persistent_map_image> capture() noexcept { return values_.capture(); }

@@ -262,6 +262,25 @@ void do_discard(session& self, words) {
     self.answer().status("OK");
 }
 
+namespace {
+
+void do_level(session& self, words args, raftkit::u32 now) {
+    if (args.size() > 3) return self.answer().error(wrong_arity("raft|level"));
+    if (args.size() == 2) return self.answer().integer(now);
+    std::int64_t wanted = 0;
+    constexpr raftkit::u32 newest = raftkit::core::level_newest;
+    if (!parse_integer(args[2], wanted) || wanted < 1 || wanted > newest)
+        return self.answer().error("ERR RAFT LEVEL: this program knows the levels 1 to " +
+                                   std::to_string(newest));
+    if (wanted == now) return self.answer().status("OK");
+    if (wanted > now) return self.begin_raise();
+    self.answer().error(
+        "ERR RAFT LEVEL: the cluster is at level " + std::to_string(now) +
+        ", and a level never falls. Begin a new cluster with what inspect export --level 1 writes");
+}
+
+}  // namespace
+
 void do_raft(session& self, words args) {
     const raftkit::node_status now = self.host().status();
     if (same_text(args[1], "status")) return self.answer().verbatim(raft_section(self));
@@ -277,6 +296,7 @@ void do_raft(session& self, words args) {
         return;
     }
     if (same_text(args[1], "snapshot")) return self.begin_snapshot();
+    if (same_text(args[1], "level")) return do_level(self, args, now.level);
     if (!same_text(args[1], "transfer")) return change_members(self, args);
     std::int64_t to = 0;  // RAFT TRANSFER
     if (args.size() > 3) return self.answer().error(wrong_arity("raft|transfer"));

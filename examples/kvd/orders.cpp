@@ -53,6 +53,17 @@ void session::begin_transfer(raftkit::node_id to) {
     server_->transfer(*asked);
 }
 
+void session::begin_raise() {
+    auto* asked = new change_request;
+    asked->of = &add_request(request::what_for::change);
+    asked->deadline = server_->deadline();
+    asked->finish = [](raftkit::operation& self, raftkit::error why, raftkit::byte_span) noexcept {
+        const std::unique_ptr<change_request> done(static_cast<change_request*>(&self));
+        answer_by(*done->of, why, "+OK\r\n");
+    };
+    server_->raise_level(*asked);
+}
+
 void session::begin_change(raftkit::configuration next, bool force) {
     auto* asked = new change_request;
     asked->of = &add_request(request::what_for::change);

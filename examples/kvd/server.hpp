@@ -60,6 +60,7 @@ public:
     void read_anywhere(raftkit::any_member::read& done);
     void snapshot(raftkit::snapshot_ticket& done);
     void transfer(raftkit::leadership_transfer& done);
+    void raise_level(raftkit::operation& done);
     void change_members(raftkit::membership_change& done);
     const raftkit::configuration* membership() const;  // null: none is known yet
     std::vector<std::pair<raftkit::node_id, std::string>> members() const;  // id, role

@@ -112,6 +112,7 @@ public:
     void run_transaction();
     void begin_snapshot();
     void begin_transfer(raftkit::node_id to);
+    void begin_raise();
     void begin_change(raftkit::configuration next, bool force);
 
 private:

@@ -36,6 +36,7 @@ raftkit::node_options node_numbers(const options& of, raftkit::u64 command_bytes
     made.election_timeout_max = of.election_max;
     made.snapshot_lease = std::max(made.snapshot_lease, of.election_max * 2);
     made.heartbeat_interval = of.heartbeat;
+    made.priority = static_cast<raftkit::u32>(of.priority);
     made.lease_reads = of.lease_reads;
     made.lease_drift_max = std::min(made.lease_drift_max, of.election_min / 2);
     made.apply_slice = std::min(made.apply_slice, of.heartbeat);

@@ -231,6 +231,8 @@ constexpr option_row common[] = {
          o.lease_reads = t == "yes";
          return {};
      }},
+    {"priority", "N", "0 to 100: of the nodes that keep up, the highest leads (100)",
+     [](options& o, const std::string& t) { return take_number(t, 0, 100, o.priority); }},
     {"election-ms", "MIN-MAX", "election timeout (1000-2000)",
      [](options& o, const std::string& t) { return take_range(o, t); }},
     {"heartbeat-ms", "N", "at most MIN/5 (MIN/10)",

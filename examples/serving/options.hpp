@@ -39,7 +39,7 @@ struct options {
     std::vector<std::string> allowed_hosts;  // names by which browsers may ask (browser_rules.hpp)
     log_level log = log_level::all;
     bool lease_reads = false;
-    raftkit::u64 disk_format = 2;
+    raftkit::u64 disk_format = 2, priority = 100;
 };
 
 struct option_row {

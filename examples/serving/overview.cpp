@@ -69,6 +69,22 @@ std::string spare_text(const raftkit::node_status& now) {
     return number(now.spare_voters) + " more may fail before nothing can be written. ";
 }
 
+// What a leader knows of an upgrade that is under way.
+std::string release_text(const raftkit::node_status& now) {
+    std::string ids;
+    u64 count = 0;
+    for (raftkit::u32 at = 0; at < now.peer_count; ++at) {
+        if (now.peers[at].speaks == 1)
+            ids += (count++ == 0 ? "" : ", ") + number(now.peers[at].id.value);
+    }
+    if (count == 0) return {};
+    const std::string who = count == 1 ? "Node " + ids + " runs" : "Nodes " + ids + " run";
+    return who + " the first release" +
+           (now.level > 1
+                ? ", which can't follow at level " + number(now.level) + ": upgrade there. "
+                : ": the level stays at 1 until all are upgraded. ");
+}
+
 class json_writer {
 public:
     json_writer& open(const char* name = nullptr, char bracket = '{') {
@@ -196,6 +212,8 @@ verdict judge(const overview& of) {
         add(health::warning,
             "This node is getting its state from a snapshot: until then it has old data. ");
     }
+    const std::string releases = release_text(now);
+    if (now.level > 1 && !releases.empty()) add(health::warning, releases);
     if (made.how != health::ok && leads) add(health::warning, spare_text(now));
     if (disk_is_nearly_full(of)) {
         add(health::warning, "The disk is nearly full: " + size_text(of.free_bytes) +
@@ -209,6 +227,7 @@ verdict judge(const overview& of) {
         if (leads && of.members.size() > 1 && now.spare_voters != 0)
             made.text += number(now.spare_voters) + " may fail. ";
     }
+    if (now.level == 1) made.text += releases;
     made.text.pop_back();
     return made;
 }
@@ -256,6 +275,7 @@ std::string overview_json(const overview& of) {
     out.add("applied_index", number(now.applied.value));
     const bool leads = now.role == raftkit::role_kind::leader;
     out.add("spare_voters", leads ? number(now.spare_voters) : "null");
+    out.add("level", number(now.level));
     out.add("uptime_seconds", number(static_cast<u64>(of.uptime.ns) / 1'000'000'000)).close();
     out.open("members", '[');
     for (const overview::member& each : of.members) {

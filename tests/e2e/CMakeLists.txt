@@ -55,7 +55,7 @@ if(TARGET kvd_judge)
         COMMAND bash "${PROJECT_SOURCE_DIR}/tests/compat/upgrade.sh" "${CMAKE_CURRENT_BINARY_DIR}/ac834ba"
             "$<TARGET_FILE:kvd>" "$<TARGET_FILE:kvload>" ${CMAKE_CXX_COMPILER_LAUNCHER} "${CMAKE_CXX_COMPILER}")
     set_tests_properties(e2e/upgrade PROPERTIES LABELS e2e TIMEOUT 900 SKIP_RETURN_CODE 77 COST 100
-        ENVIRONMENT "KVD_JUDGE=$<TARGET_FILE:kvd_judge>")
+        ENVIRONMENT "KVD_JUDGE=$<TARGET_FILE:kvd_judge>;KVD_INSPECT=$<TARGET_FILE:inspect>")
 endif()
 if(TARGET sqlited)
     set_property(TEST "e2e/sqlited" APPEND PROPERTY ENVIRONMENT "SQLITED=$<TARGET_FILE:sqlited>")

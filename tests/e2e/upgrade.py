@@ -1,13 +1,16 @@
 """The kvd of the first release and today's in one cluster: upgraded and downgraded one by one under
 judged load, with snapshots that cross in both directions."""
 
+import glob
 import os
+import pathlib
+import shutil
 import subprocess
 import threading
 import time
 
 from recorder import History, Mixed
-from support import KVD, Cluster, Error, run, tests_of, wait_until
+from support import KVD, Cluster, Error, info, run, tests_of, wait_until
 
 OLD = os.environ["KVD_OLD"]
 NEW_WORDS = ("--follower", "linearizable", "--disk-format", "1")
@@ -101,6 +104,76 @@ def test_old_leader_promises_nothing():
         old.kill()
         time.sleep(0.4)
         assert all(node.raft()["role"] == "follower" for node in cluster.alive())
+
+
+def overview(node):
+    with node.connect() as one:
+        one.send(b"GET /overview.json HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n")
+        one.closed_by_peer()
+        return one.data.decode()
+
+
+def files_of(folder):
+    return {path: path.read_bytes() for path in pathlib.Path(folder).rglob("*") if path.is_file()}
+
+
+def test_level():
+    """level 2 waits for the last old member; then the old program changes nothing and gets nothing"""
+    with cluster_of(KVD, KVD, OLD) as cluster:
+        leader, other, last = cluster.nodes
+        lead(cluster, leader)
+        cluster.write(20)
+        wait_until(lambda: "node 3 runs a program" in leader.ask("RAFT", "LEVEL", 2), what="the refusal")
+        assert (leader.raft()["level"], leader.raft()["level_waits_for"]) == (1, 3)
+        assert "Node 3 runs the first release" in overview(leader)
+        assert other.ask("RAFT", "LEVEL", 2).startswith("MOVED")
+        assert "levels 1 to 2" in leader.ask("RAFT", "LEVEL", 3)
+        last.stop()
+        begin(last, KVD)
+        wait_until(lambda: leader.ask("RAFT", "LEVEL", 2) == "OK", what="level 2")
+        cluster.caught_up(last)
+        assert last.ask("RAFT", "LEVEL") == 2
+        assert "never falls" in leader.ask("RAFT", "LEVEL", 1)
+        assert b"raftkit_level{" in leader.ask("RAFT", "METRICS")
+        for compacted in (False, True):  # the list as an entry; as the log's base, and in a snapshot
+            if compacted:
+                cluster.write(700, "filler", 200)
+                cluster.caught_up(last)
+                assert not isinstance(last.ask("SNAPSHOT"), Error)
+            last.kill()
+            before = files_of(last.data)
+            last.program = OLD
+            last.start(wait=False)
+            assert last.process.wait(20) == 3, last.log_text()
+            assert files_of(last.data) == before
+            begin(last, KVD)
+            assert last.ask("GET", "k19").startswith(b"v19")
+
+        # An old program that joins is a member without entries, and keeps its connection.
+        last.kill()
+        assert leader.ask("RAFT", "REMOVE", last.id) == "OK"
+        shutil.rmtree(last.data)
+        last.program = OLD
+        last.start("--join", info(leader, "cluster")["cluster_id"])
+        wait_until(lambda: leader.ask("RAFT", "ADD", last.id, "127.0.0.1:%d" % last.peer) == "OK")
+        wait_until(lambda: last.raft()["leader_id"] == leader.id, what="heartbeats")
+        time.sleep(0.5)
+        assert last.raft()["last_log_index"] == 0
+        assert leader.raft()["level_waits_for"] == last.id
+        assert "damaged" not in last.log_text()
+        last.stop()
+        begin(last, KVD)
+        cluster.caught_up(last)
+
+        # The way back.
+        exported, store = (os.path.join(cluster.folder, name) for name in ("export", "store"))
+        inspect = os.environ["KVD_INSPECT"]
+        subprocess.run([inspect, "export", leader.data, exported, "--level", "1"], check=True, capture_output=True)
+        subprocess.run([inspect, "import", exported, store], check=True, capture_output=True)
+    with Cluster(1, start=False) as back:
+        back.nodes[0].program = OLD
+        back.nodes[0].start("--begin-with", glob.glob(store + "/snap-*")[0])
+        assert back.leader().ask("GET", "k19").startswith(b"v19")
 
 
 if __name__ == "__main__":

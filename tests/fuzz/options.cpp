@@ -91,6 +91,7 @@ std::vector<std::pair<std::string, std::string>> said_by(const kvd::options& of)
         {"election-ms", ms(of.election_min) + "-" + ms(of.election_max)},
         {"disk-format", std::to_string(of.disk_format)},
         {"lease-reads", of.lease_reads ? "yes" : "no"},
+        {"priority", std::to_string(of.priority)},
         {"request-ms", ms(of.request)},
         {"max-client-memory", std::to_string(of.client_memory)},
         {"timeout", std::to_string(of.idle_seconds)},

@@ -154,6 +154,11 @@ struct divergence_found {
     u64 mine = 0, theirs = 0;  // digests
     node_id leader{};
 };
+namespace core {
+struct level_changed {  // committed: from now on these commands may be proposed
+    u32 level = 1, commands = 0;
+};
+}  // namespace core
 struct stopped {  // the last event
     error why{};  // ok: it was asked to
 };
@@ -182,7 +187,7 @@ using observed_events =
                snapshot_progress, snapshot_published, snapshot_failed, snapshot_shipped,
                snapshot_restored, snapshot_removed, compacted, rejected, peer_changed,
                phase_changed, recovery_progress, disk_measured, log_archived, damage_found,
-               divergence_found, stopped>;
+               divergence_found, stopped, core::level_changed>;
 
 // A hook with a misspelt name or a wrong parameter is silence: hence an observer must hear
 // something.

@@ -47,6 +47,21 @@ constexpr bool needs_time(const Machine& machine) noexcept {
         return timed_machine<Machine>;
     }
 }
+// The newest set of commands that its apply() knows; members agree on the least of theirs.
+template <class Machine>
+inline constexpr u32 commands_of = 0;
+template <class Machine>
+    requires std::is_same_v<decltype(&Machine::commands), const u32*> &&
+                 requires { typename std::integral_constant<u32, Machine::commands>; }
+inline constexpr u32 commands_of<Machine> = Machine::commands;
+template <class Machine>
+constexpr u32 commands_known_to(const Machine& machine) noexcept {
+    if constexpr (stands_for_another<Machine>) {
+        return machine.commands_known();
+    } else {
+        return commands_of<Machine>;
+    }
+}
 template <class Machine>
 constexpr bool can_digest(const Machine& machine) noexcept {
     if constexpr (stands_for_another<Machine>) {

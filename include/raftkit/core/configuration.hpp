@@ -3,10 +3,13 @@
 // addresses, so that membership never depends on an entry that was compacted (known bug 37).
 // Little-endian:
 //
-//   u16 version | u8 joint | u8 count | u32 zero | u64 index, then per member, sorted by id:
+//   level 1   u16 1 | u8 joint | u8 count | u32 zero | u64 index
+//   above     u16 2 | u8 joint | u8 count | u16 level | u16 traits | u64 index | u32 commands | u32 0
+//   then per member, sorted by id:
 //   u64 id | u64 incarnation | u8 role | u8 old_role | u16 address_bytes | address
 //
-// At most 32 members; decoding checks every bound and trusts nothing.
+// At most 32 members; decoding checks every bound and trusts nothing. A program refuses a list of
+// a level that it does not know, wherever it stands: that keeps it away from all else of that level.
 
 #include <raftkit/base/bytes.hpp>
 #include <raftkit/base/result.hpp>
@@ -17,6 +20,21 @@ RAFTKIT_NAMESPACE_BEGIN
 inline constexpr u16 configuration_version = 1;
 inline constexpr u32 configuration_header_bytes = 16;
 inline constexpr u32 configuration_member_bytes = 20;
+
+namespace core {
+inline constexpr u32 level_newest = 2;
+inline constexpr u16 levelled_configuration_version = 2;
+inline constexpr u32 levelled_header_bytes = configuration_header_bytes + 8;
+
+inline void copy_level(const configuration& from, configuration& to) noexcept {
+    to.level = from.level;
+    to.commands = from.commands;
+    to.traits = from.traits;
+}
+inline bool same_level(const configuration& a, const configuration& b) noexcept {
+    return a.level == b.level && a.commands == b.commands && a.traits == b.traits;
+}
+}  // namespace core
 
 u32 encoded_bytes(const configuration& of) noexcept;
 

@@ -2,6 +2,7 @@
 // Membership changes as an algebra: current -> joint -> next (Raft §6, joint consensus). Every
 // change takes this one path, whether it adds a learner or replaces every voter.
 
+#include <algorithm>
 #include <utility>
 
 #include <raftkit/base/few.hpp>
@@ -28,13 +29,18 @@ inline void sort_by_id(configuration& of) noexcept {
     RAFTKIT_ASSERT(!current.joint);
     const auto invalid = [](const char* why) { return error{errc::invalid_change, 0, why}; };
     next.joint = false;
+    // A list that was made by hand says nothing of the level.
+    next.level = std::max(next.level, current.level);
+    next.commands = std::max(next.commands, current.commands);
+    next.traits |= current.traits;
     if (next.members.size() <= peers_max) sort_by_id(next);  // else it is refused
     for (member& each : next.members) each.old_role = member_role::none;
     if (const error why = check_configuration(next)) return why;
 
     configuration joint;
     joint.joint = true;
-    bool changed = next.members.size() != current.members.size();
+    copy_level(next, joint);
+    bool changed = next.members.size() != current.members.size() || !same_level(next, current);
     for (member each : next.members) {
         const member* now = current.find(each.id);
         if (now == nullptr && each.role == member_role::voter) {
@@ -66,6 +72,7 @@ inline void sort_by_id(configuration& of) noexcept {
 inline configuration leave(const configuration& joint) noexcept {
     RAFTKIT_ASSERT(joint.joint);
     configuration next;
+    copy_level(joint, next);
     for (member each : joint.members) {
         if (each.role == member_role::none) continue;
         each.old_role = member_role::none;

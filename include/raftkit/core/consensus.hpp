@@ -15,6 +15,7 @@
 #include <raftkit/core/fence.hpp>
 #include <raftkit/core/in_place.hpp>
 #include <raftkit/core/log.hpp>
+#include <raftkit/core/peer_programs.hpp>
 #include <raftkit/core/progress.hpp>
 #include <raftkit/core/reads.hpp>
 #include <raftkit/core/recovered.hpp>
@@ -52,6 +53,15 @@ public:
     result<log_id> propose(entry_kind kind, buffer command, i64 unix_ns = 0) noexcept;
     // Forced: also if the voters that answer could not commit it.
     result<log_id> change_members(configuration next, bool forced = false) noexcept;
+    // The same members at the level of `wanted`, whose members are not looked at. The host vouches
+    // that all of them can follow.
+    result<log_id> raise_level(const configuration& wanted) noexcept;
+    // Lent for as long as this lives; again whenever it has changed. Above level 1 only those get
+    // entries and snapshots who are known to read them. Without it all do.
+    void programs_are(const peer_programs& known) noexcept {
+        programs_ = &known;
+        touch();
+    }
     result<void> read(request_id id, bool lease_allowed) noexcept;
     result<void> transfer_to(node_id target) noexcept;  // 0: the best follower
     result<void> hand_over(node_id target) noexcept;    // the same, of a leader that is not well
@@ -303,6 +313,8 @@ private:
     void fail_reads(leader_state& office) noexcept;
 
     // consensus/change.hpp
+    result<log_id> propose_members(configuration next, bool forced) noexcept;
+    bool can_read(const progress& peer) const noexcept;
     bool answers(const progress& peer) const noexcept;
     error stops_cluster(const configuration& joint) noexcept;
     void name_learners() noexcept;
@@ -349,6 +361,7 @@ private:
     run_builder builder_;
     log log_;
     configuration_history members_;
+    const peer_programs* programs_ = nullptr;
     stable_watermark stable_;
 
     index_t commit_, applied_, handed_;

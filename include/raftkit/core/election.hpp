@@ -3,6 +3,7 @@
 // rule here knows the log; consensus/elect.hpp puts them together.
 
 #include <array>
+#include <utility>
 
 #include <raftkit/base/prng.hpp>
 #include <raftkit/core/options.hpp>
@@ -20,8 +21,9 @@ public:
         const u64 low = static_cast<u64>(numbers.election_timeout_min.ns);
         const u64 high = static_cast<u64>(numbers.election_timeout_max.ns);
         timeout_ = nanoseconds(static_cast<i64>(random.between(low, high)));
-        if (now < hesitates_until_)
-            timeout_ = timeout_ + nanoseconds(numbers.election_timeout_max.ns >> passed_);
+        timeout_ = timeout_ + (now < hesitates_until_
+                                   ? nanoseconds(numbers.election_timeout_max.ns >> passed_)
+                                   : deference(numbers));
         deadline_ = now + timeout_;
         hurries_ = 0;
     }
@@ -35,7 +37,18 @@ public:
         hurries_ = again;
     }
     u32 hurries() const noexcept { return hurries_; }
-    void calm() noexcept { hurries_ = 0; }
+    // A leader was found.
+    void calm(instant now, const options& numbers, prng& random) noexcept {
+        hurries_ = 0;
+        if (std::exchange(leaderless_, 0) != 0 && numbers.priority != 100)
+            restart(now, numbers, random);
+    }
+    // To those of a higher priority. It only lengthens timeouts, so it breaks no promise; and it ends,
+    // for they may be gone.
+    duration deference(const options& numbers) const noexcept {
+        if (leaderless_ >= 3) return {};
+        return {numbers.election_timeout_max.ns / 100 * (100 - numbers.priority) >> leaderless_};
+    }
     // For a minute others are to lead, if they can: timeouts are longer by the longest one, by half
     // as much after each that passes, and no longer after the third. Longer ones break no promise.
     void hesitate(instant now) noexcept {
@@ -44,6 +57,7 @@ public:
     }
     void passed() noexcept {
         if (++passed_ == 3) hesitates_until_ = {};
+        leaderless_ += leaderless_ < 3;
     }
     // A machine that was suspended must not campaign before it could hear its leader again.
     bool overslept(instant now, const options& numbers) const noexcept {
@@ -56,6 +70,7 @@ private:
     instant hesitates_until_{};
     u32 passed_ = 0;  // timeouts since it hesitates
     u32 hurries_ = 0;
+    u32 leaderless_ = 0;  // timeouts since it heard a leader, up to 3
 };
 
 // Who answered what in one round. A voter's first answer counts; duplicates do not (scenario A13).

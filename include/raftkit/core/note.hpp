@@ -21,8 +21,15 @@ struct about {
     u32 commands_max = 0, commands_min = 0;
     u64 process = 0;              // drawn at each start
     bool takes_no_lease = false;  // for as long as that process runs
+    u8 priority = 100;            // to lead
     friend bool operator==(const about&, const about&) = default;
 };
+
+// Whether that program can store and execute all that may follow this list.
+inline bool can_follow(const about& program, const configuration& members) noexcept {
+    return members.level <= program.level_max && members.commands <= program.commands_max &&
+           (members.traits & ~u32{program.traits}) == 0;
+}
 
 // Up to where must a member have applied, to see all that ended before it asked?
 struct read_ask {

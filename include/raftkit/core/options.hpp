@@ -34,6 +34,7 @@ struct options {
     u32 apply_batch_entries_max = 1024;
     u64 apply_bytes_max = 16u << 20;
     u64 promotion_lag_max = 1000;
+    u32 priority = 100;  // to lead, up to 100. Votes never look at it
 
     // `where` names the first row that is out of its range.
     result<void> validate() const noexcept;
@@ -73,6 +74,7 @@ inline result<void> options::validate() const noexcept {
         return invalid("tail_bytes_max: at least inflight_bytes_max and one block");
     if (apply_batch_entries_max < 1) return invalid("apply_batch_entries_max: at least 1");
     if (apply_bytes_max < 1) return invalid("apply_bytes_max: at least 1");
+    if (priority > 100) return invalid("priority: 0 to 100");
     return {};
 }
 

@@ -11,7 +11,7 @@ RAFTKIT_NAMESPACE_BEGIN
 inline constexpr u16 snapshot_meta_version = 1;
 inline constexpr u32 snapshot_meta_header_bytes = 64;
 inline constexpr u32 snapshot_meta_bytes_max =
-    snapshot_meta_header_bytes + configuration_header_bytes +
+    snapshot_meta_header_bytes + core::levelled_header_bytes +
     peers_max * (configuration_member_bytes + address_bytes_max);
 
 // Appends to `into`.

@@ -66,6 +66,10 @@ struct configuration {  // at most 32 members: checked when decoded, never assum
     index_t index;      // of its entry; 0: the bootstrap configuration
     bool joint = false;
     std::vector<member> members;  // sorted by id
+    // What the programs of all members can store and execute. Only a leader raises them.
+    u32 level = 1;     // of raftkit's own formats; 1: the first release reads everything
+    u32 commands = 0;  // of the state machine: its `commands`
+    u32 traits = 0;    // bits; none has a meaning yet
 
     const member* find(node_id id) const noexcept {
         for (const member& each : members) {

@@ -121,6 +121,7 @@ struct host {
             case operation::kind::snapshot:
                 here.snapshot_now(static_cast<snapshot_ticket&>(request));
                 break;
+            case operation::kind::raise_level: here.raise_level(request); break;
             case operation::kind::serving: here.when_serving(request); break;
             default: here.run(request); break;
         }

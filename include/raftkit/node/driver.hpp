@@ -16,10 +16,11 @@
 
 #include <raftkit/base/owned.hpp>
 #include <raftkit/node/background.hpp>
+#include <raftkit/node/level_keeper.hpp>
 #include <raftkit/node/other_members.hpp>
 #include <raftkit/node/parts.hpp>
-#include <raftkit/node/peer_programs.hpp>
 #include <raftkit/node/pending.hpp>
+#include <raftkit/node/preferred_leader.hpp>
 #include <raftkit/node/read_questions.hpp>
 #include <raftkit/node/requests.hpp>
 #include <raftkit/node/sleep_watch.hpp>
@@ -172,6 +173,7 @@ private:
     bool admits(const operation& proposal, u64 bytes) const noexcept;
     error judge_proposal(const operation& proposal, u64 bytes) noexcept;
     void not_appended(operation& request, error why) noexcept;
+    void raise_level(operation& request) noexcept;
     void propose_large(proposal& request) noexcept;
     void end_requests(errc why) noexcept;
     i64 stamp() const noexcept;
@@ -179,6 +181,8 @@ private:
 
     // notes
     void introduce_program() noexcept;
+    void announce_priority() noexcept;
+    void programs_changed() noexcept;
     u8 speaks(node_id peer) const noexcept;
     void send_note(node_id to, const core::note& body) noexcept;
     void receive(const core::note_envelope& mail) noexcept;
@@ -263,7 +267,10 @@ private:
     pending pending_;
     requests requests_;
     core::about program_;  // our own
-    detail::peer_programs programs_;
+    core::peer_programs programs_;
+    instant unwell_until_{};  // it has given the lead away, and asks for none
+    detail::level_keeper<Parts> level_{parts_, program_, programs_};
+    detail::preferred_leader<Parts> preferred_leader_{parts_, programs_};
     detail::read_questions questions_;
     node_id denied_by_;  // who answered the last question with `not_leader`
     node_id unheard_;    // a leader that has not said what it speaks

@@ -77,6 +77,9 @@ public:
     // As read(), on followers and learners too: they ask their leader how far they have to apply.
     void read_anywhere(any_member::read& asked) noexcept;
     void change_members(membership_change& asked) noexcept;
+    // Leader only: the cluster agrees now on the level and commands that all its programs know. After
+    // it programs that know less can't come back.
+    void raise_level(operation& asked) noexcept;
     void transfer(leadership_transfer& asked) noexcept;
     void snapshot_now(snapshot_ticket& asked) noexcept
         requires keeping_store<SnapshotStore>;
@@ -186,6 +189,11 @@ void RAFTKIT_NODE::read_anywhere(any_member::read& asked) noexcept {
 RAFTKIT_NODE_MEMBER
 void RAFTKIT_NODE::change_members(membership_change& asked) noexcept {
     submit(asked, operation::kind::change);
+}
+
+RAFTKIT_NODE_MEMBER
+void RAFTKIT_NODE::raise_level(operation& asked) noexcept {
+    submit(asked, operation::kind::raise_level);
 }
 
 RAFTKIT_NODE_MEMBER

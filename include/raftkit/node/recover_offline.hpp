@@ -266,6 +266,7 @@ error offline_salvage<Files>::choose_members() {
         next.members = {{self, member_role::voter, member_role::none, 0,
                          known != nullptr ? known->address : std::string()}};
     }
+    core::copy_level(found.members_were, next);  // the log keeps its entries
     if (const error why = check_configuration(next)) return why;
     for (const member& each : next.members) {
         // Who has nothing can't vote for a log that it never saw: it learns first.

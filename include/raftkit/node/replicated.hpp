@@ -84,6 +84,7 @@ public:
     // refused (`invalid_change`) if the members changed meanwhile, or if those of the new list that
     // answer are no majority, unless it is forced. node/README.md, "Adding a node".
     result<void> change_members(configuration next, duration patience, bool force = false);
+    result<void> raise_level(any_duration patience);       // node/upgrading.md
     result<void> transfer(node_id to, duration patience);  // {}: to the follower that knows most
     result<snapshot_id> snapshot(duration patience);       // of this node, durable when it returns
     // `next`: those of open_options::node, with some numbers changed. Refused if one of them can't

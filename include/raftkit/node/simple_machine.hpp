@@ -257,6 +257,7 @@ public:
     using image = detail::simple_image;
     using restore_writer = detail::simple_restore_writer;
     static constexpr bool needs_time = !detail::applies_text<Machine>;
+    static constexpr u32 commands = detail::commands_of<Machine>;
 
     simple_adapter() = default;
     explicit simple_adapter(Machine machine) : machine_(std::move(machine)) {}

@@ -24,7 +24,8 @@ struct operation {
         open_snapshot,
         wait_applied,
         serving,
-        read_anywhere
+        read_anywhere,
+        raise_level
     };
 
     finish_fn finish = nullptr;

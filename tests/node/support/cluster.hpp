@@ -48,6 +48,7 @@ struct witness {
     bool speaks_1 = false;      // as the first release
     bool keeps_notes = false;   // they are listed, and never leave
     core::about program;
+    std::vector<core::level_changed> levels;
     std::vector<core::note_envelope> notes;
     std::vector<std::pair<node_id, u64>> ended;  // processes, for its next turn
 };
@@ -80,6 +81,7 @@ struct listener {
     void on(const compacted& what) noexcept { to->compacted_to = what.first; }
     void on(const damage_found&) noexcept { ++to->damaged; }
     void on(const divergence_found& what) noexcept { to->diverged.push_back(what); }
+    void on(const core::level_changed& what) noexcept { to->levels.push_back(what); }
     void on(const stopped& what) noexcept {
         to->stop_cause = what.why;
         to->was_stopped = true;

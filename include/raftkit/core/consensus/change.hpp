@@ -13,6 +13,28 @@ namespace core {
 template <class Unused>
 inline result<log_id> basic_consensus<Unused>::change_members(configuration next,
                                                               bool forced) noexcept {
+    copy_level(members_.latest(), next);
+    return propose_members(std::move(next), forced);
+}
+
+template <class Unused>
+inline result<log_id> basic_consensus<Unused>::raise_level(const configuration& wanted) noexcept {
+    configuration next = members_.latest();
+    copy_level(wanted, next);
+    return propose_members(std::move(next), false);
+}
+
+// The first release would hang up on a list of a higher level, again and again.
+template <class Unused>
+inline bool basic_consensus<Unused>::can_read(const progress& peer) const noexcept {
+    if (programs_ == nullptr || members_.latest().level == 1) return true;
+    const about* program = programs_->running_at(peer.id);
+    return program != nullptr && can_follow(*program, members_.latest());
+}
+
+template <class Unused>
+inline result<log_id> basic_consensus<Unused>::propose_members(configuration next,
+                                                               bool forced) noexcept {
     if (result<void> may = may_propose(0); !may) return may.why();
     const configuration& now = members_.latest();
     const leader_state& office = *leading();
@@ -77,7 +99,7 @@ inline result<log_id> basic_consensus<Unused>::change_members(configuration next
 template <class Unused>
 inline bool basic_consensus<Unused>::answers(const progress& peer) const noexcept {
     return peer.reachable && peer.heard_at + options_.election_timeout_min > now_ &&
-           !peer.is_snapshotting() && !peer.lacks();
+           !peer.is_snapshotting() && !peer.lacks() && can_read(peer);
 }
 
 // A change is in force as soon as it is in the log. Were the voters that answer no majority of the
@@ -158,8 +180,7 @@ inline void basic_consensus<Unused>::append_membership(configuration next) noexc
     next.index = log_.last_index().next();
     std::vector<std::byte> body;
     encode(next, body);
-    run_view made =
-        builder_.append({next.index, hard_.term}, entry_kind::membership, body, 0);
+    run_view made = builder_.append({next.index, hard_.term}, entry_kind::membership, body, 0);
     if (made.empty()) return;
     append_own(entry_kind::membership, made);
     members_.append(std::move(next));

@@ -60,7 +60,7 @@ inline void basic_consensus<Unused>::peer_crashed(node_id peer) noexcept {
     if (!running() || !started_ || leads() || !peer || leader() != peer) return;
     heard_ = false;
     become_follower(hard_.term, {});
-    timer_.hurry(now_, turn_to_campaign(peer), 2);
+    timer_.hurry(now_, turn_to_campaign(peer) + timer_.deference(options_), 2);
 }
 
 // All hear of a crash at the same moment: each voter has its own part of a heartbeat, so that their
@@ -249,6 +249,7 @@ inline void basic_consensus<Unused>::become_leader() noexcept {
     RAFTKIT_ASSERT(hard_.voted_for == who_.self);
     RAFTKIT_ASSERT(!fence_.up());
     ++leaderships_;
+    timer_.calm(now_, options_, random_);
     leader_state& office = role_.template emplace<leader_state>();
     office.elected_at = now_;
     office.heartbeat_at = now_ + options_.heartbeat_interval;

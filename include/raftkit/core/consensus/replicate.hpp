@@ -150,6 +150,10 @@ template <class Unused>
 template <class Unused>
 inline void basic_consensus<Unused>::flush_peer(leader_state& office, progress& each,
                                                 bool now) noexcept {
+    if (!can_read(each)) [[unlikely]] {
+        if (now || office.heartbeat_due) send_heartbeat(office, each);
+        return;
+    }
     bool sent = false;
     const index_t base = log_.base().index;
     // The log no longer reaches the peer. Even with a full window: if what is in flight was lost,
@@ -259,7 +263,7 @@ inline void basic_consensus<Unused>::loaded(request_id id, error status,
         if (status.code == errc::compacted && has_state_to_ship() && !each.is_snapshotting())
             each.become_snapshotting();
         each.load_paused = bool(status);  // asked again at the next heartbeat
-        if (status) return;
+        if (status || !can_read(each)) return;
         if (each.next() <= log_.base().index)
             return;  // compacted while it was read: the log can't say what precedes
         for (const run& loaded : entries) {

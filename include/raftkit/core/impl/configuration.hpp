@@ -6,7 +6,7 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 RAFTKIT_INLINE u32 encoded_bytes(const configuration& of) noexcept {
-    u32 bytes = configuration_header_bytes;
+    u32 bytes = of.level > 1 ? core::levelled_header_bytes : configuration_header_bytes;
     for (const member& each : of.members) {
         bytes += configuration_member_bytes + static_cast<u32>(each.address.size());
     }
@@ -18,11 +18,13 @@ RAFTKIT_INLINE void encode(const configuration& of, std::vector<std::byte>& into
     const std::size_t start = into.size();
     into.resize(start + encoded_bytes(of));
     byte_writer out(mutable_byte_span(into).subspan(start));
-    out.put_u16(configuration_version);
+    const bool levelled = of.level > 1;
+    out.put_u16(levelled ? core::levelled_configuration_version : configuration_version);
     out.put_u8(of.joint ? 1 : 0);
     out.put_u8(static_cast<u8>(of.members.size()));
-    out.put_u32(0);
+    out.put_u32(levelled ? of.level | of.traits << 16 : 0);
     out.put(of.index);
+    if (levelled) out.put_u64(of.commands);
     for (const member& each : of.members) {
         RAFTKIT_ASSERT(each.address.size() <= address_bytes_max);
         out.put(each.id);
@@ -37,6 +39,10 @@ RAFTKIT_INLINE void encode(const configuration& of, std::vector<std::byte>& into
 RAFTKIT_INLINE error check_configuration(const configuration& of) noexcept {
     const auto invalid = [](const char* why) { return error{errc::invalid_change, 0, why}; };
     if (of.members.size() > peers_max) return invalid("configuration: more than 32 members");
+    if (of.level == 0 || of.level > core::level_newest || of.traits > 0xffff)
+        return invalid("configuration: no such level");
+    if (of.level == 1 && (of.commands != 0 || of.traits != 0))
+        return invalid("configuration: commands need level 2");
     bool incoming = false, outgoing = false;
     node_id before;
     for (const member& each : of.members) {
@@ -63,15 +69,26 @@ RAFTKIT_INLINE error check_configuration(const configuration& of) noexcept {
 RAFTKIT_INLINE result<configuration> decode_configuration(byte_span bytes) noexcept {
     const error damaged{errc::corrupt, 0, "core/configuration.decode"};
     byte_reader in(bytes);
-    if (in.take_u16() != configuration_version) {
+    const u16 version = in.take_u16();
+    const bool levelled = version == core::levelled_configuration_version;
+    if (version != configuration_version && !levelled) {
         return in.ok() ? error{errc::incompatible, 0, "core/configuration.decode: version"}
                        : damaged;
     }
     configuration made;
     const u8 joint = in.take_u8();
     const u8 count = in.take_u8();
-    const u32 zero = in.take_u32();
+    u32 zero = in.take_u32();
     in.take(made.index);
+    if (levelled) {
+        made.level = zero & 0xffff;
+        made.traits = zero >> 16;
+        if (in.ok() && made.level > core::level_newest)
+            return error{errc::incompatible, 0, "core/configuration.decode: level", made.level};
+        made.commands = in.take_u32();
+        zero = in.take_u32();
+        if (made.level < 2 || count == 0) return damaged;
+    }
     if (!in.ok() || joint > 1 || count > peers_max || zero != 0) return damaged;
     made.joint = joint == 1;
     made.members.reserve(count);

@@ -89,6 +89,7 @@ struct machine_calls {
     log_id (*durable_index)(const void*) noexcept;
     void (*on_membership)(void*, log_id, const configuration&);
     bool needs_time = false;
+    u32 commands = 0;
 };
 
 // The machine itself stays where it is.
@@ -116,6 +117,7 @@ public:
     bool restores_in_place() const noexcept { return calls_->in_place; }
     bool keeps_no_state() const noexcept { return calls_->no_state; }
     bool needs_time() const noexcept { return calls_->needs_time; }
+    u32 commands_known() const noexcept { return calls_->commands; }
     bool cuts_log() const noexcept { return calls_->cuts_log; }
     u32 schema_written() const noexcept { return calls_->schema; }
     bool reads_schema(u32 schema) const noexcept { return calls_->reads_schema(schema); }
@@ -201,6 +203,7 @@ struct machine_table {
                             nullptr,
                             nullptr};
         calls.needs_time = timed_machine<Machine>;
+        calls.commands = commands_of<Machine>;
         if constexpr (versioned_machine<Machine>) calls.schema = Machine::schema;
         if constexpr (digesting_machine<Machine>)
             calls.digest = [](const void* self) noexcept { return of(self).digest(); };

@@ -93,6 +93,7 @@ template <class Parts>
 void driver<Parts>::begin_anew() {
     core::recovered& seen = *recovered_;
     const bool listed = begins_behind_import_ || parts_.options.bootstrap.has_value();
+    if (listed) level_.founds_cluster();
     persist_batch book, list;
     book.peers = &seen.peers;
     list.reset = &seen.base;

@@ -14,12 +14,32 @@ void driver<Parts>::introduce_program() noexcept {
     const u64 seed = parts_.options.seed;
     prng draws(seed != 0 ? seed ^ static_cast<u64>(parts_.now.ns) : os_random());
     questions_.number_from(draws.next());
+    program_.level_max = core::level_newest;
+    program_.commands_max = is_witness() ? ~u32{0} : detail::commands_known_to(parts_.machine);
+    program_.traits = is_witness() ? 0xffff : 0;
     if constexpr (has_notes) {
+        program_.priority = is_witness() ? 0 : static_cast<u8>(parts_.options.priority);
         program_.speaks_max = core::wire_newest;
         program_.process = draws.next() | 1;
         program_.takes_no_lease = !parts_.options.lease_reads;
         parts_.transport.announce(program_);
     }
+}
+
+// A witness leads only to pass its entries on.
+template <class Parts>
+void driver<Parts>::announce_priority() noexcept {
+    if constexpr (has_notes) {
+        const bool willing = !is_witness() && parts_.now >= unwell_until_;
+        const auto priority = static_cast<u8>(willing ? parts_.options.priority : 0);
+        if (std::exchange(program_.priority, priority) != priority)
+            parts_.transport.announce(program_);
+    }
+}
+
+template <class Parts>
+void driver<Parts>::programs_changed() noexcept {
+    if (has_notes && parts_.core) parts_.core->programs_are(programs_);
 }
 
 template <class Parts>
@@ -43,7 +63,9 @@ void driver<Parts>::receive(const core::note_envelope& mail) noexcept {
     const bool same =
         known == 0 || mail.incarnation == 0 || same_directory(known, mail.incarnation);
     if (const auto* program = std::get_if<core::about>(&mail.body)) {
-        programs_.heard(mail.peer, *program, parts_.core ? &parts_.core->members() : nullptr);
+        programs_.heard(mail.peer, *program, parts_.now,
+                        parts_.core ? &parts_.core->members() : nullptr);
+        programs_changed();
         return questions_.lost_on_way_to(mail.peer);
     }
     if (const auto* answer = std::get_if<core::read_tell>(&mail.body))
@@ -56,9 +78,9 @@ void driver<Parts>::receive(const core::note_envelope& mail) noexcept {
 // A leader with a lease may live, and serve reads, behind a firewall that rejects.
 template <class Parts>
 void driver<Parts>::process_ended(node_id peer, u64 process) noexcept {
-    const core::about* program = programs_.of(peer);
-    if (!parts_.core || program == nullptr || program->process != process) return;
-    if (program->takes_no_lease) parts_.core->peer_crashed(peer);
+    const core::peer_programs::entry* last = programs_.find(peer);
+    if (!parts_.core || last == nullptr || last->program.process != process) return;
+    if (last->program.takes_no_lease) parts_.core->peer_crashed(peer);
 }
 
 RAFTKIT_NAMESPACE_END

@@ -25,6 +25,12 @@ result<void> driver<Parts>::open() {
     begin_behind_import(found);
     result<core::recovered> plan = startup_.plan(found);
     if (!plan) return plan.why();
+    introduce_program();
+    if (const error why =
+            level_.refuses(plan->members.empty() ? plan->base.members : plan->members.back()))
+        return why;
+    if (const error why = plan->snapshot ? level_.refuses(plan->snapshot->members) : error{})
+        return why;
     restore_first_ = detail::restored_first(*plan);
     recovered_ = std::move(*plan);
 
@@ -33,7 +39,6 @@ result<void> driver<Parts>::open() {
     background_.archive.open();
     listing_ = std::move(found.listing);  // handed on at the first poll, which says what time it is
     parts_.announce_frames();
-    introduce_program();
     if (result<void> opened = parts_.transport.open(parts_.self, parts_.port()); !opened)
         return opened.why();
     transport_open_ = true;
@@ -94,6 +99,7 @@ void driver<Parts>::start_core() noexcept {
     const u64 seed = parts_.options.seed != 0 ? parts_.options.seed : os_random();
     parts_.core.emplace(parts_.self, parts_.options.for_core(), std::move(*recovered_), seed);
     recovered_.reset();
+    programs_changed();
     if (parts_.clocks.monotonic != nullptr) parts_.now = parts_.clocks.monotonic();
     const core::status& now = parts_.core->status();
     serve_at_ = now.commit;

@@ -50,6 +50,8 @@ instant driver<Parts>::poll(instant now) noexcept {
             background_.advance(*this);
             make_way();
             unwell_leader_.advance([this](u64 bytes) { return has_room_for(bytes); });
+            level_.advance();
+            preferred_leader_.advance();
             again_ |= parts_.core->has_effects();
         }
         // What finished may have submitted more, what ran inline has posted its end.
@@ -75,6 +77,7 @@ instant driver<Parts>::poll(instant now) noexcept {
         if (storage_tick_at_ <= parts_.now) flush_disk();  // it may have failed between turns
     }
     if (parts_.closing) advance_close();
+    if (transport_open_) announce_priority();
     report_commit();
     if (parts_.now - published_at_ >= publish_every) publish();
     return deadline();
@@ -141,6 +144,7 @@ void driver<Parts>::handle(event& what) noexcept {
 template <class Parts>
 void driver<Parts>::on(peer_state& seen) noexcept {
     if (seen.reachable && seen.peer == others_.peer) others_ = {};
+    if (!seen.reachable) programs_.disconnected(seen.peer);
     parts_.notify(peer_changed{seen.peer, seen.reachable});
     if (parts_.core) parts_.core->peer_changed(seen.peer, seen.reachable);
     if (snapshots_)
@@ -222,6 +226,10 @@ bool driver<Parts>::carry_out() noexcept {
     taken_bytes_ = room_known_ = 0;  // it is in this batch, or was refused
     if (!parts_.core->has_effects()) return false;
     effects& what = parts_.core->take_effects();
+    if ((what.has & effects::rarely) && what.rare.members) {
+        // Nothing after that list may be stored, let alone executed.
+        if (const error why = level_.refuses(parts_.core->members())) return fail(why), true;
+    }
     do_wire(what);
     flush_wire();
     do_machine(what);
@@ -295,7 +303,9 @@ void driver<Parts>::do_rest(effects& what) noexcept {
         pending_.end_all(errc::not_leader, "node: leadership lost", parts_.ender());
     }
     end_unreported();
-    parts_.notify(role_changed{now.role, now.term, now.leader, unwell_leader_.role_changed(now)});
+    const error unwell = unwell_leader_.role_changed(now);
+    if (unwell) unwell_until_ = parts_.now + minutes(1);
+    parts_.notify(role_changed{now.role, now.term, now.leader, unwell});
     publish();
 }
 

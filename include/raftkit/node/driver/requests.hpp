@@ -55,8 +55,9 @@ error driver<Parts>::refuses(const operation& request, u64 bytes) const noexcept
     const bool waits =
         request.what == operation::kind::serving || request.what == operation::kind::wait_applied;
     if (!parts_.core && !waits) return {errc::not_started, 0, "node: recovering"};
-    const bool appends =
-        request.what == operation::kind::propose || request.what == operation::kind::change;
+    const bool appends = request.what == operation::kind::propose ||
+                         request.what == operation::kind::change ||
+                         request.what == operation::kind::raise_level;
     const bool reads = request.what == operation::kind::read ||
                        request.what == operation::kind::read_stale ||
                        request.what == operation::kind::read_anywhere;
@@ -140,6 +141,7 @@ void driver<Parts>::begin(operation& request) noexcept {
             const membership_change& change = static_cast<membership_change&>(request);
             return appended(request, parts_.core->change_members(change.next, change.force));
         }
+        case operation::kind::raise_level: return raise_level(request);
         case operation::kind::transfer: {
             // The core may have ended the last one in this very turn: its request is told first.
             if (requests_.transfers())
@@ -177,6 +179,14 @@ template <class Parts>
 [[gnu::noinline]] void driver<Parts>::not_appended(operation& request, error why) noexcept {
     if (why.code == errc::not_leader && why.detail == 0) why.detail = leader().value;
     parts_.end(request, why);
+}
+
+template <class Parts>
+void driver<Parts>::raise_level(operation& request) noexcept {
+    const result<log_id> where = level_.raise_now();
+    if (where && !where->index) return parts_.end(request, {});
+    request.what = operation::kind::change;  // as which it ends
+    appended(request, where);
 }
 
 template <class Parts>

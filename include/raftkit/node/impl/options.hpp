@@ -35,6 +35,7 @@ RAFTKIT_INLINE result<void> node_options::validate() const noexcept {
         if (const error why = check_configuration(*bootstrap)) return invalid(why.where);
         if (bootstrap->joint || bootstrap->index)
             return invalid("bootstrap: must not be joint or have an index");
+        if (bootstrap->level != 1) return invalid("bootstrap: a cluster begins at level 1");
         if (bootstrap->find(who.self) == nullptr)
             return invalid("bootstrap: does not name who.self");
     }
@@ -52,6 +53,7 @@ RAFTKIT_INLINE result<void> node_options::validate() const noexcept {
     if (progress_interval < milliseconds(10)) return invalid("progress_interval: at least 10 ms");
     if (digest_interval.ns != 0 && digest_interval < milliseconds(10))
         return invalid("digest_interval: at least 10 ms, or 0");
+    if (level_after.ns < 0) return invalid("level_after: not negative");
     return {};
 }
 

@@ -153,6 +153,12 @@ RAFTKIT_INLINE result<void> node_handle::change_members(configuration next, dura
     return explain_first_start(wait_for(asked, operation::kind::change), status());
 }
 
+RAFTKIT_INLINE result<void> node_handle::raise_level(any_duration patience) {
+    waited<operation> asked;
+    asked.deadline = monotonic_now() + patience;
+    return explain_first_start(wait_for(asked, operation::kind::raise_level), status());
+}
+
 RAFTKIT_INLINE result<void> node_handle::transfer(node_id to, duration patience) {
     waited<leadership_transfer> asked;
     asked.deadline = monotonic_now() + patience;

@@ -147,6 +147,10 @@ RAFTKIT_INLINE void log_lines::on(const divergence_found& now) noexcept {
         log_text::n(now.at.value), log_text::n(now.mine), log_text::n(now.leader.value),
         log_text::n(now.theirs));
 }
+RAFTKIT_INLINE void log_lines::on(const core::level_changed& now) noexcept {
+    say(level::all, 0, "level=%u commands=%u: programs that know less can't be members any more",
+        now.level, now.commands);
+}
 RAFTKIT_INLINE void log_lines::on(const stopped& now) noexcept {
     if (now.why) {
         say(level::problems, 0, "stopped why=%s: %s", name_of(now.why.code),

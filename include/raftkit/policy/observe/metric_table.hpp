@@ -55,6 +55,12 @@ inline void write_kinds(const std::array<tally, Count>& counts, std::string_view
 
 inline constexpr metric metrics[] = {
     // What the node is, by its status.
+    {"level", "Level of the formats that the cluster has agreed on.", gauge, unit::number,
+     RAFTKIT_SAMPLES(out.add(of.now.level))},
+    {"level_waits_for_members", "Of a leader: members that are away or run an older program.",
+     gauge, unit::number, RAFTKIT_SAMPLES(out.add(of.now.level_waits_for_count))},
+    {"spare_voters", "Of a leader: how many more voters may fail.", gauge, unit::number,
+     RAFTKIT_SAMPLES(out.add(of.now.spare_voters))},
     {"term", "Current term.", gauge, unit::number, RAFTKIT_SAMPLES(out.add(of.now.term.value))},
     {"role", "0 follower, 1 pre-candidate, 2 candidate, 3 leader.", gauge, unit::number,
      RAFTKIT_SAMPLES(out.add(static_cast<u64>(of.now.role)))},

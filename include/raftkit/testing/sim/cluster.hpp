@@ -87,6 +87,7 @@ private:
     sim_seat* somebody(prng& dice);
     void write(sim_seat& at, prng& dice);
     void read(prng& dice);
+    void raise_level();
     void note_answered();
     index_t answered_by(instant then) const;
     void ended(asked_write& mine, error why, byte_span reply);
@@ -164,6 +165,7 @@ private:
     std::vector<std::unique_ptr<asked<membership_change>>> changes_;
     std::vector<std::unique_ptr<asked<leadership_transfer>>> transfers_;
     std::vector<std::unique_ptr<asked<snapshot_ticket>>> tickets_;
+    std::vector<std::unique_ptr<asked<operation>>> raises_;
     std::vector<std::unique_ptr<sim_seat>> seats_;
     std::vector<replacement> replacing_;
     std::optional<fault::interrupt> interrupt_;          // of the next snapshot that is sent
@@ -194,6 +196,8 @@ inline seat_plan cluster::draw_seat(u64 id) const {
     options.snapshot_staging_ttl = world_.plan.staging_ttl;
     options.snapshot_chain_max = world_.plan.chain_max;
     options.digest_interval = world_.plan.digest_every;
+    if (world_.plan.priorities)
+        options.priority = static_cast<u32>(prng(world_.plan.seed * 733 + id).below(101));
     made.numbers.snapshot_every = world_.plan.snapshot_every;
     made.numbers.trailing = world_.plan.trailing;
     made.numbers.persist_batches_max = one_of(dice, {1U, 4U});
@@ -302,6 +306,14 @@ void cluster::ask(void (sim_node::*how)(Request&) noexcept, sim_seat& at, Prepar
         tickets_.push_back(std::move(mine));
 }
 
+inline void cluster::raise_level() {
+    sim_seat* at = seat_of({0, true});
+    if (at == nullptr || at->speaks_1()) return;
+    raises_.push_back(request<asked<operation>>(*at));
+    at->node().raise_level(*raises_.back());
+    at->nudge();
+}
+
 inline void cluster::clients() {
     client(0, world_.plan.write_every, [this](prng& dice) {
         sim_seat* at = somebody(dice);
@@ -311,6 +323,7 @@ inline void cluster::clients() {
         }
     });
     client(1, world_.plan.read_every, [this](prng& dice) { read(dice); });
+    client(u64{1} << 32, world_.plan.raise_every, [this](prng&) { raise_level(); });
 }
 
 }  // namespace testing

@@ -57,6 +57,8 @@
     X(sim_read_at_follower)                                                      \
     X(sim_read_within_bound) /* without a message */                             \
     X(sim_read_needs_wire_2) /* its leader is of the first release */            \
+    X(sim_level_raised)                                                          \
+    X(sim_old_program_refuses) /* a directory of level 2 */                      \
     X(sim_dial_refused)
 
 RAFTKIT_NAMESPACE_BEGIN

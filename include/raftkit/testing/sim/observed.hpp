@@ -43,8 +43,24 @@ struct sim_witness {
     flat_map<node_id, core::about> programs;  // of its peers, as it was told
     std::vector<core::note_envelope> notes_arrived, notes_leaving;
     std::vector<node_id> refused_by;
+    bool* stored_level_2 = nullptr;  // in any life
 };
 using witness_handle = std::shared_ptr<sim_witness>;
+
+inline bool names_level_2(const run_view& entries) {
+    for (const entry_view each : entries) {
+        if (each.kind == entry_kind::membership && decode_configuration(each.body)->level > 1)
+            return true;
+    }
+    return false;
+}
+// The first release refuses it.
+inline bool names_level_2(const envelope& mail) {
+    if (const auto* request = std::get_if<append_request>(&mail.body))
+        return names_level_2(request->entries);
+    const auto* offer = std::get_if<snapshot_offer>(&mail.body);
+    return offer != nullptr && decode_snapshot_meta(offer->meta.bytes())->members.level > 1;
+}
 
 // I-10: the checker knows what was published; whether the log may go because of it, the disk knows.
 inline bool carried_durably(const sim_disk& disk, const std::vector<snapshot_meta>& published,
@@ -120,6 +136,7 @@ private:
         for (const run_view& each : batch.append) {
             if (each.first <= last_) RAFTKIT_MARK(sim_truncated);
             last_ = each.last();
+            if (by_->in->plan.old_members && names_level_2(each)) *by_->stored_level_2 = true;
         }
     }
     persisted told(const persisted& done) noexcept {
@@ -196,6 +213,7 @@ public:
         return report;
     }
     result<writer> create(const snapshot_manifest& asked) {
+        if (asked.meta.members.level > 1) *by_->stored_level_2 = true;
         result<store::writer> made = inner_.create(asked);
         if (!made) return made.why();
         return writer(by_, std::move(*made), !asked.sections.empty());
@@ -258,7 +276,12 @@ public:
                             {by_.get(), &take, who.incarnation, program_, &take_note, &refused});
         return {};
     }
-    void send(const envelope& mail) noexcept { put(mail); }
+    void send(const envelope& mail) noexcept {
+        const core::about* theirs = by_->programs.find(mail.peer);
+        if (theirs != nullptr && theirs->level_max < 2 && names_level_2(mail))
+            by_->in->fail(by_->id, "I-16 a list of level 2 for a member that can't read it");
+        put(mail);
+    }
     void send(const bulk_envelope& mail) noexcept { put(mail); }
     void announce(const core::about& self) noexcept {
         if (by_->speaks_1) return;
@@ -320,6 +343,7 @@ private:
             by->in->say(by->id,
                         "<- " + words(mail.letter()->peer) + " " + words(mail.letter()->body));
         }
+        if (by->speaks_1 && mail.letter() != nullptr && names_level_2(*mail.letter())) return;
         meet(*by, mail.peer(), mail.incarnation());
         by->arrived.push_back(std::move(mail));
         by->wake(by->seat);

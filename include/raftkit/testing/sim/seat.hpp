@@ -121,6 +121,7 @@ private:
     instant local(instant at) const noexcept;
     duration real(duration local_wait) const noexcept;
     void look();
+    void check_level(const node_status& now);
     void wake();
     void poll();
     void schedule(instant when);
@@ -157,9 +158,11 @@ private:
     instant scheduled_ = never;
     bool polling_ = false, opened_ = false, closing_ = false;
     bool disturbed_ = false, damaged_ = false, lost_ = false, renewed_ = false;
-    bool incurable_ = false;  // not all of its damage can be repaired
-    duration troubled_for_;   // how long it is down when an error of its disk ends it
-    u64 snapshots_max_ = 0;   // that it may keep in this life
+    bool stored_level_2_ = false;  // ever: the first release does not start there
+    u32 level_ = 1;                // of its newest list, at the last look
+    bool incurable_ = false;       // not all of its damage can be repaired
+    duration troubled_for_;        // how long it is down when an error of its disk ends it
+    u64 snapshots_max_ = 0;        // that it may keep in this life
     duration slower_by_;
     instant slower_until_;
     bool settled_ = false;  // its core wants nothing that the checker has not heard of
@@ -208,8 +211,12 @@ inline void sim_seat::make_witness() {
     witness_->disk = &disk_;
     witness_->seat = this;
     // Its own dice: a life is the same whichever program it has.
-    witness_->speaks_1 =
-        in_->plan.old_members && prng(in_->plan.seed * 977 ^ group()).below(2) == 0;
+    const bool upgraded = !in_->faults && in_->plan.raise_every.ns != 0;
+    const bool old =
+        in_->plan.old_members && !upgraded && prng(in_->plan.seed * 977 ^ group()).below(2) == 0;
+    if (old && stored_level_2_) RAFTKIT_MARK(sim_old_program_refuses);
+    witness_->speaks_1 = old && !stored_level_2_;
+    witness_->stored_level_2 = &stored_level_2_;
     witness_->look = [](void* self) { static_cast<sim_seat*>(self)->look(); };
     witness_->wake = [](void* self) { static_cast<sim_seat*>(self)->nudge(); };
 }
@@ -342,8 +349,25 @@ inline void sim_seat::look() {
     if (now.divergences != 0) in_->fail(id_, "its state was not what a leader claimed");
     if (now.snapshots_kept > snapshots_max_)
         in_->fail(id_, "I-12 it keeps " + std::to_string(now.snapshots_kept) + " snapshots");
+    if (in_->plan.raise_every.ns != 0) check_level(now);
     phase_ = now.phase;
     role_ = now.role;
+}
+
+// I-17: a level is raised with the word of every member, and never falls.
+inline void sim_seat::check_level(const node_status& now) {
+    const configuration* list = node_->members();
+    if (list == nullptr) return;
+    if (now.level > 1) RAFTKIT_MARK(sim_level_raised);
+    if (now.level > 1) in_->raised_at = std::min(in_->raised_at, now.commit);
+    if (list->level == 1 && now.commit >= in_->raised_at) in_->fail(id_, "I-17 the level fell");
+    const bool raises = std::exchange(level_, list->level) < list->level &&
+                        role_ == role_kind::leader && now.role == role_;
+    for (const member& each : list->members) {
+        const core::about* theirs = witness_->programs.find(each.id);
+        if (raises && each.id != id_ && (theirs == nullptr || theirs->level_max < list->level))
+            in_->fail(id_, "I-17 raises the level without the word of " + words(each.id));
+    }
 }
 
 inline void sim_seat::schedule(instant when) {

@@ -73,6 +73,8 @@ struct swarm {
     bool old_members = false;     // each life may be one of a program that speaks wire 1
     bool crashes_show = false;    // the peers of a process that ends are refused by its machine
     bool cuts_reject = false;     // and by a firewall, where a link is cut both ways
+    duration raise_every;         // an operator asks for the next level
+    bool priorities = false;      // each member has one of its own
 };
 
 inline duration drawn(prng& dice, duration low, duration high) noexcept {
@@ -165,6 +167,8 @@ inline void draw_programs(swarm& made) noexcept {
     made.old_members = dice.below(4) == 0;
     made.crashes_show = dice.below(2) == 0;
     made.cuts_reject = dice.below(4) == 0;
+    made.raise_every = sometimes(dice, milliseconds(50), seconds(3));
+    made.priorities = dice.below(4) == 0;
 }
 
 // What only clusters of real nodes go by. Own dice: the clusters of bare cores stay what they are.

@@ -21,8 +21,11 @@ struct world {
           log(in_words),
           check(std::move(bootstrap)),
           dice(drawn_plan.seed * 4 + 3) {
-        if (plan.as_before)
+        if (plan.as_before) {
             plan.reads_anywhere = plan.old_members = plan.crashes_show = plan.cuts_reject = false;
+            plan.priorities = false;
+            plan.raise_every = {};
+        }
         net.faults = plan.wire;
         check.limit(plan.numbers);
         running_now = {plan.seed, &log};
@@ -55,6 +58,7 @@ struct world {
     void (*piece_taken)(void* watcher, node_id taker) = nullptr;
     void (*closed)(void* watcher, node_id who) = nullptr;  // as it was asked to
     std::string failure;
+    index_t raised_at = index_max;  // somebody has called level 2 agreed with so much committed
 };
 
 }  // namespace testing

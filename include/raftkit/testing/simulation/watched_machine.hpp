@@ -73,6 +73,7 @@ public:
     static constexpr bool cuts_log_at_durable_index =
         requires { requires inner::cuts_log_at_durable_index; };
     static constexpr bool needs_time = raftkit::detail::timed_machine<inner>;
+    static constexpr u32 commands = raftkit::detail::commands_of<inner>;
     using image = std::conditional_t<std::same_as<image_of<inner>, raftkit::detail::simple_image>,
                                      simple_machine_image, image_of<inner>>;
     struct writer {

@@ -49,6 +49,10 @@ inline void tcp_state::note_program(node_id id, tcp_peer& peer) noexcept {
         if (each == nullptr || !each->said) continue;
         if (newest == nullptr || each->opened > newest->opened) newest = each;
     }
+    if (!peer.reachable) {  // the host forgets what it was told
+        peer.program.reset();
+        programs_.erase_if([id](const core::note_envelope& each) { return each.peer == id; });
+    }
     if (newest == nullptr || peer.program == newest->said) return;
     peer.program = newest->said;
     programs_.push_back({id, newest->incarnation, *newest->said});

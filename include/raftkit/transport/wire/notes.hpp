@@ -9,9 +9,11 @@
 //   13 about      u8 speaks_max | u8 speaks_min | u16 level_max | u16 level_min | u16 traits
 //                 u32 commands_max | u32 commands_min | u64 process
 //                 tail: records u16 tag | u16 bytes | value, padded to 8; unknown tags are skipped
+//                 1: u8 priority, if not 100; 4: u8 1, it takes no lease
 //   14 read_ask   u64 number | u8 lease_allowed
 //   15 read_tell  u64 number | u64 index | u64 leader | u16 errc
 
+#include <algorithm>
 #include <optional>
 
 #include <raftkit/core/note.hpp>
@@ -24,7 +26,7 @@ inline constexpr u64 marker_magic = 0x6b616570736b7472;  // "rtkspeak"
 inline constexpr u8 note_version = 2;
 inline constexpr u32 note_body_max = 4096;
 enum class note_kind : u8 { about = 13, read_ask, read_tell };
-enum class about_tag : u16 { takes_no_lease = 4 };
+enum class about_tag : u16 { priority = 1, takes_no_lease = 4 };
 
 struct spoken_versions {
     u8 max = core::wire_newest, min = wire_version;
@@ -59,6 +61,7 @@ inline result<void> encode_about(const core::about& m, frame_writer& to,
         tail.put_u16(1);
         tail.put_u32(value);
     };
+    if (m.priority != core::about{}.priority) put_record(about_tag::priority, m.priority);
     if (m.takes_no_lease) put_record(about_tag::takes_no_lease, 1);
     buffer kept;
     if (tail.position() != 0) {
@@ -127,6 +130,7 @@ inline result<core::note> decode_about(byte_reader& fields, byte_span tail) noex
             records.take_bytes(static_cast<std::size_t>(round_up(bytes + 4u, 8)) - 4);
         if (!records.ok()) return bad_frame("transport/wire.about");
         const u8 first = bytes == 0 ? u8{0} : load_le<u8>(value.data());
+        if (tag == about_tag::priority) m.priority = std::min(first, core::about{}.priority);
         if (tag == about_tag::takes_no_lease) m.takes_no_lease = first == 1;
     }
     return core::note(m);

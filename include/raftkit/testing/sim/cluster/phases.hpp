@@ -31,6 +31,8 @@ inline void cluster::heal() {
         each->pause({});
         // Who stood still does not know yet that it died in a call.
         if (each->up() && each->disk().crashed()) each->kill(death::process, sim_seat::for_good);
+        const bool upgraded = each->up() && each->speaks_1() && world_.plan.raise_every.ns != 0;
+        if (upgraded) each->kill(death::process, sim_seat::for_good);
         if (!each->up() && !each->lost() && world_.ok()) each->start();
         if (each->up()) {
             each->set_clock(0);
@@ -59,14 +61,28 @@ inline void cluster::heal() {
         return world_.fail(replacing_.front().who, "I-11 its replacement does not become a voter");
     }
     quiet_ = true;
+    const bool all_there =
+        !raftkit::detail::some_of(world_.check.members_now().members,
+                                  [this](const member& each) { return !seat(each.id).up(); });
+    const bool raises = world_.plan.raise_every.ns != 0 && all_there;
     const u64 steps = world_.time.steps();
     run_until(world_.time.now() + timeout * 3);
     if (!world_.ok()) return;
     if ((world_.time.steps() - steps) * 1000 / static_cast<u64>((timeout * 3).ns / 1'000'000) >
         rest_steps_max)
         return world_.fail({}, "I-11 somebody turns in a circle at rest");
+    // The lead may just be on its way to a higher priority.
+    if (world_.plan.priorities) come_to_rest(timeout);
     const std::string why = rest.unrest(observed(kept));
     if (!why.empty()) return world_.fail({}, "I-11 " + why);
+    if (raises) {
+        for (int tries = 0; tries < 4 && world_.check.members_now().level == 1; ++tries) {
+            raise_level();
+            run_until(world_.time.now() + timeout / 2);
+        }
+        if (world_.ok() && world_.check.members_now().level != core::level_newest)
+            return world_.fail({}, "I-17 all are upgraded, and the level is not raised");
+    }
     look_at_requests([this](const char* what, const auto& all) { check_answered(what, all); });
     for (auto& each : seats_) {
         if (world_.ok()) each->check_shelf();
@@ -102,6 +118,7 @@ void cluster::look_at_requests(Look look) {
     look("a read", reads_);
     look("a replacement of the state", imports_);
     look("a change of the members", changes_);
+    look("a raise of the level", raises_);
     look("a transfer", transfers_);
     look("a request for a snapshot", tickets_);
 }

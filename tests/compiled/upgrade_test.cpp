@@ -1,0 +1,111 @@
+// What open() gives of wire 2: reads at every member, and commands that a cluster agrees on.
+
+#include <doctest/doctest.h>
+
+#include <arpa/inet.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <raftkit/open.hpp>
+
+using namespace raftkit;
+
+namespace {
+
+template <u32 Knows>
+struct tally {
+    static constexpr u32 commands = Knows;
+    long count = 0;
+    long apply(std::string_view) { return ++count; }
+    std::string snapshot() const { return std::to_string(count); }
+    void restore(std::string&& saved) { count = std::stol(saved); }
+};
+struct counts_its_commands {
+    u32 commands = 7;
+};
+static_assert(detail::commands_of<tally<3>> == 3 && detail::commands_of<counts_its_commands> == 0);
+
+struct place_of_nodes {
+    explicit place_of_nodes(u64 count) {
+        path = std::filesystem::temp_directory_path() / "raftkit-upgrade-XXXXXX";
+        REQUIRE(::mkdtemp(path.data()) != nullptr);
+        std::vector<int> held;
+        for (u64 id = 1; id <= count; ++id) {
+            sockaddr_in at{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
+            socklen_t size = sizeof at;
+            held.push_back(::socket(AF_INET, SOCK_STREAM, 0));
+            REQUIRE(::bind(held.back(), reinterpret_cast<sockaddr*>(&at), size) == 0);
+            REQUIRE(::getsockname(held.back(), reinterpret_cast<sockaddr*>(&at), &size) == 0);
+            addresses.push_back("127.0.0.1:" + std::to_string(ntohs(at.sin_port)));
+        }
+        for (const int each : held) ::close(each);
+    }
+    ~place_of_nodes() { std::filesystem::remove_all(path); }
+    open_options of(u64 id) const {
+        open_options made = open_options().self(id).data_in(path + "/" + std::to_string(id));
+        for (u64 each = 1; each <= addresses.size(); ++each) made.member(each, addresses[each - 1]);
+        return made;
+    }
+    std::string path;
+    std::vector<std::string> addresses;
+};
+
+template <class Node>
+bool agrees_on(Node& node, u32 commands) {
+    for (int tries = 0; tries < 2000 && node.status().commands != commands; ++tries)
+        std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    return node.status().commands == commands;
+}
+
+}  // namespace
+
+TEST_CASE("every member of a new cluster reads, and all agree on what the oldest program knows") {
+    const place_of_nodes place(3);
+    auto one = open<tally<3>>(place.of(1)), two = open<tally<3>>(place.of(2));
+    auto three = open<tally<2>>(place.of(3));
+    REQUIRE((one && two && three));
+    CHECK(agrees_on(*three, 2));
+    const result<node_id> leader = one->wait_for_leader(seconds(20));
+    REQUIRE(leader);
+    detail::node_handle* const all[] = {&*one, &*two, &*three};
+    const auto count = [](const auto& machine) { return machine.count; };
+    for (long turn = 1; turn <= 20; ++turn) {
+        REQUIRE(all[leader->value - 1]->call("count", seconds(20)));
+        CHECK(one->read(count, seconds(20)).value_or(0) == turn);
+        CHECK(two->read(count, seconds(20)).value_or(0) == turn);
+        CHECK(three->read(count, seconds(20)).value_or(0) == turn);
+    }
+    one->stop();
+    two->stop();
+    CHECK(three->read_recent(count, minutes(1), seconds(20)).value_or(0) == 20);
+    CHECK_FALSE(three->read(count, milliseconds(50)));
+}
+
+TEST_CASE(
+    "newer commands are agreed when somebody asks, and then the older program does not start") {
+    const place_of_nodes place(1);
+    {
+        auto node = open<tally<2>>(place.of(1));
+        REQUIRE(node);
+        CHECK(agrees_on(*node, 2));
+    }
+    {
+        auto node = open<tally<3>>(place.of(1));
+        REQUIRE(node);
+        REQUIRE(node->execute("count", seconds(20)));
+        CHECK(node->status().commands == 2);
+        CHECK(node->status().commands_next == 3);
+        CHECK(node->raise_level(seconds(20)));
+        CHECK(agrees_on(*node, 3));
+    }
+    const auto older = open<tally<2>>(place.of(1));
+    REQUIRE_FALSE(older);
+    CHECK(older.why().code == errc::incompatible);
+    CHECK(to_string(older.why()).find("commands up to number 3") != std::string::npos);
+    CHECK(open<tally<3>>(place.of(1))->execute("count", seconds(20)).value_or(0) == 2);
+}

@@ -1,0 +1,74 @@
+// Levels in lists of members, as bytes and through changes; answers that nobody asked for.
+
+#include <doctest/doctest.h>
+
+#include <support/lone_core.hpp>
+
+using namespace lone_tests;
+
+namespace {
+
+std::vector<std::byte> bytes_of_list(const configuration& list) {
+    std::vector<std::byte> made;
+    encode(list, made);
+    CHECK(made.size() == encoded_bytes(list));
+    return made;
+}
+configuration at_level_2() {
+    configuration list = voters(1);
+    list.index = {9};
+    list.level = 2;
+    list.commands = 0x01020304;
+    list.traits = 0x0506;
+    return list;
+}
+
+}  // namespace
+
+TEST_CASE(
+    "a list of level 1 has the bytes of the first release, one of level 2 a version that it "
+    "refuses") {
+    const std::vector<std::byte> first = bytes_of_list(voters(1)),
+                                 second = bytes_of_list(at_level_2());
+    CHECK(first.size() == 16 + 20);
+    CHECK(load_le<u64>(first.data()) == 0x00000000'01'00'0001);
+    CHECK(second.size() == 24 + 20);
+    CHECK(load_le<u64>(second.data()) == 0x0506'0002'01'00'0002);
+    CHECK(load_le<u64>(second.data() + 8) == 9);
+    CHECK(load_le<u64>(second.data() + 16) == 0x01020304);
+    CHECK(*decode_configuration(second) == at_level_2());
+}
+
+TEST_CASE("a list of a later level is incompatible, and each level has one encoding") {
+    const auto with = [](std::size_t at, u8 value) {
+        std::vector<std::byte> bytes = bytes_of_list(at_level_2());
+        bytes[at] = std::byte{value};
+        return decode_configuration(bytes).why().code;
+    };
+    CHECK(with(0, 3) == errc::incompatible);
+    CHECK(with(4, 3) == errc::incompatible);
+    CHECK(with(4, 1) == errc::corrupt);
+    CHECK(with(20, 1) == errc::corrupt);
+    configuration wrong = voters(1);
+    wrong.commands = 1;
+    CHECK(check_configuration(wrong));
+}
+
+TEST_CASE("a level is a change, and goes along with every other one") {
+    configuration before = at_level_2();
+    core::copy_level({}, before);
+    const result<configuration> joint = core::join(before, at_level_2());
+    REQUIRE(joint);
+    CHECK(core::same_level(core::leave(*joint), at_level_2()));
+    before.members.push_back({{2}, member_role::learner, {}, 0, {}});
+    CHECK(core::same_level(*core::join(at_level_2(), before), at_level_2()));
+}
+
+TEST_CASE("the answer of the first release to a marker deposes no leader") {
+    lone leader(joined(2));
+    win_with_one_vote(leader);
+    const term_t term = leader.node.term();
+    leader.hear(9, introduce{{term.value + 5}, true});
+    CHECK(leader.node.leads());
+    CHECK(leader.node.term() == term);
+}

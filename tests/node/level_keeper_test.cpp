@@ -1,0 +1,107 @@
+// When a leader raises the commands of its cluster by itself. Peers are what a test says of them.
+#include <raftkit/node/level_keeper.hpp>
+
+#include <doctest/doctest.h>
+
+#include <support/lone_core.hpp>
+
+using namespace raftkit;
+
+namespace {
+
+core::about knowing(u32 commands, u64 process = 1) {
+    return {.speaks_max = 2, .level_max = 2, .commands_max = commands, .process = process};
+}
+
+// Node 1 of three leads, and the others store all that it has.
+struct leader_of_three {
+    explicit leader_of_three(u32 commands) : own(knowing(commands)) {
+        lone_tests::win_with_one_vote(alone);
+        now = alone.node.deadline();
+        options.level_after = seconds(10);
+        alone.node.programs_are(others);
+    }
+    void hear(u64 peer, const core::about& program) { others.heard({peer}, program, now, nullptr); }
+    u32 commands_after(duration time) {
+        for (const instant end = now + time; now < end; now = now + milliseconds(50)) {
+            alone.node.advance(now);
+            alone.turn();
+            for (const u64 peer : {2U, 3U}) alone.hear_stored(peer, alone.node.status().last.value);
+            keeper.advance();
+        }
+        node_status shown;
+        keeper.describe(shown);
+        CHECK(shown.commands == (told.empty() ? 0 : told.back().commands));
+        return shown.commands;
+    }
+    void notify(const core::level_changed& what) { told.push_back(what); }
+
+    lone_tests::lone alone{lone_tests::joined(3)};
+    raftkit::core::consensus* core = &alone.node;
+    identity self{7, 1, {1}};
+    node_options options;
+    instant now;
+    bool closing = false;
+    core::about own;
+    core::peer_programs others;
+    std::vector<core::level_changed> told;
+    detail::level_keeper<leader_of_three> keeper{*this, own, others};
+};
+
+}  // namespace
+
+TEST_CASE(
+    "arcadedb #4798, camunda #34690: commands are the least that all know, after a time without a "
+    "break") {
+    leader_of_three c(5);
+    c.hear(2, knowing(4));
+    CHECK(c.commands_after(seconds(20)) == 0);
+    c.hear(3, {});
+    CHECK(c.commands_after(seconds(20)) == 0);
+    c.hear(3, knowing(3));
+    CHECK(c.commands_after(seconds(9)) == 0);
+    c.hear(3, knowing(3, 2));  // it was started again
+    CHECK(c.commands_after(seconds(9)) == 0);
+    c.others.disconnected({2});
+    c.hear(2, knowing(4));
+    CHECK(c.commands_after(seconds(9)) == 0);
+    CHECK(c.commands_after(seconds(2)) == 3);
+    CHECK(c.core->members().level == 2);
+    c.hear(3, knowing(9, 3));
+    CHECK(c.commands_after(seconds(11)) == 4);
+    CHECK(c.told.size() == 2);
+}
+
+TEST_CASE(
+    "etcd #11716, #13405: commands never fall, and who knows fewer is no member to count on") {
+    leader_of_three c(2);
+    for (const u64 peer : {2U, 3U}) c.hear(peer, knowing(2));
+    REQUIRE(c.commands_after(seconds(11)) == 2);
+    CHECK(c.core->status().spare_voters == 1);
+    c.hear(3, knowing(1, 2));
+    CHECK(c.commands_after(seconds(20)) == 2);
+    CHECK(c.core->status().spare_voters == 0);
+    CHECK_FALSE(c.keeper.refuses(c.core->members()));
+    c.own.commands_max = 1;
+    CHECK(c.keeper.refuses(c.core->members()).code == errc::incompatible);
+}
+
+TEST_CASE("a cluster that has just been founded does not wait; a witness is not waited for") {
+    for (const bool young : {true, false}) {
+        leader_of_three c(3);
+        c.keeper.founds_cluster();
+        CHECK(c.commands_after(young ? seconds(1) : seconds(61)) == 0);
+        c.hear(2, knowing(3));
+        c.hear(3, knowing(~u32{0}));
+        CHECK(c.commands_after(seconds(1)) == (young ? 3 : 0));
+    }
+}
+
+TEST_CASE("a witness that leads raises what the others know") {
+    leader_of_three c(~u32{0});
+    for (const u64 peer : {2U, 3U}) c.hear(peer, knowing(0));
+    CHECK(c.commands_after(seconds(20)) == 0);
+    CHECK(c.core->members().level == 1);
+    for (const u64 peer : {2U, 3U}) c.hear(peer, knowing(2, 2));
+    CHECK(c.commands_after(seconds(11)) == 2);
+}

@@ -1,0 +1,201 @@
+// A cluster's level among whole nodes, whose programs are exchanged; and who of them is to lead.
+
+#include <doctest/doctest.h>
+
+#include <raftkit/base/error_text.hpp>
+
+#include <node/support/cluster.hpp>
+
+using namespace node_tests;
+
+namespace {
+
+void exchange(cluster& c, u64 id, bool first_release) {
+    if (c.at(id).up != nullptr) c.crash(id);
+    c.at(id).heard.speaks_1 = first_release;
+    ++c.at(id).options.seed;
+    REQUIRE(c.start(id));
+}
+error raise(cluster& c) {
+    c.run(milliseconds(200));
+    asked<operation> wish;
+    c.node(c.elect()).raise_level(wish);
+    REQUIRE(c.run_until([&] { return wish.done(); }));
+    return wish.how;
+}
+error change(cluster& c, void (*edit)(configuration&)) {
+    asked<membership_change> wish;
+    REQUIRE(c.run_until([&] {
+        const configuration& now = *c.node(c.elect()).members();
+        return !now.joint && now.index <= c.status(c.leader()).commit;
+    }));
+    wish.next = *c.node(c.leader()).members();
+    edit(wish.next);
+    c.node(c.leader()).change_members(wish);
+    REQUIRE(c.run_until([&] { return wish.done(); }));
+    return wish.how;
+}
+void add_learner_4(configuration& list) {
+    list.members.push_back({{4}, member_role::learner, {}, 0, {}});
+}
+
+u64 leads_with(cluster& c, u64 id) {
+    c.run_until([&] { return c.leader() == id; }, seconds(15));
+    return c.leader();
+}
+
+}  // namespace
+
+TEST_CASE("a cluster stays at level 1 until it is asked, and then keeps level 2 everywhere") {
+    cluster c(3, [](node_options& each) { each.level_after = {}; });
+    c.start_all();
+    const u64 lead = c.elect();
+    c.run(seconds(3));
+    CHECK(c.status(lead).level == 1);
+    CHECK(c.status(lead).level_next == 2);
+    CHECK(c.status(lead).level_waits_for_count == 0);
+    asked<operation> elsewhere;
+    c.node(c.follower()).raise_level(elsewhere);
+    CHECK(raise(c).code == errc::ok);
+    CHECK(elsewhere.how.code == errc::not_leader);
+    CHECK(elsewhere.how.detail == lead);
+    const index_t last = c.status(lead).last;
+    CHECK(raise(c).code == errc::ok);
+    CHECK(c.status(lead).last == last);
+    for (u64 id = 1; id <= 3; ++id) {
+        CHECK(c.status(id).level == 2);
+        CHECK(c.at(id).heard.levels.size() == 1);
+    }
+    // Neither a list made by hand, nor a compaction, nor a restart loses it.
+    CHECK(change(c, [](configuration& list) {
+              add_learner_4(list);
+              list.level = 1;
+          }).code == errc::ok);
+    for (u32 key = 0; key < 30; ++key) REQUIRE(c.set(key, 1).code == errc::ok);
+    asked<snapshot_ticket> saved;
+    c.node(lead).snapshot_now(saved);
+    REQUIRE(c.run_until([&] { return saved.ok() && c.status(lead).first > last.next().next(); }));
+    exchange(c, lead, false);
+    c.poll();
+    CHECK(c.status(lead).level == 2);
+    CHECK(c.node(lead).members()->level == 2);
+}
+
+TEST_CASE("a change of the members takes no level from its caller") {
+    cluster c(3);
+    c.start_all();
+    CHECK(change(c, [](configuration& list) { list.level = 2; }).code == errc::invalid_change);
+    CHECK(change(c, [](configuration& list) {
+              add_learner_4(list);
+              list.level = 2;
+              list.commands = 9;
+          }).code == errc::ok);
+    CHECK(c.node(c.leader()).members()->level == 1);
+}
+
+TEST_CASE("ra #490, #662: a level waits for every member, also a learner, or for its removal") {
+    cluster c(4, three_and_a_newcomer);
+    c.at(4).heard.speaks_1 = true;
+    c.start_all();
+    REQUIRE(change(c, add_learner_4).code == errc::ok);
+    const error old = raise(c);
+    CHECK(old.code == errc::invalid_change);
+    CHECK(to_string(old).find("node 4 runs a program that does not know") != std::string::npos);
+    REQUIRE(c.status(c.leader()).level_waits_for_count == 1);
+    CHECK(c.status(c.leader()).level_waits_for[0] == node_id{4});
+    exchange(c, 4, false);
+    c.run(milliseconds(200));
+    c.crash(4);
+    const error away = raise(c);
+    CHECK(away.code == errc::busy);
+    CHECK(to_string(away).find("node 4 is not connected") != std::string::npos);
+    REQUIRE(change(c, [](configuration& list) { list.members.pop_back(); }).code == errc::ok);
+    CHECK(raise(c).code == errc::ok);
+}
+
+TEST_CASE(
+    "nomad #11867: a program below the level gets heartbeats and nothing else, until it is "
+    "exchanged") {
+    cluster c(4, three_and_a_newcomer);
+    c.at(4).heard.speaks_1 = true;
+    c.start_all();
+    REQUIRE(raise(c).code == errc::ok);
+    REQUIRE(change(c, add_learner_4).code == errc::ok);
+    REQUIRE(c.set(1, 1).code == errc::ok);
+    c.run(seconds(3));
+    CHECK(c.status(4).leader == node_id{c.leader()});
+    CHECK(c.status(4).last == index_t{});
+    CHECK(c.status(c.leader()).level_waits_for[0] == node_id{4});
+    exchange(c, 4, false);
+    CHECK(c.run_until([&] { return c.values(4).size() == 1 && c.status(4).level == 2; }));
+}
+
+TEST_CASE(
+    "logcabin #130: programs that are exchanged between their word and the entry lead on without "
+    "it") {
+    cluster c(3);
+    c.start_all();
+    const u64 lead = c.elect();
+    c.run(milliseconds(200));
+    c.cut_off(lead);
+    asked<operation> wish;
+    c.node(lead).raise_level(wish);
+    c.poll();
+    REQUIRE(c.node(lead).members()->level == 2);
+    for (u64 id = 1; id <= 3; ++id) {
+        if (id != lead) exchange(c, id, true);
+    }
+    c.cut_off(lead, false);
+    REQUIRE(c.run_until([&] { return wish.done(); }, seconds(4)));
+    CHECK(wish.how.code == errc::leader_changed);
+    CHECK(c.elect() != lead);
+    CHECK(c.set(1, 1).code == errc::ok);
+    CHECK(c.node(lead).members()->level == 1);
+    CHECK(c.at(lead).heard.levels.empty());
+}
+
+TEST_CASE("the highest priority leads first, and again when it is back and has kept up") {
+    for (u64 seed = 1; seed <= 3; ++seed) {
+        cluster c(3,
+                  [](node_options& each) { each.priority = each.who.self.value == 2 ? 90 : 30; });
+        for (u64 id = 1; id <= 3; ++id) c.at(id).options.seed = seed * 10 + id;
+        c.start_all();
+        CHECK(c.elect() == 2);
+        c.crash(2);
+        const instant lost = c.now;
+        const u64 other = c.elect();
+        CHECK(c.now - lost < c.at(1).options.election_timeout_max * 3);
+        exchange(c, 2, false);
+        c.run(seconds(9));
+        CHECK(c.leader() == other);
+        CHECK(leads_with(c, 2) == 2);
+    }
+}
+
+TEST_CASE("NuRaft #30, #33, #569: votes never look at a priority") {
+    cluster c(3, [](node_options& each) { each.priority = each.who.self.value == 3 ? 0 : 100; });
+    c.start_all();
+    const u64 lead = c.elect(), other = 3 - lead;
+    REQUIRE(lead != 3);
+    c.cut_off(other);
+    REQUIRE(c.set(1, 1).code == errc::ok);
+    c.crash(lead);
+    c.cut_off(other, false);
+    CHECK(c.elect() == 3);  // it alone has the entry
+    CHECK(leads_with(c, other) == other);
+}
+
+TEST_CASE(
+    "tikv/pd #10637: a leader that was not well gets the lead back, but not within a minute") {
+    cluster c(3, [](node_options& each) { each.priority = each.who.self.value == 1 ? 100 : 20; });
+    c.start_all();
+    REQUIRE(c.elect() == 1);
+    c.at(1).disk.late = true;
+    set_command wish(1, 1);
+    c.node(1).propose(wish);
+    REQUIRE(c.run_until([&] { return c.leader() > 1; }));
+    c.at(1).disk.late = false;
+    c.node(1).storage().release();
+    CHECK_FALSE(c.run_until([&] { return c.leader() == 1; }, seconds(60)));
+    CHECK(leads_with(c, 1) == 1);
+}
