@@ -66,6 +66,9 @@ BENCHES = (
     Bench("connections", "50 busy clients of kvd among thousands of idle ones, beside the same alone.",
           ("--requests 20000 --report-only" + EACH,), ("--idle 100 --new 20 --requests 500 --report-only" + ONCE,),
           script="connections.py", server="kvd", tools=("redis-benchmark",), packages="redis"),
+    Bench("availability", "Three kvd nodes: pauses after a crash and in restarts; reads at every member, and by lease.",
+          ("--kills 20 --restarts 20" + EACH,), ("--kills 1 --restarts 1 --requests 300" + ONCE,),
+          script="availability.py", server="kvd", tools=("redis-benchmark",), packages="redis"),
     Bench("sqlited_snapshot", "Writes to sqlited while its database is saved, shipped and installed, beside writes "
           "while nothing else happens.",
           ("--mib 60 --seconds 1.5 --away {away}" + EACH,), ("--mib 10 --seconds 0.2" + ONCE,),

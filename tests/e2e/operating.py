@@ -1,7 +1,7 @@
 """The guide examples/kvd/operating.md: its commands, run from top to bottom in one shell.
 
 "Disk full" meets a node whose files can't grow (faults.cpp). "Upgrade" restarts the same program one node at a time:
-that tests the commands, and not two versions in one cluster."""
+that tests the commands; upgrade.py has two versions in one cluster."""
 
 import contextlib
 import itertools
