@@ -52,18 +52,18 @@ void keyspace::apply(raftkit::command_range batch, raftkit::reply_sink& out) {
         raftkit::byte_reader in(each.body);
         const raftkit::u8 version = in.take_u8(), protocol = in.take_u8(), flags = in.take_u8();
         in.take_u8();
-        const raftkit::u32 commands = in.take_u32();
+        const raftkit::u32 queued = in.take_u32();
         reply_.clear();
         reply_writer reply(reply_, protocol);
         const bool transaction = (flags & transaction_flag) != 0;
         if (!in.ok() || version != entry_version ||
-            !(transaction ? whole(in, commands) : commands == 1)) {
+            !(transaction ? whole(in, queued) : queued == 1)) {
             reply.error("ERR this node can't read the log entry: it is of another version of kvd");
             out.reply(each.at.index, raftkit::as_bytes(reply_));
             continue;
         }
-        if (transaction) reply.array(commands);
-        for (raftkit::u32 left = commands; left > 0; --left) {
+        if (transaction) reply.array(queued);
+        for (raftkit::u32 left = queued; left > 0; --left) {
             const command_row* row = find_command(in.take_u8());
             in.take_bytes(3);
             const raftkit::u32 count = in.take_u32();

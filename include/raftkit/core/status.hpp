@@ -44,6 +44,10 @@ struct status {
     peer_status peers[peers_max];
     error stop_cause;
     u32 spare_voters = 0;  // of a leader: how many more may fail before nothing is committed
+    // A node fills in the rest. What the cluster has agreed on: `commands` may be proposed, and at
+    // level 1 the first release can be a member.
+    u32 level = 1, commands = 0;
+    u32 level_waits_for_count = 0;  // of a leader: node_status::level_waits_for
 };
 
 }  // namespace core

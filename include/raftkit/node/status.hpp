@@ -63,13 +63,9 @@ struct node_status : core::status {
     // The newest wire that this node speaks, and its leader; 0: not heard yet. Reads at any member
     // need 2 of both.
     u8 speaks = 0, leader_speaks = 0;
-    // What the cluster has agreed on: `commands` may be proposed. At level 1 the first release can be
-    // a member.
-    u32 level = 1, commands = 0;
     // Of a leader: what its own program knows, and the members whose programs know less or are not
     // connected.
     u32 level_next = 1, commands_next = 0;
-    u32 level_waits_for_count = 0;
     node_id level_waits_for[peers_max];
 
     node_status() noexcept = default;
