@@ -39,7 +39,6 @@ std::string error_text(const request& of, raftkit::error why) {
         case errc::timed_out: return "CLUSTERDOWN timed out";
         case errc::stopped: return "CLUSTERDOWN the node is stopping";
         case errc::busy:
-            if (of.use == request::what_for::read) return "CLUSTERDOWN " + to_string(why);
             if (write && static_cast<errc>(why.detail) == errc::no_space)
                 return "ERR no space for the log";
             return write ? "CLUSTERDOWN the leader is busy or handing over, try again"

@@ -19,7 +19,7 @@ namespace {
 
 template <u32 Knows>
 struct tally {
-    static constexpr u32 commands = Knows;
+    static constexpr int commands = Knows;
     long count = 0;
     long apply(std::string_view) { return ++count; }
     std::string snapshot() const { return std::to_string(count); }

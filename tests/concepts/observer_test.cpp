@@ -30,6 +30,11 @@ struct deaf {
     void on(const applied&) noexcept;  // a completion, no event
 };
 
+struct takes_anything {
+    template <class Event>
+    void on(const Event&) noexcept {}
+};
+
 }  // namespace
 
 TEST_CASE("tell reaches the hook of that event, and no other") {
@@ -83,4 +88,13 @@ TEST_CASE("every phase has its name") {
     CHECK(name_of(node_phase::needs_install) == std::string_view("needs_install"));
     CHECK(name_of(node_phase::failed) == std::string_view("failed"));
     CHECK(name_of(node_phase::stopped) == std::string_view("stopped"));
+}
+
+TEST_CASE("an observer that takes any event gets none that came after the first release") {
+    struct asks_for_it {
+        void on(const core::level_changed&) noexcept {}
+    };
+    static_assert(hears<asks_for_it, core::level_changed>);
+    static_assert(hears<takes_anything, stopped> && !hears<takes_anything, core::level_changed>);
+    CHECK(event_observer<takes_anything>);
 }

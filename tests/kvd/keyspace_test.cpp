@@ -46,3 +46,14 @@ TEST_CASE("the keyspace is a state machine, as the kit's suite wants it") {
     };
     raftkit::conform::check_state_machine(places{}, conform_support::each_check);
 }
+
+TEST_CASE("what an entry may hold changes only with the number that members agree on") {
+    std::string logged;
+    for (const kvd::command_row& row : kvd::command_table()) {
+        if (row.data != nullptr) logged += std::to_string(row.code) + ":" + row.name + " ";
+    }
+    CHECK(kvd::keyspace::commands == 0);
+    CHECK(logged ==
+          "1:get 2:set 3:setnx 4:mget 5:mset 6:del 7:exists 8:incr 9:decr 10:incrby 11:decrby "
+          "12:append 13:strlen 14:scan 15:flushall 16:dbsize 17:ping 18:echo 19:select ");
+}

@@ -306,6 +306,44 @@ TEST_CASE("a read within its bound needs no message, and one beyond it is an ord
     CHECK(beyond.saw == 2);
 }
 
+TEST_CASE("a read within its bound does not wait behind one that waits for its index") {
+    three c;
+    seeing_read first(c, c.other, seconds(10));
+    REQUIRE(ended(c, first) == errc::ok);
+    c.at(c.lead).heard.keeps_notes = true;
+    seeing_read waiting(c, c.other);
+    c.run(milliseconds(5));
+    core::read_tell ahead = sent_by<core::read_tell>(c, c.lead).back();
+    ahead.index = ahead.index.next();
+    say_as(c, c.lead, c.other, ahead);
+    c.run(milliseconds(5));
+    seeing_read bounded(c, c.other, seconds(10));
+    CHECK(turns_for(c, bounded) == 1);
+    CHECK(waiting.ends == 0);
+    c.crash(c.other);
+}
+
+TEST_CASE("reads outlast a leader without a majority, and one that says that it leads no more") {
+    three c([](node_options& each) { each.check_quorum = false; });
+    for (u64 id = 1; id <= 3; ++id) c.hub.cut({id}, {c.lead});
+    seeing_read own(c, c.lead);
+    c.run(seconds(10));
+    CHECK(own.ends == 0);
+    for (u64 id = 1; id <= 3; ++id) c.hub.cut({id}, {c.lead}, false);
+    CHECK(ended(c, own) == errc::ok);
+    c.at(c.lead).heard.keeps_notes = true;
+    seeing_read asked(c, c.other);
+    const instant from = c.now;
+    REQUIRE(c.run_until([&] {
+        const u64 number = sent_by<core::read_ask>(c, c.other).back().number;
+        say_as(c, c.lead, c.other, core::read_tell{number, {}, {9}, errc::not_leader});
+        return asked.ends != 0;
+    }));
+    CHECK(c.now - from >= c.at(c.other).options.election_timeout_max);
+    CHECK(asked.how.code == errc::not_leader);
+    CHECK(asked.how.detail == 9);
+}
+
 TEST_CASE("a bound counts from when the question left, and is void after the machine slept") {
     static duration slept;
     cluster c(3);

@@ -97,6 +97,17 @@ TEST_CASE("a cluster that has just been founded does not wait; a witness is not 
     }
 }
 
+TEST_CASE("who begins on an empty directory in a cluster that has a past waits like everybody") {
+    leader_of_three c(3);
+    c.keeper.founds_cluster();
+    c.commands_after(seconds(1));
+    configuration next = c.core->members();
+    next.members[2].address = "elsewhere";
+    REQUIRE(c.core->change_members(next));
+    for (const u64 peer : {2U, 3U}) c.hear(peer, knowing(3));
+    CHECK(c.commands_after(seconds(5)) == 0);
+}
+
 TEST_CASE("a witness that leads raises what the others know") {
     leader_of_three c(~u32{0});
     for (const u64 peer : {2U, 3U}) c.hear(peer, knowing(0));

@@ -133,7 +133,7 @@ TEST_CASE(
 TEST_CASE(
     "logcabin #130: programs that are exchanged between their word and the entry lead on without "
     "it") {
-    cluster c(3);
+    cluster c(5);
     c.start_all();
     const u64 lead = c.elect();
     c.run(milliseconds(200));
@@ -142,8 +142,10 @@ TEST_CASE(
     c.node(lead).raise_level(wish);
     c.poll();
     REQUIRE(c.node(lead).members()->level == 2);
-    for (u64 id = 1; id <= 3; ++id) {
-        if (id != lead) exchange(c, id, true);
+    const u64 dead = c.follower();  // the first to whom the lead might be given
+    c.crash(dead);
+    for (u64 id = 1; id <= 5; ++id) {
+        if (id != lead && id != dead) exchange(c, id, true);
     }
     c.cut_off(lead, false);
     REQUIRE(c.run_until([&] { return wish.done(); }, seconds(4)));
@@ -198,4 +200,26 @@ TEST_CASE(
     c.node(1).storage().release();
     CHECK_FALSE(c.run_until([&] { return c.leader() == 1; }, seconds(60)));
     CHECK(leads_with(c, 1) == 1);
+}
+
+TEST_CASE("a node asks for the lead only while it serves") {
+    cluster c(1, [](node_options& each) { each.priority = 70; });
+    c.start_all();
+    CHECK(c.at(1).heard.program.priority == 0);
+    c.elect();
+    CHECK(c.at(1).heard.program.priority == 70);
+    CHECK(raise(c).code == errc::ok);
+    CHECK(c.at(1).heard.program.level_min == 2);
+}
+
+TEST_CASE("a member that hears of commands which it does not know says so") {
+    cluster c(2);
+    c.start_all();
+    core::about newer = c.at(1).heard.program;
+    newer.commands_max = newer.commands_min = 4;
+    c.node(1).transport().inproc_transport::send_note({{2}, 0, newer});
+    c.poll();
+    REQUIRE(c.at(2).heard.rejections.size() == 1);
+    CHECK(to_string(c.at(2).heard.rejections[0]).find("commands up to number 4") !=
+          std::string::npos);
 }

@@ -228,3 +228,21 @@ TEST_CASE("what was not sealed is not there, and can be written again") {
     CHECK(writer.empty());
     CHECK(contents_of(*store.list()).logs.size() == 1);
 }
+
+TEST_CASE("a machine that knows fewer commands than the log's cluster replays no further") {
+    memory_snapshots archive;
+    block_pool pool;
+    run_builder log(pool);
+    archive_writer<memory_snapshots> writer(archive);
+    configuration raised{{2}, false, {{{1}, member_role::voter, {}, 0, {}}}, 2, 3};
+    std::vector<std::byte> list;
+    encode(raised, list);
+    REQUIRE(writer.append(log.append({{1}, {1}}, entry_kind::barrier, {}, 0)));
+    REQUIRE(writer.append(log.append({{2}, {1}}, entry_kind::membership, list, 0)));
+    REQUIRE(writer.seal());
+    register_map before, after;
+    CHECK(restore_to(before, archive, {.index = {1}}));
+    const error why = restore_to(after, archive, {.index = {2}}).why();
+    CHECK(why.code == errc::incompatible);
+    CHECK(why.detail == 3);
+}

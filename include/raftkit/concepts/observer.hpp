@@ -166,9 +166,21 @@ struct stopped {  // the last event
 // Nothing to say, nothing to pay. The only observer that may hear nothing.
 struct null_observer {};
 
+namespace detail {
+// An observer that takes any event may pass it on to code that knows only those of the first release.
+// So it gets no later one.
+struct future_event {};
+template <class Observer, class Event>
+concept takes_event = requires(Observer& observer, const Event& event) { observer.on(event); };
+template <class Event>
+concept later_event = std::same_as<Event, core::level_changed> || std::same_as<Event, future_event>;
+}  // namespace detail
+
 // The call compiles; whether it may be made is what `observes` says.
 template <class Observer, class Event>
-concept hears = requires(Observer& observer, const Event& event) { observer.on(event); };
+concept hears =
+    (!detail::later_event<Event> ||
+     !detail::takes_event<Observer, detail::future_event>)&&detail::takes_event<Observer, Event>;
 template <class Observer, class Event>
 concept observes = requires(Observer& observer, const Event& event) {
     { observer.on(event) } noexcept -> need::gives_nothing;

@@ -34,6 +34,7 @@ public:
         for (entry& each : known_) each.since = each.peer == peer ? never : each.since;
     }
 
+    bool empty() const noexcept { return known_.empty(); }
     // Null: not heard yet.
     const entry* find(node_id peer) const noexcept {
         for (const entry& each : known_) {

@@ -396,6 +396,8 @@ void applier<Machine>::take_reads() noexcept {
         waiting_read each = taken_.reads[i];
         if (half_restored_ && !lost_)
             each.at = std::max({each.at, applied_, index_t{1}});  // a stale one, too
+        // One within its bound must not stand behind those that wait.
+        if (!half_restored_ && each.at <= applied_) each.at = {};
         reads_.add(each, stale);
     }
     taken_.reads.clear();

@@ -181,7 +181,8 @@ private:
 
     // notes
     void introduce_program() noexcept;
-    void announce_priority() noexcept;
+    bool wants_lead() noexcept;
+    void announce_changes() noexcept;
     void programs_changed() noexcept;
     u8 speaks(node_id peer) const noexcept;
     void send_note(node_id to, const core::note& body) noexcept;
@@ -269,12 +270,13 @@ private:
     core::about program_;  // our own
     core::peer_programs programs_;
     instant unwell_until_{};  // it has given the lead away, and asks for none
+    bool lacked_room_ = false;
     detail::level_keeper<Parts> level_{parts_, program_, programs_};
     detail::preferred_leader<Parts> preferred_leader_{parts_, programs_};
     detail::read_questions questions_;
     node_id denied_by_;  // who answered the last question with `not_leader`
     node_id unheard_;    // a leader that has not said what it speaks
-    instant unheard_since_{};
+    instant denied_since_{}, unheard_since_{};
     detail::lean_vector<asked_question> asked_;
     u64 asked_count_ = 0;
     suspension::watch sleeps_;

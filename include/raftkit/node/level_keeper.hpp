@@ -23,6 +23,7 @@ public:
         : parts_(parts), own_(own), others_(others) {}
     level_keeper(level_keeper&&) = delete;
 
+    core::level_changed agreed() const noexcept { return agreed_; }
     void founds_cluster() noexcept { founds_ = true; }
     // Why this program can't be a member under that list, or ok.
     error refuses(const configuration& members) const noexcept {
@@ -76,8 +77,8 @@ void level_keeper<Parts>::advance() noexcept {
 template <class Parts>
 void level_keeper<Parts>::note_agreed() noexcept {
     const configuration* now = &parts_.core->members_at(parts_.core->commit());
+    // Still joint: the log begins in the middle of a change, which every leader will finish.
     if (now->joint) now = &parts_.core->members_at(now->index.previous());
-    if (now->joint) return;  // the log begins in the middle of a change
     agreed_at_ = now->index;
     if (now->level == agreed_.level && now->commands == agreed_.commands) return;
     agreed_ = {now->level, now->commands};
@@ -119,7 +120,8 @@ void level_keeper<Parts>::raise_if_needed() noexcept {
     if (own_.commands_max <= parts_.core->members().commands) return;
     const common_ground all = survey();
     if (all.unknown || all.known.commands <= parts_.core->members().commands) return;
-    const bool young = founds_ && parts_.now < young_until_;
+    // A member that lost its disk begins with the list, too; but it has been added anew since.
+    const bool young = founds_ && parts_.now < young_until_ && !parts_.core->members().index;
     if (young || parts_.now - all.since >= parts_.options.level_after)
         (void)parts_.core->raise_level(all.known);  // or another change is open
 }

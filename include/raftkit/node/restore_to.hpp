@@ -36,6 +36,7 @@ error restore_state(Store& from, snapshot_id id, Machine& into) {
         if (!Machine::reads(whole.schema))
             return {errc::incompatible, 0, "restore_to: a state of another schema", whole.schema};
     }
+    if (const error why = check_commands<Machine>(whole.meta.members)) return why;
     result<restore_writer_of<Machine>> writer = into.restore(whole.meta);
     if (!writer) return writer.why();
     for (read_place at; !at.ended;) {
@@ -67,6 +68,7 @@ error replay(Store& from, const restore_plan& plan, Machine& into, log_id& reach
             const index_t first = std::max(all.first, queue.applied().next());
             const index_t last = std::min(all.last(), plan.target);
             if (first > last) continue;
+            if (const error why = check_commands<Machine>(all.slice(first, last))) return why;
             queue.range(all.slice(first, last), false);
             queue.step(nullptr, {});
             if (queue.progress().failed) return queue.progress().failed;

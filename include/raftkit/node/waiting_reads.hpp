@@ -32,7 +32,7 @@ public:
         due_ = earliest(due_, deadline_of(asked));
         waiting_.push_back(asked);
     }
-    // In the order in which they were confirmed; their indexes do not fall.
+    // In the order in which they were confirmed, in which their indexes seldom fall.
     void serve(index_t applied) noexcept {
         while (!waiting_.empty() && waiting_.front().at <= applied) finish_first({});
         if (waiting_.empty()) due_ = never;

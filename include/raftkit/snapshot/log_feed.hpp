@@ -3,6 +3,7 @@
 // stands, memberships and parts of a state that replaces its own. Whoever applies a log does so by
 // this (a node's machine queue, merge_log, restore_to), so that all of them come to the same state.
 
+#include <raftkit/concepts/refinements.hpp>
 #include <raftkit/snapshot/replacement.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -41,6 +42,26 @@ private:
     replacement<Machine> incoming_;
     detail::machine_call failed_;
 };
+
+namespace detail {
+
+// For who replays a log outside of a node: a machine that skips commands would end in another state.
+template <class Machine>
+error check_commands(const configuration& agreed) noexcept {
+    if (agreed.commands <= commands_of<Machine>) return {};
+    return {errc::incompatible, 0, "level: the log has newer commands", agreed.commands};
+}
+template <class Machine>
+error check_commands(const run_view& entries) noexcept {
+    for (const entry_view each : entries) {
+        if (each.kind != entry_kind::membership) continue;
+        const result<configuration> agreed = decode_configuration(each.body);
+        if (const error why = agreed ? check_commands<Machine>(*agreed) : agreed.why()) return why;
+    }
+    return {};
+}
+
+}  // namespace detail
 
 template <class Machine>
 template <class Compare>

@@ -49,6 +49,7 @@ struct witness {
     bool keeps_notes = false;   // they are listed, and never leave
     core::about program;
     std::vector<core::level_changed> levels;
+    std::vector<error> rejections;  // of named peers
     std::vector<core::note_envelope> notes;
     std::vector<std::pair<node_id, u64>> ended;  // processes, for its next turn
 };
@@ -82,6 +83,9 @@ struct listener {
     void on(const damage_found&) noexcept { ++to->damaged; }
     void on(const divergence_found& what) noexcept { to->diverged.push_back(what); }
     void on(const core::level_changed& what) noexcept { to->levels.push_back(what); }
+    void on(const rejected& what) noexcept {
+        if (what.peer) to->rejections.push_back(what.why);
+    }
     void on(const stopped& what) noexcept {
         to->stop_cause = what.why;
         to->was_stopped = true;

@@ -332,7 +332,8 @@ inline void basic_consensus<Unused>::give_way() noexcept {
     if (office == nullptr || office->transfer || !running()) return;
     const progress* next = nullptr;
     for (const progress& each : office->peers) {
-        const bool fits = members_.latest().votes(each.id) && each.match() <= commit_;
+        const bool lives = each.heard_at + options_.election_timeout_min > now_;
+        const bool fits = lives && members_.latest().votes(each.id) && each.match() <= commit_;
         if (fits && (next == nullptr || each.match() > next->match())) next = &each;
     }
     if (next != nullptr) let_campaign(*office, next->id);

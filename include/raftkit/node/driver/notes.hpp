@@ -18,7 +18,7 @@ void driver<Parts>::introduce_program() noexcept {
     program_.commands_max = is_witness() ? ~u32{0} : detail::commands_known_to(parts_.machine);
     program_.traits = is_witness() ? 0xffff : 0;
     if constexpr (has_notes) {
-        program_.priority = is_witness() ? 0 : static_cast<u8>(parts_.options.priority);
+        program_.priority = 0;
         program_.speaks_max = core::wire_newest;
         program_.process = draws.next() | 1;
         program_.takes_no_lease = !parts_.options.lease_reads;
@@ -26,20 +26,35 @@ void driver<Parts>::introduce_program() noexcept {
     }
 }
 
-// A witness leads only to pass its entries on.
+// Who could not serve as a leader asks for no lead. A witness leads only to pass its entries on.
 template <class Parts>
-void driver<Parts>::announce_priority() noexcept {
-    if constexpr (has_notes) {
-        const bool willing = !is_witness() && parts_.now >= unwell_until_;
-        const auto priority = static_cast<u8>(willing ? parts_.options.priority : 0);
-        if (std::exchange(program_.priority, priority) != priority)
-            parts_.transport.announce(program_);
+bool driver<Parts>::wants_lead() noexcept {
+    if (lacked_room_ && parts_.now >= unwell_until_) {
+        lacked_room_ = !has_room_for(parts_.options.message_bytes_max);
+        if (lacked_room_) unwell_until_ = parts_.now + minutes(1);
     }
+    return parts_.phase == node_phase::serving && !parts_.closing && !is_witness() &&
+           parts_.now >= unwell_until_;
 }
 
 template <class Parts>
+void driver<Parts>::announce_changes() noexcept {
+    if constexpr (has_notes) {
+        core::about now = program_;
+        now.priority = static_cast<u8>(wants_lead() ? parts_.options.priority : 0);
+        now.level_min = static_cast<u16>(level_.agreed().level);
+        now.commands_min = level_.agreed().commands;
+        if (now == program_) return;
+        program_ = now;
+        parts_.transport.announce(program_);
+    }
+}
+
+// Until a peer has said something the transport may be one that drops notes: then nobody would ever
+// be known to read anything.
+template <class Parts>
 void driver<Parts>::programs_changed() noexcept {
-    if (has_notes && parts_.core) parts_.core->programs_are(programs_);
+    if (parts_.core && !programs_.empty()) parts_.core->programs_are(programs_);
 }
 
 template <class Parts>
@@ -66,6 +81,10 @@ void driver<Parts>::receive(const core::note_envelope& mail) noexcept {
         programs_.heard(mail.peer, *program, parts_.now,
                         parts_.core ? &parts_.core->members() : nullptr);
         programs_changed();
+        // Its leader sends this node nothing more: somebody should know why.
+        configuration agreed;
+        agreed.commands = program->commands_min;
+        if (const error why = level_.refuses(agreed)) parts_.notify(rejected{mail.peer, why});
         return questions_.lost_on_way_to(mail.peer);
     }
     if (const auto* answer = std::get_if<core::read_tell>(&mail.body))

@@ -77,7 +77,7 @@ instant driver<Parts>::poll(instant now) noexcept {
         if (storage_tick_at_ <= parts_.now) flush_disk();  // it may have failed between turns
     }
     if (parts_.closing) advance_close();
-    if (transport_open_) announce_priority();
+    if (transport_open_) announce_changes();
     report_commit();
     if (parts_.now - published_at_ >= publish_every) publish();
     return deadline();
@@ -305,6 +305,7 @@ void driver<Parts>::do_rest(effects& what) noexcept {
     end_unreported();
     const error unwell = unwell_leader_.role_changed(now);
     if (unwell) unwell_until_ = parts_.now + minutes(1);
+    lacked_room_ |= unwell.code == errc::no_space;
     parts_.notify(role_changed{now.role, now.term, now.leader, unwell});
     publish();
 }

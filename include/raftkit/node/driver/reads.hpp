@@ -116,18 +116,18 @@ template <class Parts>
 void driver<Parts>::told(node_id by, const core::read_tell& answer) noexcept {
     if (!questions_.is_open(answer.number, by)) return;
     const bool leads_no_more = answer.status == errc::not_leader;
-    const bool again = std::exchange(denied_by_, leads_no_more ? by : node_id{}) == by;
+    if (std::exchange(denied_by_, leads_no_more ? by : node_id{}) != by) denied_since_ = parts_.now;
     if (answer.status == errc::ok && answer.index) {
         return questions_.close(answer.number, answer.index,
                                 [&](operation& chain) { serve_reads(chain, answer.index); });
     }
-    // Its successor is about to be heard, and is asked then.
-    if (leads_no_more && !again) return;
+    // One that is busy is asked again, and a successor is about to be heard: reads have deadlines.
+    const bool lasts =
+        leads_no_more && parts_.now - denied_since_ >= parts_.options.election_timeout_max;
+    if (!lasts && answer.status != errc::not_member) return;
     denied_by_ = {};
-    error why{errc::busy, 0, "read: the leader has too many questions"};
-    if (leads_no_more) why = {errc::not_leader, 0, "core.read", answer.leader.value};
-    if (answer.status == errc::not_member)
-        why = {errc::not_member, 0, "read: not among the leader's members"};
+    const error why = lasts ? error{errc::not_leader, 0, "core.read", answer.leader.value}
+                            : error{errc::not_member, 0, "read: not among the leader's members"};
     questions_.close(answer.number, {}, [&](operation& chain) {
         detail::take_each(chain, [&](operation& one) { parts_.end(one, why); });
     });

@@ -62,6 +62,7 @@ result<void> merge_log<Machine>::restore(Reader&& from) {
     const snapshot_manifest& whole = from.manifest();
     if (whole.sections.empty())
         return error{errc::corrupt, 0, "merge_log: a snapshot without sections"};
+    if (const error why = detail::check_commands<Machine>(whole.meta.members)) return why;
     result<restore_writer_of<Machine>> writer = machine_.restore(whole.meta);
     if (!writer) return writer.why();
     for (read_place at; !at.ended;) {
@@ -84,6 +85,7 @@ result<void> merge_log<Machine>::apply(run_view entries) {
     if (entries.first > at_.index.next())
         return error{errc::not_applied, 0, "merge_log: entries are missing", at_.index.value + 1};
     entries = entries.slice(at_.index.next(), entries.last());
+    if (const error why = detail::check_commands<Machine>(entries)) return why;
     reply_sink replies;  // whoever waited for them had them from the live machine
     const error failed = log_.apply(machine_, entries, replies);
     (void)log_.incoming().take_gone();  // a state that was replaced is let go here
