@@ -593,7 +593,7 @@ def test_power_cuts():  # scenarios I130, I131
 def test_stale_reads_are_noticed():
     """a cluster that is told to answer stale reads is refused by the judge, so it would see a real one"""
     plan = Plan(7, 3, 4 * SLOW).only("net", ("isolated", [(1, "*", "drop"), ("*", 1, "drop")], 30))
-    plan.options += ["--follower", "stale"]
+    plan.options[plan.options.index("--follower") + 1] = "stale"
     said = refused(plan)
     assert "NOT LINEARIZABLE" in said and " -> " in said, said
     print("  " + said.split("  This is from")[0].strip())

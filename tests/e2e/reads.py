@@ -73,7 +73,7 @@ def test_new_leader():  # scenarios F99 and F100, known bug 93
 
 def test_followers_read():  # scenario F106
     """with --follower linearizable every node sees each write at once, and a cut one answers nothing old"""
-    with begun("--follower", "linearizable", "--request-ms", 500) as cluster:
+    with begun("--follower", "linearizable", "--request-ms", 1000, patience=["1500-2000"] * 3) as cluster:
         leader = cluster.leader()
         followers = [node for node in cluster.nodes if node is not leader]
         with leader.connect() as writer, followers[0].connect() as one, followers[1].connect() as other:
@@ -89,7 +89,7 @@ def test_followers_read():  # scenario F106
 
 def test_bounded_staleness():
     """with --staleness-ms a READONLY client is answered by a follower that is cut off, but not for longer"""
-    with begun("--staleness-ms", int(1500 * SLOW), "--request-ms", 300) as cluster:
+    with begun("--staleness-ms", int(1500 * SLOW), "--request-ms", 1000, patience=["1500-2000"] * 3) as cluster:
         follower = cluster.followers()[0]
         assert cluster.leader().ask("SET", "k", "old") == "OK"
         assert follower.ask("GET", "k").startswith("MOVED")

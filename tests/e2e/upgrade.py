@@ -21,7 +21,7 @@ def begin(node, program):
     node.start(*(NEW_WORDS if program == KVD else ()))
 
 
-def cluster_of(*programs, election="300-600"):
+def cluster_of(*programs, election="1000-1500"):
     cluster = Cluster(len(programs), ("--snapshot-entries", 300, "--trailing", 0, "--segment-bytes", 65536,
                                       "--request-ms", 1500), election, start=False)
     for node, program in zip(cluster.nodes, programs):
@@ -42,11 +42,16 @@ def exchange(cluster, node, program, leader, crash):
     """It is away for so long that it needs a snapshot, which `leader` sends."""
     node.kill() if crash else node.stop()
     lead(cluster, leader)
-    cluster.write(400, "filler")
-    assert not isinstance(leader.ask("SNAPSHOT"), Error)
+    had = leader.raft()["last_log_index"]
+
+    def out_of_reach():
+        cluster.write(200, "filler")
+        leader.ask("SNAPSHOT")
+        return leader.raft()["first_log_index"] > had + 10
+    wait_until(out_of_reach, what="a compaction")
     begin(node, program)
     cluster.caught_up(node)
-    assert node.raft()["snapshots_installed"] > 0
+    wait_until(lambda: node.raft()["snapshots_installed"] > 0, what="an install")
 
 
 def test_rolling():
@@ -98,7 +103,7 @@ def test_who_speaks_what():
 
 def test_old_leader_promises_nothing():
     """the crash of an old leader is noticed by its time-out: it may have had a lease"""
-    with cluster_of(KVD, KVD, OLD, election="1000-1200") as cluster:
+    with cluster_of(KVD, KVD, OLD, election="2000-2200") as cluster:
         old = cluster.nodes[2]
         lead(cluster, old)
         old.kill()

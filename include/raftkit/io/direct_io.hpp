@@ -1,13 +1,7 @@
 #pragma once
-// What writes past the page cache (O_DIRECT) need of the system: memory that they may come from,
-// and a file system on which they are known to pay.
+// What writes past the page cache (O_DIRECT) need of the system: memory that they may come from.
 
 #include <sys/mman.h>
-
-#if defined(__linux__)
-#include <linux/magic.h>
-#include <sys/vfs.h>
-#endif
 
 #include <cstdint>
 #include <cstring>
@@ -81,20 +75,6 @@ inline void copy_for_device(std::byte* to, byte_span from) noexcept {
     }
 #endif
     if (!from.empty()) std::memcpy(to, from.data(), from.size());
-}
-
-// ext4 and XFS overwrite a file's blocks in place, straight from the caller's memory. The others
-// copy on write, keep the file in memory anyway, or leave the matter to a server.
-inline bool suits_direct_writes(const char* path) noexcept {
-#if defined(__linux__)
-    struct statfs seen {};
-    if (::statfs(path, &seen) != 0) return false;
-    const auto magic = static_cast<unsigned>(seen.f_type);
-    return magic == EXT4_SUPER_MAGIC || magic == XFS_SUPER_MAGIC;
-#else
-    (void)path;
-    return false;
-#endif
 }
 
 }  // namespace detail

@@ -24,9 +24,9 @@
 #include <raftkit/base/bytes.hpp>
 #include <raftkit/base/few.hpp>
 #include <raftkit/base/result.hpp>
-#include <raftkit/io/copies_on_write.hpp>
 #include <raftkit/io/direct_io.hpp>
 #include <raftkit/io/file_error.hpp>
+#include <raftkit/io/file_system_kind.hpp>
 #include <raftkit/io/kept_descriptors.hpp>
 #include <raftkit/io/piece_cursor.hpp>
 

@@ -51,6 +51,45 @@ struct drained_places : wire_places<inproc_transport> {
     u64 lane_bytes_max() { return 1u << 20; }
 };
 
+enum class note_defect {
+    none,
+    announces_nothing,
+    announces_once,
+    forgets_second_life,
+    loses_answers,
+    tells_everybody,
+    sees_crashes
+};
+struct noting_transport : inproc_transport {
+    noting_transport(inproc_hub& hub, note_defect with) : inproc_transport(hub), how(with) {}
+    void announce(const core::about& self) noexcept {
+        const bool silent = how == note_defect::announces_nothing ||
+                            (how == note_defect::announces_once && self.priority != 100) ||
+                            (how == note_defect::forgets_second_life && self.process > 3);
+        if (!silent) inproc_transport::announce(self);
+    }
+    void send_note(const core::note_envelope& mail) noexcept {
+        if (how == note_defect::loses_answers && mail.body.index() == 2) return;
+        if (how == note_defect::tells_everybody) inproc_transport::send_note({{3}, 0, mail.body});
+        inproc_transport::send_note(mail);
+    }
+    template <class Sink>
+    void drain(Sink& sink) noexcept {
+        inproc_transport::drain(sink);
+        if constexpr (core::note_sink<Sink>) {
+            if (how == note_defect::sees_crashes) sink.process_ended({1}, 1);
+        }
+    }
+    note_defect how;
+};
+struct noting_places : wire_places<noting_transport> {
+    explicit noting_places(note_defect with) : how(with) {}
+    ~noting_places() { clear(); }
+    noting_transport& make(node_id self) { return put(self, hub, how); }
+    inproc_hub hub;
+    note_defect how;
+};
+
 struct posting_places : wire_places<inproc_posting_transport> {
     inproc_hub hub;
     ~posting_places() { clear(); }
@@ -340,4 +379,23 @@ TEST_CASE("what is wrong about a transport is caught by name") {
         crooked_cases,
         [](defect how, auto& report) { conform::check_transport(crooked_places{how}, report); },
         conform_support::catchers_of(conform_support::post_cases));
+}
+
+TEST_CASE("what is wrong about a transport's notes is caught by name") {
+    constexpr const char* arrives =
+        "a note arrives as it was, at its peer alone, under its sender's name";
+    constexpr conform_support::defect_case<note_defect> cases[] = {
+        {note_defect::announces_nothing, "announces nothing",
+         "what a program announces reaches every peer"},
+        {note_defect::announces_once, "announces once",
+         "what a program announces later is told, too"},
+        {note_defect::forgets_second_life, "forgets a second life",
+         "a peer that came back and the others know each other's programs"},
+        {note_defect::loses_answers, "loses answers", arrives},
+        {note_defect::tells_everybody, "tells everybody", arrives},
+        {note_defect::sees_crashes, "sees crashes", "no process that runs is said to have ended"}};
+    conform_support::check_each_is_caught(cases, [](note_defect how, auto& report) {
+        noting_places places(how);
+        conform::detail::transport_notes(places, report).run();
+    });
 }

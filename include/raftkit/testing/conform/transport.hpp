@@ -28,6 +28,7 @@
 #include <raftkit/testing/conform/optional.hpp>
 #include <raftkit/testing/conform/report.hpp>
 #include <raftkit/testing/conform/transport/cluster.hpp>
+#include <raftkit/testing/conform/transport/notes.hpp>
 #include <raftkit/testing/conform/transport/pace.hpp>
 #include <raftkit/testing/conform/transport/user.hpp>
 
@@ -76,6 +77,12 @@ public:
             RAFTKIT_NOT_CHECKED(report_, "distrust()", "the suite can't see connections");
         clear();
         detail::transport_pace<Places, Report>(places_, report_).run();
+        if constexpr (need::transport_notes<transport>) {
+            detail::transport_notes<Places, Report>(places_, report_).run();
+        } else {
+            RAFTKIT_NOT_CHECKED(report_, "notes",
+                                "no announce() and send_note(): it speaks wire 1");
+        }
     }
 
 private:

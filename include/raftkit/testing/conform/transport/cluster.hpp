@@ -46,6 +46,9 @@ protected:
         seats_[place] = std::make_unique<seat>(places_.make(id), who);
         if constexpr (need::transport_expect_frames<transport>)
             seats_[place]->wire().expect_frames(frames());
+        if constexpr (need::transport_notes<transport>) {
+            if (announces_) seats_[place]->announce({.speaks_max = 2, .process = ++processes_});
+        }
         return bool(seats_[place]->open());
     }
     // Tells everyone where the others are, as a configuration does.
@@ -93,6 +96,8 @@ protected:
     }
 
     Places& places_;
+    bool announces_ = false;  // who sits down speaks wire 2
+    u64 processes_ = 0;
     std::deque<own_message> lent_;
     std::vector<std::unique_ptr<seat>> seats_;
 };

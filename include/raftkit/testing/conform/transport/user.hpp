@@ -210,6 +210,7 @@ public:
         queue(what, to);
         flush();
     }
+    void announce(const core::about& self) { wire_->announce(program = self); }
     void queue(const own_message& what, node_id to) {
         if (const auto* control = std::get_if<0>(&what.body))
             wire_->send(envelope{to, 0, *control});
@@ -259,6 +260,8 @@ public:
         if (piece != nullptr && piece->bytes.owner != nullptr) one.held = piece->bytes.keep();
     }
     void operator()(peer_state state) noexcept { told_of.push_back(state.peer); }
+    void take_note(const core::note_envelope& came) noexcept { notes.push_back(came); }
+    void process_ended(node_id, u64 process) noexcept { ended.push_back(process); }
 
     // How often these words came.
     std::size_t heard(const std::string& words) const {
@@ -274,6 +277,9 @@ public:
 
     std::deque<heard_mail> mail;
     std::vector<node_id> told_of;
+    core::about program;
+    std::vector<core::note_envelope> notes;
+    std::vector<u64> ended;  // processes
     u64 piece_bytes = 0;
     bool keeps = false, deaf = false;
 

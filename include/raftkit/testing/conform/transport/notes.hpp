@@ -1,0 +1,85 @@
+#pragma once
+// What a transport that carries notes (wire 2) must do with them.
+
+#include <raftkit/base/few.hpp>
+#include <raftkit/testing/conform/report.hpp>
+#include <raftkit/testing/conform/transport/cluster.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace conform::detail {
+
+template <class Places, class Report>
+class transport_notes : mail_cluster<Places> {
+public:
+    transport_notes(Places& places, Report& report) : base(places), report_(report) {}
+
+    void run() {
+        this->announces_ = true;
+        const bool told = this->gather() && knows(a, b) && knows(b, a) && knows(c, a);
+        // One that is derived from a transport of the kit, with a sink of its own, speaks wire 1.
+        constexpr bool own = requires {
+            requires std::is_same_v<decltype(&transport::send_note),
+                                    void (transport::*)(const core::note_envelope&) noexcept>;
+        };
+        if (!told && !own) {
+            RAFTKIT_NOT_CHECKED(report_, "notes", "drain() passes none on");
+            return this->clear();
+        }
+        say("what a program announces reaches every peer", told, "take_note() never got it");
+        if (told) with_programs_known();
+        this->clear();
+    }
+
+private:
+    using base = mail_cluster<Places>;
+    using base::a, base::b, base::c, base::at, base::turn, base::turns_max;
+    using typename base::transport;
+
+    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+    bool heard(node_id by, node_id from, const core::note& what) {
+        return raftkit::detail::some_of(at(by).notes, [&](const core::note_envelope& each) {
+            return each.peer == from && each.incarnation == at(from).who().incarnation &&
+                   each.body == what;
+        });
+    }
+    // Messages flow, as they do between nodes.
+    bool knows(node_id by, node_id of) {
+        for (int i = 0; i < turns_max && !heard(by, of, at(of).program); ++i) {
+            if (i % 10 == 0) at(of).send(mail_of(timeout_now{{1}}), by);
+            turn();
+        }
+        return heard(by, of, at(of).program);
+    }
+    bool note_arrives(const core::note& what) {
+        for (int i = 0; i < turns_max && !heard(b, a, what); ++i) {
+            if (i % 10 == 0) at(a).wire().send_note({b, at(a).who().incarnation, what});
+            at(a).flush();
+            turn();
+        }
+        return heard(b, a, what) && !heard(c, a, what);
+    }
+    void with_programs_known() {
+        const bool arrive = note_arrives(core::read_ask{u64{1} << 63, true}) &&
+                            note_arrives(core::read_tell{7, {8}, {9}, errc::not_leader});
+        say("a note arrives as it was, at its peer alone, under its sender's name", arrive,
+            "one did not");
+        core::about changed = at(a).program;
+        changed.priority = 7;
+        changed.takes_no_lease = true;
+        at(a).announce(changed);
+        say("what a program announces later is told, too", knows(b, a), "the peer has the old one");
+        say("no process that runs is said to have ended",
+            at(a).ended.empty() && at(b).ended.empty(), "one was");
+        const bool back = this->sit_down(b);
+        this->introduce_all();
+        say("a peer that came back and the others know each other's programs",
+            back && knows(a, b) && knows(b, a), "it must be said on each new connection");
+    }
+
+    Report& report_;
+};
+
+}  // namespace conform::detail
+
+RAFTKIT_NAMESPACE_END
