@@ -51,7 +51,8 @@ constexpr bool needs_time(const Machine& machine) noexcept {
 template <class Machine>
 inline constexpr u32 commands_of = 0;
 template <class Machine>
-    requires std::is_integral_v<decltype(Machine::commands)> &&
+    requires std::is_pointer_v<decltype(&Machine::commands)> &&
+                 std::is_integral_v<decltype(Machine::commands)> &&
                  requires { typename std::integral_constant<u32, Machine::commands>; }
 inline constexpr u32 commands_of<Machine> = Machine::commands;
 template <class Machine>
