@@ -231,20 +231,18 @@ void raft_lines(server& of, lines& out) {
     out.add("snapshot_bytes", now.snapshot_bytes);
     out.add("snapshots_saved", now.snapshots_saved);
     out.add("snapshots_installed", now.snapshots_installed);
+    out.add("level", now.level);
+    out.add("wire", unsigned{now.speaks});
+    out.add("wire_1_members", wire_1_members(now));
     if (now.role == raftkit::role_kind::leader) {
         out.add("silent_members", silent_members(of));
         out.add("spare_voters", now.spare_voters);  // how many more may fail
-    }
-    out.add("level", now.level);
-    if (now.role == raftkit::role_kind::leader) {
         std::string ids;
         for (raftkit::u32 at = 0; at < now.level_waits_for_count; ++at)
             ids += (at == 0 ? "" : ",") + std::to_string(now.level_waits_for[at].value);
         out.add("level_next", now.level_next);
         out.add("level_waits_for", ids);
     }
-    out.add("wire", unsigned{now.speaks});
-    out.add("wire_1_members", wire_1_members(now));
 }
 
 struct section {

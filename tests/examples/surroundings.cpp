@@ -67,6 +67,8 @@ static_assert(state_machine<kv_machine>);
 
 void referenced() {
 #include <example/include/raftkit/snapshot/store/README.md>
+
+#include <example/include/raftkit/node/upgrading.md>
 }
 
 #include <example/include/raftkit/policy/README.md>

@@ -167,8 +167,8 @@ struct stopped {  // the last event
 struct null_observer {};
 
 namespace detail {
-// An observer that takes any event may pass it on to code that knows only those of the first release.
-// So it gets no later one.
+// An observer that takes any event may pass it on to code that knows only those of the first
+// release. So it gets no later one.
 struct future_event {};
 template <class Observer, class Event>
 concept takes_event = requires(Observer& observer, const Event& event) { observer.on(event); };

@@ -86,11 +86,16 @@ template <class T>
 concept transport_distrust = requires(T& t, const node_id peer) { t.distrust(peer); };
 // Wire 2: notes, which arrive through drain().
 template <class T>
+concept transport_announce_program = requires(T& t, const core::about& self) {
+    { t.announce_program(self) } noexcept -> gives_nothing;
+};
+template <class T>
+concept transport_send_note = requires(T& t, const core::note_envelope& e) {
+    { t.send_note(e) } noexcept -> gives_nothing;
+};
+template <class T>
 concept transport_notes =
-    transport_drain<T> && requires(T& t, const core::about& self, const core::note_envelope& e) {
-        { t.announce(self) } noexcept -> gives_nothing;
-        { t.send_note(e) } noexcept -> gives_nothing;
-    };
+    transport_drain<T> && transport_announce_program<T> && transport_send_note<T>;
 
 }  // namespace need
 

@@ -4,12 +4,13 @@
 // Little-endian:
 //
 //   level 1   u16 1 | u8 joint | u8 count | u32 zero | u64 index
-//   above     u16 2 | u8 joint | u8 count | u16 level | u16 traits | u64 index | u32 commands | u32 0
+//   above     u16 2 | u8 joint | u8 count | u16 level | u16 traits | u64 index
+//             u32 commands | u32 zero
 //   then per member, sorted by id:
 //   u64 id | u64 incarnation | u8 role | u8 old_role | u16 address_bytes | address
 //
 // At most 32 members; decoding checks every bound and trusts nothing. A program refuses a list of
-// a level that it does not know, wherever it stands: that keeps it away from all else of that level.
+// a level that it does not know, wherever it stands: that keeps it away from the rest of it.
 
 #include <raftkit/base/bytes.hpp>
 #include <raftkit/base/result.hpp>

@@ -43,8 +43,8 @@ public:
         if (std::exchange(leaderless_, 0) != 0 && numbers.priority != 100)
             restart(now, numbers, random);
     }
-    // To those of a higher priority. It only lengthens timeouts, so it breaks no promise; and it ends,
-    // for they may be gone.
+    // To those of a higher priority. It only lengthens timeouts, so it breaks no promise; and it
+    // ends, for they may be gone.
     duration deference(const options& numbers) const noexcept {
         if (leaderless_ >= 3) return {};
         return {numbers.election_timeout_max.ns / 100 * (100 - numbers.priority) >> leaderless_};

@@ -6,8 +6,8 @@
 //   the machine has newer commands                          after `level_after` without a break
 //   the same in a cluster that has just been founded        at once: there is nothing to go back to
 //
-// It decides from the configuration and from what it hears, so the next leader goes on. Raft context
-// only.
+// It decides from the configuration and from what it hears, so the next leader goes on.
+// Raft context only.
 
 #include <raftkit/node/parts.hpp>
 #include <raftkit/node/status.hpp>

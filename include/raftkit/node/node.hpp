@@ -77,8 +77,8 @@ public:
     // As read(), on followers and learners too: they ask their leader how far they have to apply.
     void read_anywhere(any_member::read& asked) noexcept;
     void change_members(membership_change& asked) noexcept;
-    // Leader only: the cluster agrees now on the level and commands that all its programs know. After
-    // it programs that know less can't come back.
+    // Leader only: the cluster agrees now on the level and commands that all its programs know.
+    // After it programs that know less can't come back.
     void raise_level(operation& asked) noexcept;
     void transfer(leadership_transfer& asked) noexcept;
     void snapshot_now(snapshot_ticket& asked) noexcept

@@ -34,8 +34,8 @@ struct node_options : core::options, snapshot_options {
     duration close_timeout = seconds(3);  // 0: no snapshot on close
     duration progress_interval = seconds(10);
     duration digest_interval = seconds(0);  // 0: never
-    // For so long all members must have run programs that know more, before the cluster agrees on it
-    // by itself: until then the earlier program can come back.
+    // For so long all members must have run programs that know more, before the cluster agrees on
+    // it by itself: until then the earlier program can come back.
     duration level_after = minutes(24 * 60);
 
     // invalid_option; `where` names the row.

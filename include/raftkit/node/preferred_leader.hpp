@@ -1,6 +1,6 @@
 #pragma once
-// A leader hands over to a voter of a higher priority that has kept up for ten election timeouts. If
-// the lead comes back, it waits twice as long before the next time. Raft context only.
+// A leader hands over to a voter of a higher priority that has kept up for ten election timeouts.
+// If the lead comes back, it waits twice as long before the next time. Raft context only.
 
 #include <raftkit/node/parts.hpp>
 

@@ -45,7 +45,7 @@ private:
 
 namespace detail {
 
-// For who replays a log outside of a node: a machine that skips commands would end in another state.
+// For who replays a log outside of a node: a machine that skips commands ends in another state.
 template <class Machine>
 error check_commands(const configuration& agreed) noexcept {
     if (agreed.commands <= commands_of<Machine>) return {};

@@ -176,7 +176,7 @@ private:
         seats_.push_back(std::move(made));
         return {};
     }
-    void announce(detail::inproc_inbox& from, const core::about& program) {
+    void announce_program(detail::inproc_inbox& from, const core::about& program) {
         const std::lock_guard<std::mutex> lock(guard_);
         from.program = program;
         if (find(from.who.group, from.who.self) != &from) return;
@@ -265,11 +265,11 @@ public:
     void send(const bulk_envelope& mail) noexcept {
         if (open_) hub_->send(inbox_->who, mail);
     }
-    void announce(const core::about& self) noexcept
+    void announce_program(const core::about& self) noexcept
         requires Drained
     {
         announced_ = true;
-        hub_->announce(*inbox_, self);
+        hub_->announce_program(*inbox_, self);
     }
     void send_note(const core::note_envelope& mail) noexcept
         requires Drained
@@ -281,9 +281,9 @@ public:
     template <class Sink>
         requires Drained
     void drain(Sink& sink) noexcept {
-        // A transport that is derived from this one inherits announce(), and may drop notes.
+        // One that is derived from this transport inherits announce_program(), and may drop notes.
         if constexpr (!core::note_sink<Sink>) {
-            if (std::exchange(announced_, false)) hub_->announce(*inbox_, {});
+            if (std::exchange(announced_, false)) hub_->announce_program(*inbox_, {});
         }
         inbox_->take(turn_);
         for (const detail::inproc_mail& each : turn_) {

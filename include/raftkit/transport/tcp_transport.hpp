@@ -48,7 +48,7 @@ public:
     void send(const bulk_envelope& mail) noexcept;
     // Wire 2. What this program says of itself, to every peer and again on each connection; before
     // open(), and whenever it changes. Without it the transport speaks wire 1.
-    void announce(const core::about& self) noexcept;
+    void announce_program(const core::about& self) noexcept;
     void send_note(const core::note_envelope& mail) noexcept;  // dropped for a peer that speaks 1
     // End of a turn: small frames of one connection leave together. A host that calls it once must
     // go on to.

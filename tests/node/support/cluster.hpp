@@ -132,9 +132,9 @@ struct heard_transport : inproc_transport {
         to->pieces += std::holds_alternative<snapshot_piece>(mail.body);
         inproc_transport::send(mail);
     }
-    void announce(const core::about& self) noexcept {
+    void announce_program(const core::about& self) noexcept {
         to->program = self;
-        inproc_transport::announce(to->speaks_1 ? core::about{} : self);
+        inproc_transport::announce_program(to->speaks_1 ? core::about{} : self);
     }
     void send_note(const core::note_envelope& mail) noexcept {
         to->notes.push_back(mail);

@@ -62,11 +62,11 @@ enum class note_defect {
 };
 struct noting_transport : inproc_transport {
     noting_transport(inproc_hub& hub, note_defect with) : inproc_transport(hub), how(with) {}
-    void announce(const core::about& self) noexcept {
+    void announce_program(const core::about& self) noexcept {
         const bool silent = how == note_defect::announces_nothing ||
                             (how == note_defect::announces_once && self.priority != 100) ||
                             (how == note_defect::forgets_second_life && self.process > 3);
-        if (!silent) inproc_transport::announce(self);
+        if (!silent) inproc_transport::announce_program(self);
     }
     void send_note(const core::note_envelope& mail) noexcept {
         if (how == note_defect::loses_answers && mail.body.index() == 2) return;

@@ -17,14 +17,14 @@ core::about program_of(u64 process) { return {.speaks_max = 2, .process = proces
 // Node 1 speaks wire 2; node 2 as well if it has a process.
 struct pair_of_nodes : network {
     explicit pair_of_nodes(u64 process) : a(add(who(1))) {
-        a.transport.announce(program_of(100));
+        a.transport.announce_program(program_of(100));
         begin(process);
     }
     void begin(u64 process, const std::string& address = "") {
         tcp_options options;
         options.listen = address;
         b = &add(who(2), options);
-        if (process != 0) b->transport.announce(program_of(process));
+        if (process != 0) b->transport.announce_program(program_of(process));
         connect(a, 2, *b);
         connect(*b, 1, a);
         REQUIRE(until([&] {
@@ -78,14 +78,14 @@ TEST_CASE("two that speak wire 2 hear each other's program and notes, and never 
     CHECK(net.b->mail.empty());
     core::about changed = program_of(200);
     changed.takes_no_lease = true;
-    net.b->transport.announce(changed);
+    net.b->transport.announce_program(changed);
     CHECK(net.until([&] { return net.a.programs[2] == changed; }));
 }
 
 TEST_CASE("who speaks wire 1 gets the marker and no note, and is known by its first frame") {
     network net;
     tcp_node& a = net.add(who(1));
-    a.transport.announce(program_of(100));
+    a.transport.announce_program(program_of(100));
     raw_peer old(a);
     old.say_hello(2, 1);
     REQUIRE(net.until([&] { return a.states == "2+"; }));
@@ -121,7 +121,7 @@ TEST_CASE("a later release gets wire 2, unless it has given that up: then both a
     for (const u8 least : {u8{2}, u8{3}}) {
         network net;
         tcp_node& a = net.add(who(1));
-        a.transport.announce(program_of(100));
+        a.transport.announce_program(program_of(100));
         raw_peer later(a);
         later.say_hello(2, 1);
         put_marker(later, 5, least);
@@ -170,7 +170,7 @@ TEST_CASE("a process has ended when its connections have, and a new one is refus
 TEST_CASE("no process has ended while it is connected, or while its port takes connections") {
     network net;
     tcp_node& a = net.add(who(1));
-    a.transport.announce(program_of(100));
+    a.transport.announce_program(program_of(100));
     auto listener = detail::listen_at("127.0.0.1:0");
     const std::string address = text_of(*local_address(*listener));
     listener->close();

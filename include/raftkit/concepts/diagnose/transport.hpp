@@ -47,7 +47,14 @@ RAFTKIT_OPTIONAL("Transport", know, need::transport_know,
                  "void know(node_id peer, u64 incarnation) noexcept", Know, knows, know_peer);
 RAFTKIT_OPTIONAL("Transport", distrust, need::transport_distrust,
                  "void distrust(node_id peer) noexcept", Distrust, mistrust, distrust_peer);
-using all = optional_members<attach, drain, flush, expect_frames, know, distrust>;
+RAFTKIT_OPTIONAL("Transport", announce_program, need::transport_announce_program,
+                 "void announce_program(const core::about&) noexcept", announceProgram,
+                 anounce_program, announce_programme);
+RAFTKIT_OPTIONAL("Transport", send_note, need::transport_send_note,
+                 "void send_note(const core::note_envelope&) noexcept", sendNote, SendNote,
+                 send_notes);
+using all = optional_members<attach, drain, flush, expect_frames, know, distrust, announce_program,
+                             send_note>;
 }  // namespace optional_in_transport
 
 template <class T>

@@ -1,6 +1,6 @@
 #pragma once
 // Wire 2 at the node: what it says of itself, and what it makes of the notes of others. Over a
-// transport without notes every peer counts as one that speaks wire 1. Included by driver.hpp alone.
+// transport without notes every peer counts as one that speaks wire 1. Included by driver.hpp.
 
 #include <raftkit/base/prng.hpp>
 #include <raftkit/io/clock.hpp>
@@ -22,7 +22,7 @@ void driver<Parts>::introduce_program() noexcept {
         program_.speaks_max = core::wire_newest;
         program_.process = draws.next() | 1;
         program_.takes_no_lease = !parts_.options.lease_reads;
-        parts_.transport.announce(program_);
+        parts_.transport.announce_program(program_);
     }
 }
 
@@ -46,7 +46,7 @@ void driver<Parts>::announce_changes() noexcept {
         now.commands_min = level_.agreed().commands;
         if (now == program_) return;
         program_ = now;
-        parts_.transport.announce(program_);
+        parts_.transport.announce_program(program_);
     }
 }
 

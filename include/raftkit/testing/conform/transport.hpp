@@ -77,12 +77,8 @@ public:
             RAFTKIT_NOT_CHECKED(report_, "distrust()", "the suite can't see connections");
         clear();
         detail::transport_pace<Places, Report>(places_, report_).run();
-        if constexpr (need::transport_notes<transport>) {
+        if constexpr (need::transport_notes<transport>)
             detail::transport_notes<Places, Report>(places_, report_).run();
-        } else {
-            RAFTKIT_NOT_CHECKED(report_, "notes",
-                                "no announce() and send_note(): it speaks wire 1");
-        }
     }
 
 private:

@@ -149,7 +149,7 @@ public:
         const mail_slot* slot = slots_.find(at);
         return slot != nullptr ? &slot->program : nullptr;
     }
-    void announce(node_id at, const core::about& program) noexcept {
+    void announce_program(node_id at, const core::about& program) noexcept {
         if (mail_slot* slot = slots_.find(at)) slot->program = program;
     }
     // The machine of a process that has ended closes its connections, and refuses new ones.

@@ -283,10 +283,10 @@ public:
         put(mail);
     }
     void send(const bulk_envelope& mail) noexcept { put(mail); }
-    void announce(const core::about& self) noexcept {
+    void announce_program(const core::about& self) noexcept {
         if (by_->speaks_1) return;
         program_ = self;
-        by_->in->net.announce(by_->id, self);
+        by_->in->net.announce_program(by_->id, self);
     }
     void send_note(const core::note_envelope& mail) noexcept {
         const core::about* theirs = by_->programs.find(mail.peer);

@@ -39,8 +39,8 @@ RAFTKIT_INLINE void tcp_transport::send(const envelope& mail) noexcept {
 RAFTKIT_INLINE void tcp_transport::send(const bulk_envelope& mail) noexcept {
     state_->send(mail, mail.peer);
 }
-RAFTKIT_INLINE void tcp_transport::announce(const core::about& self) noexcept {
-    state_->announce(self);
+RAFTKIT_INLINE void tcp_transport::announce_program(const core::about& self) noexcept {
+    state_->announce_program(self);
 }
 RAFTKIT_INLINE void tcp_transport::send_note(const core::note_envelope& mail) noexcept {
     state_->send_note(mail);

@@ -10,7 +10,7 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-inline void tcp_state::announce(const core::about& self) noexcept {
+inline void tcp_state::announce_program(const core::about& self) noexcept {
     own_program_ = self;
     for (const auto& each : connections_) {
         if (each->is_open() && each->speaks >= note_version) write_note(*each, self);

@@ -61,7 +61,7 @@ void tcp_state::take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) 
         return end(from);
     }
     if (from.phase == connection_phase::greeting) {
-        // A transport that is derived from this one inherits announce(), and may drop notes.
+        // One that is derived from this transport inherits announce_program(), and may drop notes.
         if constexpr (!core::note_sink<Sink>) own_program_.reset();
         if (const auto* greeting = std::get_if<hello>(&frame)) return take_hello(from, *greeting);
     } else if (const auto* mail = std::get_if<envelope>(&frame);

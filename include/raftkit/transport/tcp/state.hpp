@@ -40,7 +40,7 @@ public:
 
     template <class Mail>
     void send(const Mail& mail, node_id to) noexcept;
-    void announce(const core::about& self) noexcept;
+    void announce_program(const core::about& self) noexcept;
     void send_note(const core::note_envelope& mail) noexcept;
     void flush() noexcept;
     template <class Sink>

@@ -47,7 +47,8 @@ protected:
         if constexpr (need::transport_expect_frames<transport>)
             seats_[place]->wire().expect_frames(frames());
         if constexpr (need::transport_notes<transport>) {
-            if (announces_) seats_[place]->announce({.speaks_max = 2, .process = ++processes_});
+            if (announces_)
+                seats_[place]->announce_program({.speaks_max = 2, .process = ++processes_});
         }
         return bool(seats_[place]->open());
     }

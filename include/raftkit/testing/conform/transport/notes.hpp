@@ -67,7 +67,7 @@ private:
         core::about changed = at(a).program;
         changed.priority = 7;
         changed.takes_no_lease = true;
-        at(a).announce(changed);
+        at(a).announce_program(changed);
         say("what a program announces later is told, too", knows(b, a), "the peer has the old one");
         say("no process that runs is said to have ended",
             at(a).ended.empty() && at(b).ended.empty(), "one was");

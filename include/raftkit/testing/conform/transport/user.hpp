@@ -210,7 +210,7 @@ public:
         queue(what, to);
         flush();
     }
-    void announce(const core::about& self) { wire_->announce(program = self); }
+    void announce_program(const core::about& self) { wire_->announce_program(program = self); }
     void queue(const own_message& what, node_id to) {
         if (const auto* control = std::get_if<0>(&what.body))
             wire_->send(envelope{to, 0, *control});

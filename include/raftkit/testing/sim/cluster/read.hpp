@@ -1,6 +1,6 @@
 #pragma once
-// Bodies of testing/sim/cluster.hpp: clients that read, and what they must have seen (I-8). One with
-// a bound is held against what had been answered that long before. Included by it.
+// Bodies of testing/sim/cluster.hpp: clients that read, and what they must have seen (I-8). One
+// with a bound is held against what had been answered that long before. Included by it.
 
 #include <raftkit/testing/sim/cluster.hpp>
 
