@@ -67,9 +67,10 @@ static_assert(state_machine<kv_machine>);
 
 void referenced() {
 #include <example/include/raftkit/snapshot/store/README.md>
+}
 
 #include <example/include/raftkit/node/upgrading.md>
-}
+static_assert(accounts::commands == 3);
 
 #include <example/include/raftkit/policy/README.md>
 
