@@ -74,6 +74,12 @@ std::vector<fuzz::seed> configuration_seeds() {
                             with_kind(0, encoded)});
         }
     }
+    configuration raised = members_of(3, false);
+    raised.level = 2;
+    raised.commands = 3;
+    fuzz::bytes list;
+    encode(raised, list);
+    made.push_back({"members_level_2", with_kind(0, list)});
     snapshot_meta meta;
     meta.id = {{{90}, {5}}, 77};
     meta.members = members_of(3, true);

@@ -4,7 +4,6 @@
 // network) and beside them (time).
 
 #include <algorithm>
-#include <deque>
 #include <memory>
 #include <string>
 #include <utility>
@@ -16,51 +15,14 @@
 #include <raftkit/storage/wal/wal.hpp>
 #include <raftkit/testing/machine/register_map.hpp>
 #include <raftkit/testing/sim/disk.hpp>
+#include <raftkit/testing/sim/observed/transport.hpp>
+#include <raftkit/testing/sim/observed/witness.hpp>
 #include <raftkit/testing/sim/runner.hpp>
 #include <raftkit/testing/sim/world.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
-class poller;
-
 namespace testing {
-
-// What the wrappers of one life share with the seat of their node.
-struct sim_witness {
-    world* in = nullptr;
-    node_id id;
-    sim_disk* disk = nullptr;
-    u64 incarnation = 0;
-    std::deque<parcel> arrived;
-    std::vector<parcel> leaving;  // until the end of the poll
-    bool failed = false;     // its log; it knows at the end of the poll, and may end what it began
-    bool published = false;  // a snapshot, in this life
-    bool compacted = false;  // its log, in this life
-    void* seat = nullptr;
-    void (*look)(void* seat) = nullptr;       // tells the checker the status of the core
-    void (*wake)(void* seat) = nullptr;       // something arrived
-    bool speaks_1 = false;                    // as the first release
-    flat_map<node_id, core::about> programs;  // of its peers, as it was told
-    std::vector<core::note_envelope> notes_arrived, notes_leaving;
-    std::vector<node_id> refused_by;
-    bool* stored_level_2 = nullptr;  // in any life
-};
-using witness_handle = std::shared_ptr<sim_witness>;
-
-inline bool names_level_2(const run_view& entries) {
-    for (const entry_view each : entries) {
-        if (each.kind == entry_kind::membership && decode_configuration(each.body)->level > 1)
-            return true;
-    }
-    return false;
-}
-// The first release refuses it.
-inline bool names_level_2(const envelope& mail) {
-    if (const auto* request = std::get_if<append_request>(&mail.body))
-        return names_level_2(request->entries);
-    const auto* offer = std::get_if<snapshot_offer>(&mail.body);
-    return offer != nullptr && decode_snapshot_meta(offer->meta.bytes())->members.level > 1;
-}
 
 // I-10: the checker knows what was published; whether the log may go because of it, the disk knows.
 inline bool carried_durably(const sim_disk& disk, const std::vector<snapshot_meta>& published,
@@ -254,120 +216,6 @@ private:
     store inner_;
 };
 
-inline std::string note_words(const core::note& said) {
-    if (const auto* ask = std::get_if<core::read_ask>(&said))
-        return "read_ask " + std::to_string(ask->number % 1000);
-    const auto* answer = std::get_if<core::read_tell>(&said);
-    if (answer == nullptr) return "about";
-    return "read_tell " + std::to_string(answer->number % 1000) + " " +
-           (answer->status == errc::ok ? words(answer->index) : name_of(answer->status));
-}
-
-// Messages leave at the end of the poll, when the checker knows everything that they may speak of.
-// What a dead process would have said is never heard. What a program says of itself comes before
-// anything else of it, as on a connection.
-class sim_transport {
-public:
-    explicit sim_transport(witness_handle by) : by_(std::move(by)) {}
-
-    result<void> open(const identity& who, completion_port) {
-        by_->incarnation = who.incarnation;
-        by_->in->net.attach(by_->id,
-                            {by_.get(), &take, who.incarnation, program_, &take_note, &refused});
-        return {};
-    }
-    void send(const envelope& mail) noexcept {
-        const core::about* theirs = by_->programs.find(mail.peer);
-        if (theirs != nullptr && theirs->level_max < 2 && names_level_2(mail))
-            by_->in->fail(by_->id, "I-16 a list of level 2 for a member that can't read it");
-        put(mail);
-    }
-    void send(const bulk_envelope& mail) noexcept { put(mail); }
-    void announce_program(const core::about& self) noexcept {
-        if (by_->speaks_1) return;
-        program_ = self;
-        by_->in->net.announce_program(by_->id, self);
-    }
-    void send_note(const core::note_envelope& mail) noexcept {
-        const core::about* theirs = by_->programs.find(mail.peer);
-        if (theirs != nullptr && theirs->speaks_max < 2)
-            by_->in->fail(by_->id, "I-16 a note for a member that can't read it");
-        if (!by_->disk->crashed() && !by_->speaks_1) by_->notes_leaving.push_back(mail);
-    }
-    void members(const configuration&) noexcept {}
-    void close() noexcept { by_->in->net.detach(by_->id); }
-    result<void> attach(poller&) { return {}; }
-    template <class Sink>
-    void drain(Sink& sink) noexcept {
-        if constexpr (core::note_sink<Sink>) drain_notes(sink);
-        while (!by_->arrived.empty()) {
-            const parcel mail = std::move(by_->arrived.front());
-            by_->arrived.pop_front();
-            if (mail.letter() != nullptr) {
-                sink(*mail.letter());
-            } else {
-                sink(*mail.bulk());
-            }
-        }
-        if constexpr (core::note_sink<Sink>) {
-            for (const node_id peer : std::exchange(by_->refused_by, {})) {
-                if (const core::about* was = by_->programs.find(peer))
-                    sink.process_ended(peer, was->process);
-            }
-        }
-    }
-
-private:
-    template <class Sink>
-    void drain_notes(Sink& sink) noexcept {
-        for (const core::note_envelope& mail : by_->notes_arrived) {
-            if (const auto* said = std::get_if<core::about>(&mail.body))
-                by_->programs[mail.peer] = *said;
-            sink.take_note(mail);
-        }
-        by_->notes_arrived.clear();
-    }
-    template <class Envelope>
-    void put(const Envelope& mail) noexcept {
-        if (!by_->disk->crashed()) by_->leaving.emplace_back(mail);
-    }
-    static void meet(sim_witness& by, node_id peer, u64 incarnation) {
-        const core::about* theirs = by.in->net.program_at(peer);
-        const core::about* known = by.programs.find(peer);
-        if (by.speaks_1 || theirs == nullptr || (known != nullptr && *known == *theirs)) return;
-        by.notes_arrived.push_back({peer, incarnation, *theirs});
-    }
-    static void take(void* who, parcel&& mail) {
-        auto* by = static_cast<sim_witness*>(who);
-        if (by->in->log.in_words() && mail.letter() != nullptr) {
-            by->in->say(by->id,
-                        "<- " + words(mail.letter()->peer) + " " + words(mail.letter()->body));
-        }
-        if (by->speaks_1 && mail.letter() != nullptr && names_level_2(*mail.letter())) return;
-        meet(*by, mail.peer(), mail.incarnation());
-        by->arrived.push_back(std::move(mail));
-        by->wake(by->seat);
-    }
-    static void take_note(void* who, const core::note_envelope& mail) {
-        auto* by = static_cast<sim_witness*>(who);
-        if (by->speaks_1) return;  // it was sent to an earlier life, over a connection that is gone
-        if (by->in->log.in_words())
-            by->in->say(by->id, "<- " + words(mail.peer) + " " + note_words(mail.body));
-        meet(*by, mail.peer, mail.incarnation);
-        by->notes_arrived.push_back(mail);
-        by->wake(by->seat);
-    }
-    static void refused(void* who, node_id peer) {
-        auto* by = static_cast<sim_witness*>(who);
-        if (by->in->log.in_words()) by->in->say(by->id, "is refused by " + words(peer));
-        RAFTKIT_MARK(sim_dial_refused);
-        by->refused_by.push_back(peer);
-        by->wake(by->seat);
-    }
-
-    witness_handle by_;
-    core::about program_;
-};
 static_assert(storage<observed_wal> && snapshot_store<observed_snapshots> &&
               resumable_writer<observed_snapshots::writer> && forgetting_store<observed_snapshots>);
 

@@ -1,0 +1,143 @@
+#pragma once
+// The transport of a simulated node. It fails the run if a peer is sent what it can't read (I-16).
+
+#include <string>
+#include <utility>
+
+#include <raftkit/concepts/transport.hpp>
+#include <raftkit/core/snapshot_meta.hpp>
+#include <raftkit/testing/sim/coverage.hpp>
+#include <raftkit/testing/sim/observed/witness.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+class poller;
+
+namespace testing {
+
+// The first release refuses it.
+inline bool names_level_2(const envelope& mail) {
+    if (const auto* request = std::get_if<append_request>(&mail.body))
+        return names_level_2(request->entries);
+    const auto* offer = std::get_if<snapshot_offer>(&mail.body);
+    return offer != nullptr && decode_snapshot_meta(offer->meta.bytes())->members.level > 1;
+}
+
+inline std::string note_words(const core::note& said) {
+    if (const auto* ask = std::get_if<core::read_ask>(&said))
+        return "read_ask " + std::to_string(ask->number % 1000);
+    const auto* answer = std::get_if<core::read_tell>(&said);
+    if (answer == nullptr) return "about";
+    return "read_tell " + std::to_string(answer->number % 1000) + " " +
+           (answer->status == errc::ok ? words(answer->index) : name_of(answer->status));
+}
+
+// Messages leave at the end of the poll, when the checker knows everything that they may speak of.
+// What a dead process would have said is never heard. What a program says of itself comes before
+// anything else of it, as on a connection.
+class sim_transport {
+public:
+    explicit sim_transport(witness_handle by) : by_(std::move(by)) {}
+
+    result<void> open(const identity& who, completion_port) {
+        by_->incarnation = who.incarnation;
+        by_->in->net.attach(by_->id,
+                            {by_.get(), &take, who.incarnation, program_, &take_note, &refused});
+        return {};
+    }
+    void send(const envelope& mail) noexcept {
+        const core::about* theirs = by_->programs.find(mail.peer);
+        if (theirs != nullptr && theirs->level_max < 2 && names_level_2(mail))
+            by_->in->fail(by_->id, "I-16 a list of level 2 for a member that can't read it");
+        put(mail);
+    }
+    void send(const bulk_envelope& mail) noexcept { put(mail); }
+    void announce_program(const core::about& self) noexcept {
+        if (by_->speaks_1) return;
+        program_ = self;
+        by_->in->net.announce_program(by_->id, self);
+    }
+    void send_note(const core::note_envelope& mail) noexcept {
+        const core::about* theirs = by_->programs.find(mail.peer);
+        if (theirs != nullptr && theirs->speaks_max < 2)
+            by_->in->fail(by_->id, "I-16 a note for a member that can't read it");
+        if (!by_->disk->crashed() && !by_->speaks_1) by_->notes_leaving.push_back(mail);
+    }
+    void members(const configuration&) noexcept {}
+    void close() noexcept { by_->in->net.detach(by_->id); }
+    result<void> attach(poller&) { return {}; }
+    template <class Sink>
+    void drain(Sink& sink) noexcept {
+        if constexpr (core::note_sink<Sink>) drain_notes(sink);
+        while (!by_->arrived.empty()) {
+            const parcel mail = std::move(by_->arrived.front());
+            by_->arrived.pop_front();
+            if (mail.letter() != nullptr) {
+                sink(*mail.letter());
+            } else {
+                sink(*mail.bulk());
+            }
+        }
+        if constexpr (core::note_sink<Sink>) {
+            for (const node_id peer : std::exchange(by_->refused_by, {})) {
+                if (const core::about* was = by_->programs.find(peer))
+                    sink.process_ended(peer, was->process);
+            }
+        }
+    }
+
+private:
+    template <class Sink>
+    void drain_notes(Sink& sink) noexcept {
+        for (const core::note_envelope& mail : by_->notes_arrived) {
+            if (const auto* said = std::get_if<core::about>(&mail.body))
+                by_->programs[mail.peer] = *said;
+            sink.take_note(mail);
+        }
+        by_->notes_arrived.clear();
+    }
+    template <class Envelope>
+    void put(const Envelope& mail) noexcept {
+        if (!by_->disk->crashed()) by_->leaving.emplace_back(mail);
+    }
+    static void meet(sim_witness& by, node_id peer, u64 incarnation) {
+        const core::about* theirs = by.in->net.program_at(peer);
+        const core::about* known = by.programs.find(peer);
+        if (by.speaks_1 || theirs == nullptr || (known != nullptr && *known == *theirs)) return;
+        by.notes_arrived.push_back({peer, incarnation, *theirs});
+    }
+    static void take(void* who, parcel&& mail) {
+        auto* by = static_cast<sim_witness*>(who);
+        if (by->in->log.in_words() && mail.letter() != nullptr) {
+            by->in->say(by->id,
+                        "<- " + words(mail.letter()->peer) + " " + words(mail.letter()->body));
+        }
+        if (by->speaks_1 && mail.letter() != nullptr && names_level_2(*mail.letter())) return;
+        meet(*by, mail.peer(), mail.incarnation());
+        by->arrived.push_back(std::move(mail));
+        by->wake(by->seat);
+    }
+    static void take_note(void* who, const core::note_envelope& mail) {
+        auto* by = static_cast<sim_witness*>(who);
+        if (by->speaks_1) return;  // it was sent to an earlier life, over a connection that is gone
+        if (by->in->log.in_words())
+            by->in->say(by->id, "<- " + words(mail.peer) + " " + note_words(mail.body));
+        meet(*by, mail.peer, mail.incarnation);
+        by->notes_arrived.push_back(mail);
+        by->wake(by->seat);
+    }
+    static void refused(void* who, node_id peer) {
+        auto* by = static_cast<sim_witness*>(who);
+        if (by->in->log.in_words()) by->in->say(by->id, "is refused by " + words(peer));
+        RAFTKIT_MARK(sim_dial_refused);
+        by->refused_by.push_back(peer);
+        by->wake(by->seat);
+    }
+
+    witness_handle by_;
+    core::about program_;
+};
+
+}  // namespace testing
+
+RAFTKIT_NAMESPACE_END
