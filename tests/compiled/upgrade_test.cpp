@@ -80,6 +80,8 @@ TEST_CASE("every member of a new cluster reads, and all agree on what the oldest
         CHECK(two->read(count, seconds(20)).value_or(0) == turn);
         CHECK(three->read(count, seconds(20)).value_or(0) == turn);
     }
+    // The first one can't know whether the machine has slept, and asks the leader.
+    CHECK(three->read_recent(count, minutes(1), seconds(20)).value_or(0) == 20);
     one->stop();
     two->stop();
     CHECK(three->read_recent(count, minutes(1), seconds(20)).value_or(0) == 20);

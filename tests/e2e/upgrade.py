@@ -152,6 +152,7 @@ def test_level():
             assert last.process.wait(20) == 3, last.log_text()
             assert files_of(last.data) == before
             begin(last, KVD)
+            cluster.caught_up(last)
             assert last.ask("GET", "k19").startswith(b"v19")
 
         # An old program that joins is a member without entries, and keeps its connection.

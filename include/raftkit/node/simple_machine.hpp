@@ -32,6 +32,7 @@
 
 #include <raftkit/base/exchange.hpp>
 #include <raftkit/concepts/diagnose/state_machine.hpp>
+#include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
