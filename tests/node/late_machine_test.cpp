@@ -80,6 +80,38 @@ TEST_CASE(
     CHECK(c.values(leader).at(2) == 2);
 }
 
+TEST_CASE("a snapshot has what was answered in a step of the machine that is not over yet") {
+    struct answered_early : set_command {
+        using set_command::set_command;
+        late_cluster* in = nullptr;
+        asked<snapshot_ticket> ticket;
+    };
+    late_cluster c(1);
+    c.start_all();
+    c.elect();
+    const snapshot_id before = save(c, 1);
+    answered_early wish(2, 2);
+    wish.in = &c;
+    wish.finish = [](operation& self, error, byte_span) noexcept {
+        auto& mine = static_cast<answered_early&>(self);
+        mine.in->node(1).snapshot_now(mine.ticket);
+        mine.in->poll();  // the node's thread goes on, and the machine's has to wait
+    };
+    c.at(1).gate.closed = true;
+    c.node(1).propose(wish);
+    REQUIRE(c.run_until([&] { return c.at(1).gate.waiting != nullptr; }));
+    asked<snapshot_ticket> impatient;
+    impatient.deadline = c.now + milliseconds(10);
+    c.node(1).snapshot_now(impatient);
+    c.run(milliseconds(50));
+    c.at(1).gate.open();
+    REQUIRE(c.run_until([&] { return wish.ticket.done(); }));
+    CHECK(impatient.how.code == errc::timed_out);
+    CHECK(wish.ticket.ok());
+    CHECK_FALSE(wish.ticket.nothing_new);
+    CHECK(wish.ticket.id.at.index > before.at.index);
+}
+
 TEST_CASE("a node does not say that it serves before what it knew as committed is applied again") {
     // known bug 99: alone, with nothing but its own log to tell it
     late_cluster c(3);

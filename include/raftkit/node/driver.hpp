@@ -164,6 +164,7 @@ private:
 
     // requests
     bool take_submissions() noexcept;
+    void begin_again(const detail::lean_vector<operation*>& waited) noexcept;
     bool knows_leader() const noexcept;
     bool holds(const operation& request) const noexcept;
     void take_changes() noexcept;

@@ -9,6 +9,7 @@
 // membership change is a proposal until its joint entry is applied; afterwards it can only be late,
 // so its end is unknown.
 
+#include <initializer_list>
 #include <utility>
 
 #include <raftkit/base/lean_vector.hpp>
@@ -42,6 +43,10 @@ public:
     bool holds_any() const noexcept { return !held_.empty(); }
     // Oldest first.
     detail::lean_vector<operation*> take_held() noexcept { return std::exchange(held_, {}); }
+
+    // ---- requests that begin when the machine's step is over ----
+    void put_off(operation& asked) { wait(put_off_, asked); }
+    detail::lean_vector<operation*> take_put_off() noexcept { return std::exchange(put_off_, {}); }
 
     // ---- waits ----
     void wait_applied(applied_wait& asked) { wait(applied_waits_, asked); }
@@ -122,7 +127,7 @@ private:
 
     operation* collected_ = nullptr;
     ring<operation*> asked_{1};  // chains by round; null: answered, or all gone
-    detail::lean_vector<operation*> held_, applied_waits_, serving_waits_;
+    detail::lean_vector<operation*> held_, put_off_, applied_waits_, serving_waits_;
     detail::lean_vector<leaving_change> leaving_;
     operation* transfer_ = nullptr;
     instant deadline_ = never;
@@ -162,8 +167,8 @@ void requests::sweep(Which&& which, End&& end) {
     });
     prune(collected_);
     for (u64 round = asked_.first(); round != asked_.end(); ++round) prune(asked_[round]);
-    applied_waits_.erase_if([&](operation* who) { return ends(*who, false); });
-    serving_waits_.erase_if([&](operation* who) { return ends(*who, false); });
+    for (auto* list : {&put_off_, &applied_waits_, &serving_waits_})
+        list->erase_if([&](operation* who) { return ends(*who, false); });
     leaving_.erase_if([&](const leaving_change& each) { return ends(*each.who, true); });
     if (transfer_ != nullptr && ends(*transfer_, false)) transfer_ = nullptr;
     deadline_ = next;

@@ -156,6 +156,7 @@ void driver<Parts>::on(applied&) noexcept {
     apply_.running = false;
     more_to_apply_ = apply_.more;
     machine_stepped();
+    begin_again(requests_.take_put_off());
 }
 
 template <class Parts>

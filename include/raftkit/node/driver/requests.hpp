@@ -13,12 +13,7 @@ RAFTKIT_NAMESPACE_BEGIN
 template <class Parts>
 bool driver<Parts>::take_submissions() noexcept {
     const bool released = requests_.holds_any() && knows_leader();
-    if (released) {
-        for (operation* each : requests_.take_held()) {
-            --parts_.operations;
-            begin(*each);
-        }
-    }
+    if (released) begin_again(requests_.take_held());
     operation* newest_first = parts_.inbox.take_submitted();
     if (newest_first == nullptr) return released;
     operation* oldest_first = nullptr;
@@ -33,6 +28,14 @@ bool driver<Parts>::take_submissions() noexcept {
         begin(next);
     }
     return true;
+}
+
+template <class Parts>
+void driver<Parts>::begin_again(const detail::lean_vector<operation*>& waited) noexcept {
+    for (operation* each : waited) {
+        --parts_.operations;
+        begin(*each);
+    }
 }
 
 // A witness that leads takes no requests, and is about to hand over.
@@ -154,6 +157,8 @@ void driver<Parts>::begin(operation& request) noexcept {
         case operation::kind::snapshot:
         case operation::kind::open_snapshot:
             if (!snapshots_) return parts_.end(request, {errc::not_started, 0, "snapshot_now"});
+            // A step on another thread answers commands before the node hears that it applied them.
+            if (apply_.running) return requests_.put_off(request);
             snapshots_->request(static_cast<snapshot_ticket&>(request));
             return end_unreported();
         case operation::kind::wait_applied:
