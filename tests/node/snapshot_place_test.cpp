@@ -12,7 +12,7 @@ TEST_CASE("a snapshot is named after the last entry of its state, whatever is ap
     c.elect();
     REQUIRE(c.set(1, 1).code == errc::ok);
     const index_t before = c.status(1).applied;
-    // The machine is busy with entry 2; capture and entry 3 wait, and come in one step.
+    // The machine is busy with entry 2; capture and entry 3 come in its next step.
     c.at(1).gate.closed = true;
     set_command second(1, 2), third(1, 3);
     c.node(1).propose(second);
@@ -20,6 +20,8 @@ TEST_CASE("a snapshot is named after the last entry of its state, whatever is ap
     asked<snapshot_ticket> ticket;
     c.node(1).snapshot_now(ticket);
     c.run(milliseconds(5));
+    c.at(1).gate.open();
+    c.at(1).gate.closed = true;
     c.node(1).propose(third);
     c.run(milliseconds(5));
     REQUIRE_FALSE(third.done());
