@@ -376,8 +376,9 @@ def test_signals_that_end():
             leader.process.send_signal(each)
             assert leader.process.wait(5 * SLOW) == 0
             assert "stopping by=" + name in leader.log_text(), leader.log_text()
-            assert any(node.raft()["role"] == "leader" and node.raft()["term"] > before
-                       for node in cluster.alive()), name
+            # It ends when it is asked for its vote: the others may still be writing theirs.
+            wait_until(lambda: any(node.raft()["role"] == "leader" and node.raft()["term"] > before
+                                   for node in cluster.alive()), 3 / SLOW, "another leader after " + name)
             leader.start()
 
 
