@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Installs what the tests need, builds and runs them on a fresh Debian 12, where bash and apt are all
-# there is. Ends with the minutes of every step; more than 43 in total are a failure.
+# there is. Ends with the minutes of every step; more than 40 in total are a failure.
 #
 #   tests/run.sh              the steps in their order; a machine that is too slow for all of them
-#                             in 43 minutes leaves the last ones out, and names them
+#                             in 40 minutes leaves the last ones out, and names them
 #   tests/run.sh --long       the long run: also whole nodes under sanitizers and the browser, and
 #                             every step with all that it has, however long it takes
 #   tests/run.sh STEP...      only these, of the table at `minutes_of`
@@ -13,7 +13,7 @@
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
 
-minutes_max=43
+minutes_max=40
 # In the order in which they run, with what they take where nothing is cached and the release build and
 # its tests take 19: from there it is judged whether a step still fits.
 steps=(clients release compat lint fuzz parts tsan headers benches mutants)

@@ -373,12 +373,14 @@ def test_signals_that_end():
                            (signal.SIGRTMIN + 3, "a real-time signal")):
             leader = cluster.leader()
             before = leader.raft()["term"]
+            no_election_until = time.monotonic() + 3
             leader.process.send_signal(each)
             assert leader.process.wait(5 * SLOW) == 0
             assert "stopping by=" + name in leader.log_text(), leader.log_text()
             # It ends when it is asked for its vote: the others may still be writing theirs.
             wait_until(lambda: any(node.raft()["role"] == "leader" and node.raft()["term"] > before
-                                   for node in cluster.alive()), 3 / SLOW, "another leader after " + name)
+                                   for node in cluster.alive()),
+                       (no_election_until - time.monotonic()) / SLOW, "another leader after " + name)
             leader.start()
 
 

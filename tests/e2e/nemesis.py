@@ -569,12 +569,13 @@ def test_wire_faults_one_by_one():  # scenarios H112, H114, H116, H117
     """resets, turned bits, wrong addresses, peers that never read, slow and late wires: progress in each"""
     everywhere = ("*", "*")
     # A leader that is not read steps down after an election timeout, and on a busy machine the first
-    # election after it may be split. A slow node that leads answers as much as its wire lets in.
+    # election after it may be split. A slow node that leads answers some twenty calls a second.
     steps = [("reset", [everywhere + ("reset", 50, 400)], 1.5), ("corrupt", [everywhere + ("corrupt", 3000)], 1.5),
              ("astray", [(1, 2, "route", 3), (2, 1, "route", 3)], 1.5), ("unread", [("*", 1, "stall")], 8),
-             ("unread", [("*", 2, "stall")], 8), ("slow", [("*", 3, "slow", 8000)], 3),
+             ("unread", [("*", 2, "stall")], 8), ("slow", [("*", 3, "slow", 2000)], 3),
              ("delay", [everywhere + ("delay", 20, 40)], 1.5), ("ring", [(1, 2, "drop"), (2, 3, "drop"), (3, 1, "drop")], 2)]
     plan = Plan(ASKED.seed or 13, 3, sum(each[2] + 0.3 for each in steps) * SLOW).only("net", *steps)
+    plan.options[plan.options.index("--follower") + 1] = "redirect"  # questions of reads would share the slow wire
     print("  " + run_plan(plan))
     assert len(plan.progress) == len(steps), plan.progress
     # In a ring of one-way wires no two nodes hear each other: progress is not asked for.

@@ -17,15 +17,6 @@ def begun(*options, patience=()):
     return cluster
 
 
-def lead(cluster, node):
-    def leads():
-        now = cluster.leader()
-        if now is not node:
-            now.ask("RAFT", "TRANSFER", node.id)
-        return now is node
-    wait_until(leads, what="node %d to lead" % node.id)
-
-
 def cut_off(cluster, node):
     for each in cluster.nodes:
         if each is not node:
@@ -37,7 +28,7 @@ def test_deposed_leader():  # scenario F102
     # Its patience keeps it in office while the others, who have less, replace it.
     with begun("--request-ms", 700, patience=["5000-9000"]) as cluster:
         old, *others = cluster.nodes
-        lead(cluster, old)
+        cluster.make_leader(old)
         assert old.ask("SET", "k", "old") == "OK"
         assert old.ask("GET", "k") == b"old"
         cut_off(cluster, old)

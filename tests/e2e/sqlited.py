@@ -206,8 +206,7 @@ def test_export():
         for turn in range(4):
             leader.execute("INSERT INTO t(a) VALUES (%d)" % turn)
             assert leader.http("POST", "/db/snapshot", "")[0] == 200
-        exported = leader.data + "/snap/" + os.path.basename(done.stdout.split(":")[0])
-        wait_until(lambda: not os.path.exists(exported), what="the removal of " + exported)
+        assert not os.path.exists(leader.data + "/snap/" + os.path.basename(done.stdout.split(":")[0]))
         whole += slow.stdout.read()
         assert slow.wait(60 * SLOW) == 0
         late = subprocess.run([inspect, "import", "-", where + "/late"], input=whole, stdout=subprocess.PIPE, timeout=60)

@@ -344,6 +344,14 @@ class Cluster:
             return node if node.serves() else None
         return wait_until(found, seconds, "a leader")
 
+    def make_leader(self, node):
+        def leads():
+            now = self.leader()
+            if now is not node:
+                now.ask("RAFT", "TRANSFER", node.id)
+            return now is node
+        wait_until(leads, what="node %d to lead" % node.id)
+
     def followers(self):
         lead = self.leader()
         return [node for node in self.alive() if node is not lead]

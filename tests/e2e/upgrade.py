@@ -29,19 +29,10 @@ def cluster_of(*programs, election="1000-1500"):
     return cluster
 
 
-def lead(cluster, node):
-    def leads():
-        now = cluster.leader()
-        if now is not node:
-            now.ask("RAFT", "TRANSFER", node.id)
-        return now is node
-    wait_until(leads, what="node %d to lead" % node.id)
-
-
 def exchange(cluster, node, program, leader, crash):
     """It is away for so long that it needs a snapshot, which `leader` sends."""
     node.kill() if crash else node.stop()
-    lead(cluster, leader)
+    cluster.make_leader(leader)
     had = leader.raft()["last_log_index"]
 
     def out_of_reach():
@@ -85,12 +76,12 @@ def test_who_speaks_what():
     """a follower reads under a new leader and redirects under an old one; both say who is old"""
     with cluster_of(KVD, KVD, OLD) as cluster:
         new, other, old = cluster.nodes
-        lead(cluster, new)
+        cluster.make_leader(new)
         assert new.ask("SET", "k", "1") == "OK"
         assert other.ask("GET", "k") == b"1"
         wait_until(lambda: new.raft()["wire_1_members"] == old.id, what="the old member to be named")
         assert new.raft()["wire"] == 2
-        lead(cluster, old)
+        cluster.make_leader(old)
         assert other.ask("GET", "k").endswith("127.0.0.1:%d" % old.client)
         assert other.raft()["wire_1_members"] == old.id
         term = old.raft()["term"]
@@ -105,7 +96,7 @@ def test_old_leader_promises_nothing():
     """the crash of an old leader is noticed by its time-out: it may have had a lease"""
     with cluster_of(KVD, KVD, OLD, election="2000-2200") as cluster:
         old = cluster.nodes[2]
-        lead(cluster, old)
+        cluster.make_leader(old)
         old.kill()
         time.sleep(0.4)
         assert all(node.raft()["role"] == "follower" for node in cluster.alive())
@@ -126,7 +117,7 @@ def test_level():
     """level 2 waits for the last old member; then the old program changes nothing and gets nothing"""
     with cluster_of(KVD, KVD, OLD) as cluster:
         leader, other, last = cluster.nodes
-        lead(cluster, leader)
+        cluster.make_leader(leader)
         cluster.write(20)
         wait_until(lambda: "node 3 runs a program" in leader.ask("RAFT", "LEVEL", 2), what="the refusal")
         assert (leader.raft()["level"], leader.raft()["level_waits_for"]) == (1, 3)

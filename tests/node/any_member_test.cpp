@@ -64,6 +64,13 @@ std::size_t turns_for(cluster& c, seeing_read& asked) {
     for (; asked.ends == 0 && turns < 100; ++turns) c.poll();  // no time passes: no timer helps
     return turns;
 }
+// The first read that could use a lease voids it: nobody knows whether the machine slept before.
+void let_lease_begin(three& c) {
+    asked<operation> first;
+    c.node(c.lead).read(first);
+    c.run(milliseconds(200));
+    REQUIRE(first.ok());
+}
 
 }  // namespace
 
@@ -86,7 +93,7 @@ TEST_CASE("a read at any member sees what was acknowledged before, and waits for
 
 TEST_CASE("with a lease the leader answers alone, and tells its commit index behind the answer") {
     three c(with_leases);
-    c.run(milliseconds(200));
+    let_lease_begin(c);
     set_command wish(1, 2);
     c.node(c.lead).propose(wish);
     while (!wish.done()) c.poll();
@@ -96,6 +103,23 @@ TEST_CASE("with a lease the leader answers alone, and tells its commit index beh
     CHECK(turns_for(c, asked) <= 3);
     CHECK(asked.saw == 2);
     CHECK(c.at(c.other).heard.sent <= before + 1);
+}
+
+TEST_CASE("leases that are switched on in a running node are not used: it promised to take none") {
+    for (const bool from_start : {true, false}) {
+        CAPTURE(from_start);
+        three c(from_start ? with_leases : nullptr);
+        node_options next = c.at(c.lead).options;
+        next.lease_reads = true;
+        REQUIRE(c.node(c.lead).reconfigure(next));
+        let_lease_begin(c);
+        c.cut_off(c.lead);
+        asked<operation> alone;
+        c.node(c.lead).read(alone);
+        c.run(milliseconds(5));
+        CHECK(alone.ok() == from_start);
+        c.crash(c.lead);
+    }
 }
 
 TEST_CASE("one question stands for all reads before it, and two are under way at most") {
@@ -225,7 +249,7 @@ TEST_CASE("tikv #9239: a leader that was deposed tells no index, not even to its
 
 TEST_CASE("openraft #1747: no lease answers a question while the lead is handed over") {
     three c(with_leases);
-    c.run(milliseconds(200));
+    let_lease_begin(c);
     c.at(c.lead).heard.keeps_orders = true;
     asked<leadership_transfer> handing;
     c.node(c.lead).transfer(handing);

@@ -30,21 +30,22 @@ public:
     // The leader was heard: the same timeout begins again. It is drawn anew when it runs out.
     void put_off(instant now) noexcept { deadline_ = now + timeout_; }
     void run_out(instant now) noexcept { deadline_ = now; }
-    // Once, and not while it hesitates; then `again` more times may follow.
+    // The leader has crashed: this timeout ends after `wait`, and `again` more may be cut short.
+    // One that hesitates leaves the election to the others.
     void hurry(instant now, duration wait, u32 again) noexcept {
         if (now < hesitates_until_) return;
         deadline_ = earliest(deadline_, now + wait);
         hurries_ = again;
     }
     u32 hurries() const noexcept { return hurries_; }
-    // A leader was found.
-    void calm(instant now, const options& numbers, prng& random) noexcept {
+    // The next timeout defers in full again.
+    void leader_found(instant now, const options& numbers, prng& random) noexcept {
         hurries_ = 0;
         if (std::exchange(leaderless_, 0) != 0 && numbers.priority != 100)
             restart(now, numbers, random);
     }
-    // To those of a higher priority. It only lengthens timeouts, so it breaks no promise; and it
-    // ends, for they may be gone.
+    // How much longer it waits, so that higher priorities campaign first. Longer timeouts break no
+    // promise. It halves with each timeout and ends after three, for those others may be gone.
     duration deference(const options& numbers) const noexcept {
         if (leaderless_ >= 3) return {};
         return {numbers.election_timeout_max.ns / 100 * (100 - numbers.priority) >> leaderless_};

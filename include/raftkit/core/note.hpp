@@ -14,11 +14,11 @@ namespace core {
 
 inline constexpr u8 wire_newest = 2;
 
-// What a peer's program can do. As it stands here: one that speaks wire 1, and says nothing.
+// What a peer's program can do. The defaults describe one that speaks wire 1, and says nothing.
 struct about {
     u8 speaks_max = 1, speaks_min = 1;
     u16 level_max = 1, level_min = 1, traits = 0;
-    u32 commands_max = 0, commands_min = 0;  // the least of both: what its cluster has agreed on
+    u32 commands_max = 0, commands_min = 0;  // this min and level_min: what its cluster agreed on
     u64 process = 0;                         // drawn at each start
     bool takes_no_lease = false;             // for as long as that process runs
     u8 priority = 100;                       // to lead

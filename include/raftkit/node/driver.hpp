@@ -201,8 +201,8 @@ private:
     void ask_leader(bool turn_begins) noexcept;
     bool takes_questions(node_id leader) noexcept;
     void wait_for_leader(operation& chain) noexcept;
-    void told(node_id by, const core::read_tell& answer) noexcept;
-    void asked(node_id by, const core::read_ask& question) noexcept;
+    void on_read_tell(node_id by, const core::read_tell& answer) noexcept;
+    void on_read_ask(node_id by, const core::read_ask& question) noexcept;
     void confirm_asked(bool turn_begins) noexcept;
     void answer_asked(const read_ready& ready) noexcept;
     void tell(node_id to, const core::read_tell& answer) noexcept;

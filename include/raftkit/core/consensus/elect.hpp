@@ -249,7 +249,7 @@ inline void basic_consensus<Unused>::become_leader() noexcept {
     RAFTKIT_ASSERT(hard_.voted_for == who_.self);
     RAFTKIT_ASSERT(!fence_.up());
     ++leaderships_;
-    timer_.calm(now_, options_, random_);
+    timer_.leader_found(now_, options_, random_);
     leader_state& office = role_.template emplace<leader_state>();
     office.elected_at = now_;
     office.heartbeat_at = now_ + options_.heartbeat_interval;

@@ -163,7 +163,7 @@ template <class Unused>
         if (leader_state* office = leading(); office && office->transfer)
             if (office->transfer->target == from) end_transfer({});  // it leads: as was asked
         become_follower(term, from);
-        timer_.calm(now_, options_, random_);
+        timer_.leader_found(now_, options_, random_);
     }
     return true;
 }

@@ -78,11 +78,12 @@ RAFTKIT_INLINE result<configuration> decode_configuration(byte_span bytes) noexc
     configuration made;
     const u8 joint = in.take_u8();
     const u8 count = in.take_u8();
-    u32 zero = in.take_u32();
+    const u32 level_and_traits = in.take_u32();
     in.take(made.index);
+    u32 zero = level_and_traits;  // version 1 has neither
     if (levelled) {
-        made.level = zero & 0xffff;
-        made.traits = zero >> 16;
+        made.level = level_and_traits & 0xffff;
+        made.traits = level_and_traits >> 16;
         if (in.ok() && made.level > core::level_newest)
             return error{errc::incompatible, 0, "core/configuration.decode: level", made.level};
         made.commands = in.take_u32();

@@ -26,7 +26,8 @@ void driver<Parts>::introduce_program() noexcept {
     }
 }
 
-// Who could not serve as a leader asks for no lead. A witness leads only to pass its entries on.
+// A node that could not serve as a leader announces priority 0. So does a witness: it leads only to
+// pass its entries on.
 template <class Parts>
 bool driver<Parts>::wants_lead() noexcept {
     if (lacked_room_ && parts_.now >= unwell_until_) {
@@ -88,10 +89,10 @@ void driver<Parts>::receive(const core::note_envelope& mail) noexcept {
         return questions_.lost_on_way_to(mail.peer);
     }
     if (const auto* answer = std::get_if<core::read_tell>(&mail.body))
-        return told(mail.peer, *answer);
+        return on_read_tell(mail.peer, *answer);
     const core::read_ask& question = *std::get_if<core::read_ask>(&mail.body);
     if (!same) return tell(mail.peer, {question.number, {}, {}, errc::not_member});
-    asked(mail.peer, question);
+    on_read_ask(mail.peer, question);
 }
 
 // A leader with a lease may live, and serve reads, behind a firewall that rejects.

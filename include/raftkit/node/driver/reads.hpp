@@ -89,7 +89,7 @@ template <class Parts>
     const auto number = questions_.next(to, parts_.now, parts_.options.heartbeat_interval * 2);
     if (!number) return;
     const core::read_ask question{*number, parts_.options.lease_reads};
-    if (own) return asked(to, question);
+    if (own) return on_read_ask(to, question);
     send_note(to, question);
     flush_wire();
 }
@@ -113,7 +113,7 @@ void driver<Parts>::wait_for_leader(operation& chain) noexcept {
 
 // The index never moves our commit index: our log may be another one there.
 template <class Parts>
-void driver<Parts>::told(node_id by, const core::read_tell& answer) noexcept {
+void driver<Parts>::on_read_tell(node_id by, const core::read_tell& answer) noexcept {
     if (!questions_.is_open(answer.number, by)) return;
     const bool leads_no_more = answer.status == errc::not_leader;
     if (std::exchange(denied_by_, leads_no_more ? by : node_id{}) != by) denied_since_ = parts_.now;
@@ -137,7 +137,7 @@ void driver<Parts>::told(node_id by, const core::read_tell& answer) noexcept {
 
 // Who is no member gets no entries, and would wait for its index for ever.
 template <class Parts>
-void driver<Parts>::asked(node_id by, const core::read_ask& question) noexcept {
+void driver<Parts>::on_read_ask(node_id by, const core::read_ask& question) noexcept {
     const auto refuse = [&](errc why) { tell(by, {question.number, {}, leader(), why}); };
     if (!parts_.core || !parts_.core->leads()) return refuse(errc::not_leader);
     if (by != parts_.self.self && parts_.core->members().find(by) == nullptr)
@@ -175,7 +175,7 @@ void driver<Parts>::answer_asked(const read_ready& ready) noexcept {
 
 template <class Parts>
 void driver<Parts>::tell(node_id to, const core::read_tell& answer) noexcept {
-    if (to == parts_.self.self) return told(to, answer);
+    if (to == parts_.self.self) return on_read_tell(to, answer);
     send_note(to, answer);
 }
 

@@ -28,7 +28,7 @@ inline void tcp_state::end(tcp_connection& which) noexcept {
     if (link.accepted == &which) link.accepted = nullptr;
     note_reachable(which.peer, *peer);
     if (which.opened == instant{}) return;
-    note_program(which.peer, *peer);
+    report_program(which.peer, *peer);
     probe_soon(*peer);
 }
 

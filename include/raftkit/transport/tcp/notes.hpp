@@ -39,11 +39,11 @@ inline void tcp_state::take_about(tcp_connection& from, const core::about& their
     from.said = theirs;
     tcp_peer& peer = peer_for(from.peer);
     if (from.opened == peer.opened_last) peer.process = theirs.process;
-    note_program(from.peer, peer);
+    report_program(from.peer, peer);
 }
 
 // The older of two connections may lead to a process that has ended since.
-inline void tcp_state::note_program(node_id id, tcp_peer& peer) noexcept {
+inline void tcp_state::report_program(node_id id, tcp_peer& peer) noexcept {
     const tcp_connection* newest = nullptr;
     for (const tcp_connection* each : {peer.control.dialled, peer.control.accepted}) {
         if (each == nullptr || !each->said) continue;

@@ -69,7 +69,7 @@ void tcp_state::take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) 
         if (const auto theirs = marker_in(*mail)) return take_marker(from, *theirs);
         if (from.speaks == 0) take_marker(from, {wire_version, wire_version});
         ++counters_.frames_received;
-        if (std::holds_alternative<append_request>(mail->body)) note_append(from);
+        if (std::holds_alternative<append_request>(mail->body)) choose_answerer(from);
         return sink(*mail);
     } else if (const auto* bulk = std::get_if<bulk_envelope>(&frame)) {
         ++counters_.frames_received;
@@ -86,7 +86,7 @@ void tcp_state::take_note(tcp_connection& from, const core::note& body, Sink& si
 }
 
 // A leader that falls back on the connection that we dialled has given up its own.
-inline void tcp_state::note_append(tcp_connection& from) noexcept {
+inline void tcp_state::choose_answerer(tcp_connection& from) noexcept {
     if (!from.dialled()) {
         from.brought_append = true;
     } else if (tcp_connection* theirs = peer_for(from.peer).control.accepted) {
