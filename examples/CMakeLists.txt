@@ -97,3 +97,8 @@ if(RAFTKIT_BUILD_TESTS)
         COMMAND backup drill example-drill-bucket example-drill)
     set_tests_properties(example_backup PROPERTIES LABELS examples TIMEOUT 300)
 endif()
+
+if(RAFTKIT_BUILD_TESTS)
+    add_test(NAME example_ask_again COMMAND ask_again)
+    set_tests_properties(example_ask_again PROPERTIES LABELS examples TIMEOUT 120)
+endif()

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <memory>
 
+#include <raftkit/session/table.hpp>
 #include <raftkit/snapshot/copy.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 
@@ -148,13 +149,58 @@ error extract(const request& asked) {
 
 namespace {
 
-error write_stream(snapshot_reader_t& from, std::FILE* to, const request& asked) {
-    snapshot_manifest written = from.manifest();
-    if (asked.level_1) core::copy_level({}, written.meta.members);
-    stream_writer into(to, written);
+// A snapshot as the first release reads it: without what level 2 added to its list, and without
+// the table of requests.
+class at_level_1 {
+public:
+    explicit at_level_1(snapshot_reader_t& from) : from_(&from), manifest_(from.manifest()) {
+        configuration& list = manifest_.meta.members;
+        const bool keyed = (list.traits & core::trait_keyed) != 0;
+        core::copy_level({}, list);
+        list.away.clear();
+        manifest_.sections.clear();
+        for (u32 at = 0; at < from.manifest().sections.size(); ++at) {
+            const section_meta& each = from.manifest().sections[at];
+            if (each.name == once::section_name && (keyed || holds_table(at))) continue;
+            manifest_.sections.push_back(each);
+            kept_.push_back(at);
+        }
+        manifest_.meta.sections = static_cast<u32>(kept_.size());
+        manifest_.meta.bytes = bytes_of(manifest_.sections);
+        manifest_.meta.digest = digest_of(manifest_.sections);
+    }
+
+    const snapshot_manifest& manifest() const noexcept { return manifest_; }
+    result<chunk> read(u32 section, u64 offset, u32 bytes_max) {
+        result<chunk> got = from_->read(kept_[section], offset, bytes_max);
+        if (got) got->section = section;
+        return got;
+    }
+
+private:
+    // A cluster that began with a backup has that one's table in its first snapshot.
+    bool holds_table(u32 section) {
+        const result<chunk> head = from_->read(section, 0, once::table_magic.size());
+        return head && as_text(head->bytes.bytes()) == once::table_magic;
+    }
+
+    snapshot_reader_t* from_;
+    snapshot_manifest manifest_;
+    std::vector<u32> kept_;
+};
+
+template <class Reader>
+error write_as_it_is(Reader& from, std::FILE* to) {
+    stream_writer into(to, from.manifest());
     if (const auto begun = into.begin(); !begun) return begun.why();
     progress bar("exporting");
     return copy_snapshot(from, std::move(into), bar).why();
+}
+
+error write_stream(snapshot_reader_t& from, std::FILE* to, const request& asked) {
+    if (!asked.level_1) return write_as_it_is(from, to);
+    at_level_1 lowered(from);
+    return write_as_it_is(lowered, to);
 }
 
 // It has its name when it is whole.

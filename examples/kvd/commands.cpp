@@ -51,6 +51,7 @@ constexpr command_row table[] = {
     {0, "multi", 1, con | fast_flag, 0, 0, 0, "transactions", nullptr, do_multi},
     {0, "exec", 1, con, 0, 0, 0, "transactions", nullptr, do_exec},
     {0, "discard", 1, con | fast_flag, 0, 0, 0, "transactions", nullptr, do_discard},
+    {0, "once", -2, con, 0, 0, 0, "transactions", nullptr, do_once},
     {0, "cluster", -2, con, 0, 0, 0, "cluster", nullptr, do_cluster},
     {0, "sentinel", -2, con | admin_flag, 0, 0, 0, "sentinel", nullptr, do_sentinel},
     {0, "subscribe", -2, con, 0, 0, 0, "pubsub", nullptr, do_subscribe},

@@ -232,6 +232,13 @@ void raft_lines(server& of, lines& out) {
     out.add("snapshots_saved", now.snapshots_saved);
     out.add("snapshots_installed", now.snapshots_installed);
     out.add("level", now.level);
+    out.add("once_agreed", now.keyed ? 1 : 0);
+    out.add("once_sessions", of.once_sessions());
+    out.add("once_bytes", of.once_bytes());
+    out.add("voters_away", now.voters_away);
+    out.add("care_waits_for", name_of(now.care.waits_for));
+    if (now.care.id) out.add("care_of", now.care.id.value);
+    out.add("first_release_fits", now.level == 1 && !now.holds_overwritten_raise ? 1 : 0);
     out.add("wire", unsigned{now.speaks});
     out.add("wire_1_members", wire_1_members(now));
     if (now.role == raftkit::role_kind::leader) {

@@ -45,7 +45,7 @@ const char* name_error(std::string_view name) {
                      : "ERR Client names cannot contain spaces, newlines or special characters.";
 }
 
-// RAFT ADD id address, PROMOTE id [FORCE], REMOVE id [FORCE]: one member of the list as it is now.
+// RAFT ADD id address [VOTER], PROMOTE id [FORCE], REMOVE id [FORCE]: one member of the list as it is now.
 void change_members(session& self, words args) {
     server& host = self.host();
     if (!host.leading()) return self.answer().error(self.moved(host.status().leader, 0));
@@ -58,13 +58,42 @@ void change_members(session& self, words args) {
         return self.answer().error("ERR after the id only FORCE may stand, not '" +
                                    std::string(args[3]) + "'");
     }
+    const bool voter = adds && args.size() == 5 && same_text(args[4], "voter");
+    if (adds && !voter && args.size() > 4) {
+        return self.answer().error("ERR after the address only VOTER may stand, not '" +
+                                   std::string(args.back().substr(0, 128)) + "'");
+    }
+    if (voter && host.status().level == 1) {
+        return self.answer().error(
+            "ERR VOTER needs level 2: send RAFT LEVEL 2 first, or leave it out and send RAFT "
+            "PROMOTE when the node has caught up");
+    }
     const raftkit::node_id id{static_cast<raftkit::u64>(number)};
     raftkit::configuration next = *host.membership();
     using enum serving::member_change;
-    const auto how = adds ? add : same_text(args[1], "promote") ? promote : remove;
+    const auto how = voter                           ? add_voter
+                     : adds                          ? add
+                     : same_text(args[1], "promote") ? promote
+                                                     : remove;
     const std::string why = serving::edit_members(next, how, id, std::string(adds ? args[3] : ""));
     if (!why.empty()) return self.answer().error("ERR " + why);
     self.begin_change(std::move(next), force);
+}
+
+// RAFT REPLACE id new-id [address]
+void replace_member(session& self, words args) {
+    server& host = self.host();
+    if (args.size() > 5) return self.answer().error(wrong_arity("raft|replace"));
+    if (!host.leading()) return self.answer().error(self.moved(host.status().leader, 0));
+    std::int64_t gone = 0, fresh = 0;
+    if (!parse_integer(args[2], gone) || !parse_integer(args[3], fresh) || gone <= 0 || fresh <= 0)
+        return self.answer().error(
+            "ERR give the ids of the old member and of the new one, from 1 on");
+    const raftkit::node_id id{static_cast<raftkit::u64>(fresh)};
+    const std::string address(args.size() == 5 ? args[4] : "");
+    const std::string why = serving::check_replacement(*host.membership(), id, address);
+    if (!why.empty()) return self.answer().error("ERR " + why);
+    self.begin_replacement({static_cast<raftkit::u64>(gone)}, id, address);
 }
 
 // Members come and go while nodes run, so where clients reach them may be told to those, too.
@@ -264,7 +293,8 @@ void do_discard(session& self, words) {
 
 namespace {
 
-void do_level(session& self, words args, raftkit::u32 now) {
+void do_level(session& self, words args, const raftkit::node_status& agreed) {
+    const raftkit::u32 now = agreed.level;
     if (args.size() > 3) return self.answer().error(wrong_arity("raft|level"));
     if (args.size() == 2) return self.answer().integer(now);
     std::int64_t wanted = 0;
@@ -272,8 +302,8 @@ void do_level(session& self, words args, raftkit::u32 now) {
     if (!parse_integer(args[2], wanted) || wanted < 1 || wanted > newest)
         return self.answer().error("ERR RAFT LEVEL: this program knows the levels 1 to " +
                                    std::to_string(newest));
-    if (wanted == now) return self.answer().status("OK");
-    if (wanted > now) return self.begin_raise();
+    if (wanted == now && (now == 1 || agreed.keyed)) return self.answer().status("OK");
+    if (wanted >= now) return self.begin_raise();
     self.answer().error(
         "ERR RAFT LEVEL: the cluster is at level " + std::to_string(now) +
         ", and a level never falls. Begin a new cluster with what inspect export --level 1 writes");
@@ -296,7 +326,8 @@ void do_raft(session& self, words args) {
         return;
     }
     if (same_text(args[1], "snapshot")) return self.begin_snapshot();
-    if (same_text(args[1], "level")) return do_level(self, args, now.level);
+    if (same_text(args[1], "level")) return do_level(self, args, now);
+    if (same_text(args[1], "replace")) return replace_member(self, args);
     if (!same_text(args[1], "transfer")) return change_members(self, args);
     std::int64_t to = 0;  // RAFT TRANSFER
     if (args.size() > 3) return self.answer().error(wrong_arity("raft|transfer"));

@@ -19,6 +19,7 @@ void do_shutdown(session&, words);
 void do_multi(session&, words);
 void do_exec(session&, words);
 void do_discard(session&, words);
+void do_once(session&, words);  // what has no request in it
 void do_cluster(session&, words);
 void do_sentinel(session&, words);
 void do_subscribe(session&, words);  // and its like

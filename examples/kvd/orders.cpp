@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include <raftkit/base/error_text.hpp>
 #include <raftkit/core/configuration_change.hpp>
 #include <serving/member_changes.hpp>
 
@@ -20,6 +21,10 @@ struct transfer_request : raftkit::leadership_transfer {
     request* of = nullptr;
 };
 struct change_request : raftkit::membership_change {
+    request* of = nullptr;
+};
+
+struct replace_request : raftkit::member_care::replacement {
     request* of = nullptr;
 };
 
@@ -62,6 +67,25 @@ void session::begin_raise() {
         answer_by(*done->of, why, "+OK\r\n");
     };
     server_->raise_level(*asked);
+}
+
+void session::begin_replacement(raftkit::node_id gone, raftkit::node_id fresh, std::string at) {
+    auto* asked = new replace_request;
+    asked->of = &add_request(request::what_for::change);
+    asked->gone = gone;
+    asked->fresh = fresh;
+    asked->address = std::move(at);
+    asked->deadline = server_->deadline();
+    asked->finish = [](raftkit::operation& self, raftkit::error why, raftkit::byte_span) noexcept {
+        const std::unique_ptr<replace_request> done(static_cast<replace_request*>(&self));
+        const bool open =
+            why.code == raftkit::errc::outcome_unknown || why.code == raftkit::errc::timed_out;
+        if (!open) return answer_by(*done->of, why, "+OK\r\n");
+        std::string advice;
+        reply_writer(advice, done->of->protocol).error("TRYAGAIN " + to_string(why));
+        answer_by(*done->of, {}, advice);
+    };
+    server_->replace_member(*asked);
 }
 
 void session::begin_change(raftkit::configuration next, bool force) {

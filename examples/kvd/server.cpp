@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <raftkit/exactly_once.hpp>
 #include <serving/host.hpp>
 #include <serving/member_changes.hpp>
 
@@ -11,7 +12,8 @@ namespace kvd {
 
 namespace {
 
-using serving_host = serving::host<serving::node_of<keyspace>, server, session>;
+using serving_host =
+    serving::host<serving::node_of<raftkit::exactly_once<keyspace>>, server, session>;
 
 // All members share it, so that a SCAN may go on after a change of leader.
 raftkit::u64 map_seed(const options& of) {
@@ -38,7 +40,9 @@ int server::open() {
     // Also of the threads that are begun below. Without it: smaller groups, and more of them.
     (void)raftkit::use_batch_scheduling();
     host_ = std::make_unique<host>(*this, options_);
-    return host_->open();
+    const int exit_code = host_->open();
+    cluster_id_ = status().cluster;
+    return exit_code;
 }
 
 int server::run() { return host_->run(); }
@@ -99,6 +103,13 @@ const keyspace& server::data() const { return host_->node.machine(); }
 raftkit::instant server::deadline() const { return raftkit::monotonic_now() + options_.request; }
 void server::propose(raftkit::byte_span entry, raftkit::operation& done) {
     host_->node.propose(entry, done);
+}
+void server::propose_once(raftkit::any_member::write& done) { host_->node.propose_once(done); }
+raftkit::instant server::latest_until() const { return host_->node.machine().latest_until(); }
+raftkit::u64 server::once_sessions() const { return host_->node.machine().requests().sessions(); }
+raftkit::u64 server::once_bytes() const { return host_->node.machine().requests().bytes(); }
+void server::replace_member(raftkit::member_care::replacement& done) {
+    host_->node.replace_member(done);
 }
 void server::read(raftkit::operation& done) { host_->node.read(done); }
 void server::read_anywhere(raftkit::any_member::read& done) { host_->node.read_anywhere(done); }

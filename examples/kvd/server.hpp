@@ -42,6 +42,7 @@ public:
     // For sessions and commands.
     const options& values() const { return options_; }
     raftkit::node_status status() const;
+    raftkit::u64 cluster_id() const { return cluster_id_; }
     // For the log, when a member has lost its data directory.
     std::string way_back_of(raftkit::node_id lost) const;
     // And when one of an earlier version has a lower limit for values.
@@ -56,6 +57,11 @@ public:
     const keyspace& data() const;
     raftkit::instant deadline() const;
     void propose(raftkit::byte_span entry, raftkit::operation& done);
+    void propose_once(raftkit::any_member::write& done);
+    raftkit::instant latest_until() const;
+    raftkit::u64 once_sessions() const;
+    raftkit::u64 once_bytes() const;
+    void replace_member(raftkit::member_care::replacement& done);
     void read(raftkit::operation& done);
     void read_anywhere(raftkit::any_member::read& done);
     void snapshot(raftkit::snapshot_ticket& done);
@@ -110,7 +116,7 @@ private:
     options options_;
     std::unique_ptr<host> host_;
     raftkit::instant rate_from_ = begun;
-    raftkit::u64 rate_ = 0, rate_counted_ = 0;
+    raftkit::u64 rate_ = 0, rate_counted_ = 0, cluster_id_ = 0;
 };
 
 }  // namespace kvd

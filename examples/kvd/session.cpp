@@ -4,6 +4,7 @@
 #include <array>
 
 #include "data_commands.hpp"
+#include "local_commands.hpp"
 
 namespace kvd {
 
@@ -123,6 +124,8 @@ session::flow session::dispatch(words args) {
         fail("EXECABORT Transaction discarded because of: " + wrong_arity("exec").substr(4));
         return flow::on;
     }
+    const bool once = fits && args.size() > 2 && row->local == &do_once;
+    if (once && (subscribed.empty() || protocol != 2)) return dispatch_once(args);
     if (transaction_ && !ends_transaction) {
         queue_in_transaction(fits ? row : nullptr, args);
         return flow::on;
@@ -196,8 +199,8 @@ std::string session::refusal(const command_row& row, words args) const {
     return growth_refusal(row, args);
 }
 
-std::string session::growth_refusal(const command_row& row, words args) const {
-    if ((row.flags & denyoom_flag) == 0 || !server_->leading()) return {};
+std::string session::growth_refusal(const command_row& row, words args, bool anywhere) const {
+    if ((row.flags & denyoom_flag) == 0 || (!anywhere && !server_->leading())) return {};
     const raftkit::u64 value_max = server_->values().value_bytes_max;
     raftkit::u64 added = 0, longest = 0;
     for (const std::string_view each : args.subspan(1)) {

@@ -16,6 +16,7 @@
 
 #include "addresses.hpp"
 #include "commands.hpp"
+#include "once_line.hpp"
 #include "server.hpp"
 #include "subscriptions.hpp"
 
@@ -46,7 +47,8 @@ struct request : raftkit::any_member::read {
         snapshot,
         transfer,
         change,
-        logged_read
+        logged_read,
+        once
     };
 
     bool in_log() const { return use == what_for::write || use == what_for::logged_read; }
@@ -113,6 +115,7 @@ public:
     void begin_snapshot();
     void begin_transfer(raftkit::node_id to);
     void begin_raise();
+    void begin_replacement(raftkit::node_id gone, raftkit::node_id fresh, std::string at);
     void begin_change(raftkit::configuration next, bool force);
 
 private:
@@ -123,12 +126,16 @@ private:
     flow answer_http(std::string_view path);
     bool take_headers();  // false: more have to come
     flow dispatch_data(const command_row& row, words args);
+    flow dispatch_once(words args);
+    std::string write_once_entry(const std::vector<queued_command>& commands, bool transaction,
+                                 growth& appends);
     void queue_in_transaction(const command_row* row, words args);
     flow start_write(request::what_for use, std::vector<queued_command>* commands,
                      const command_row* row, words args);
     flow start_read(std::vector<queued_command> commands, bool transaction);
     std::string refusal(const command_row& row, words args) const;
-    std::string growth_refusal(const command_row& row, words args) const;
+    // `anywhere`: also on a follower, for what that passes on.
+    std::string growth_refusal(const command_row& row, words args, bool anywhere = false) const;
     void will_append(growth& by, const command_row& row, words args);
     const request* newest_under_way() const;
     bool follows_write() const;
@@ -163,6 +170,7 @@ private:
     unsigned logged_reads_ = 0;          // under way
     std::size_t reply_bytes_ = 0;        // of those that wait for their turn
     entry_writer entry_;
+    once_key last_once_;
     struct page_request {
         std::string path;
         serving::sender by;

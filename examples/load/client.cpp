@@ -4,14 +4,15 @@
 
 #include <algorithm>
 #include <charconv>
-#include <thread>
 
 #include <raftkit/io/clock.hpp>
+#include <raftkit/session/caller.hpp>
 
 namespace kvload {
 
 namespace {
 
+using raftkit::errc;
 using raftkit::instant;
 using raftkit::milliseconds;
 using raftkit::monotonic_now;
@@ -19,8 +20,10 @@ using raftkit::monotonic_now;
 // A node that says nothing for so long is taken for dead; longer than its own limit (--request-ms).
 constexpr raftkit::duration silence_max = milliseconds(6000);
 constexpr raftkit::duration connect_max = milliseconds(500);
+// Half of what a session is good for, so that its last request has time as well.
+constexpr raftkit::duration session_max = raftkit::minutes(5);
 
-std::string command(std::initializer_list<std::string_view> words) {
+std::string command(const std::vector<std::string_view>& words) {
     std::string made = "*" + std::to_string(words.size()) + "\r\n";
     for (const std::string_view each : words) {
         made += "$" + std::to_string(each.size()) + "\r\n";
@@ -30,67 +33,95 @@ std::string command(std::initializer_list<std::string_view> words) {
     return made;
 }
 
-bool starts(std::string_view text, std::string_view with) {
-    return text.substr(0, with.size()) == with;
-}
-
-void pause() { std::this_thread::sleep_for(std::chrono::milliseconds(10)); }
-
 }  // namespace
 
-client::client(const std::vector<std::string>& nodes, std::size_t first)
-    : nodes_(&nodes), at_(first % nodes.size()), address_(nodes[at_]) {}
+client::client(std::vector<std::string> nodes, std::size_t first, bool once)
+    : nodes_(std::move(nodes)),
+      at_(first % nodes_.size()),
+      once_(once),
+      random_(raftkit::os_random()) {}
 
-answer client::set(std::string_view key, std::string_view value, instant deadline) {
-    return call(command({"SET", key, value}), deadline);
-}
-
-answer client::get(std::string_view key, instant deadline) {
-    const std::string request = command({"GET", key});
-    answer last;
-    do {
-        last = call(request, deadline);
-        if (last.how != fate::unknown) break;
-        ++tried_again;
-    } while (monotonic_now() < deadline);
-    return last;
-}
-
-answer client::call(const std::string& request, instant deadline) {
-    for (;;) {
-        answer last = once(request, deadline);
-        if (last.how != fate::not_done || monotonic_now() >= deadline) return last;
-        ++tried_again;
+answer client::write(std::vector<std::string_view> words, instant deadline) {
+    if (!once_) return call(command(words), false, deadline);
+    if (monotonic_now() >= session_until_) {
+        answer begun = call(command({"ONCE", "BEGIN"}), true, deadline);
+        if (begun.how == fate::unknown) begun.how = fate::not_done;
+        if (begun.how != fate::done) return begun;
+        session_ = begun.text;
+        session_until_ = monotonic_now() + session_max;
     }
-}
-
-answer client::once(const std::string& request, instant deadline) {
-    if (!socket_.is_open() && !connect(deadline)) {
-        next_node();
-        pause();
-        return {fate::not_done, false, "no node can be reached"};
-    }
-    const instant silent = std::max(deadline, monotonic_now() + silence_max);
-    answer made;
-    if (!send_all(request, silent) || !read_reply(made, silent)) {
-        // It may have arrived as a whole, whatever we see of it.
-        next_node();
-        return {fate::unknown, false, "the connection ended without a reply"};
-    }
-    if (made.how == fate::done) return made;
-    if (starts(made.text, "MOVED ")) {
-        follow(made.text);
-    } else if (starts(made.text, "CLUSTERDOWN") || starts(made.text, "LOADING")) {
-        next_node();
-        pause();
-    } else {
-        made.how = starts(made.text, "UNKNOWN") ? fate::unknown : fate::refused;
-    }
+    const std::string done = std::to_string(number_), number = std::to_string(++number_);
+    words.insert(words.begin(), {"ONCE", session_, number, "DONE", done});
+    answer made = call(command(words), true, deadline);
+    // It was begun at a node that lagged.
+    if (made.text.starts_with("NEVER") || made.text.starts_with("FORGOTTEN")) session_until_ = {};
     return made;
 }
 
+answer client::get(std::string_view key, instant deadline) {
+    return call(command({"GET", key}), true, deadline);
+}
+
+answer client::call(const std::string& request, bool repeatable, instant deadline) {
+    std::vector<raftkit::node_id> members;
+    for (std::size_t k = 0; k < nodes_.size(); ++k)
+        members.push_back({(at_ + k) % nodes_.size() + 1});
+    raftkit::client::caller caller(std::move(members), deadline, repeatable, random_.next());
+    for (raftkit::client::next step = caller.begin(monotonic_now());; ++tried_again) {
+        if (std::exchange(at_, step.member.value - 1) != step.member.value - 1) socket_.close();
+        if (step.at > monotonic_now()) raftkit::sleep_until(step.at);
+        answer last;
+        const raftkit::error how = ask(request, last, deadline);
+        step = caller.answered(how, monotonic_now());
+        if (!step.ended) continue;
+        if (*step.ended == raftkit::outcome::done) return {fate::done, last.null, last.text};
+        // The next request does not begin with a node that was silent.
+        if (!socket_.is_open()) at_ = (at_ + 1) % nodes_.size();
+        const bool refused = how.code == errc::invalid_option;
+        const bool unknown = *step.ended == raftkit::outcome::unknown;
+        return {unknown   ? fate::unknown
+                : refused ? fate::refused
+                          : fate::not_done,
+                false, last.text};
+    }
+}
+
+raftkit::error client::ask(const std::string& request, answer& into, instant deadline) {
+    if (!socket_.is_open() && !connect(deadline)) {
+        into.text = "no node can be reached";
+        return {errc::not_started};
+    }
+    const instant silent = monotonic_now() + silence_max;
+    const instant until = once_ ? silent : std::max(deadline, silent);
+    if (!send_all(request, until) || !read_reply(into, until)) {
+        // It may have arrived as a whole, whatever we see of it.
+        socket_.close();
+        into.text = "the connection ended without a reply";
+        return {errc::outcome_unknown};
+    }
+    return into.how == fate::done ? raftkit::error{} : error_of(into.text);
+}
+
+raftkit::error client::error_of(std::string_view text) {
+    if (text.starts_with("MOVED ")) {  // slot host:port
+        const std::string_view to = text.substr(text.rfind(' ') + 1);
+        const auto at =
+            static_cast<std::size_t>(std::find(nodes_.begin(), nodes_.end(), to) - nodes_.begin());
+        if (at == nodes_.size()) nodes_.emplace_back(to);
+        return {errc::not_leader, 0, "", at + 1};
+    }
+    if (text.starts_with("CLUSTERDOWN") || text.starts_with("LOADING")) return {errc::not_started};
+    if (text.starts_with("TRYAGAIN")) return {errc::busy};
+    if (text.starts_with("UNKNOWN")) return {errc::outcome_unknown};
+    if (text.starts_with("EXECUTED")) return {errc::reply_lost};
+    if (text.starts_with("NEVER")) return {errc::stale_session};
+    if (text.starts_with("FORGOTTEN"))
+        return {errc::outcome_unknown, 0, "", static_cast<raftkit::u64>(errc::stale_session)};
+    return {errc::invalid_option};
+}
+
 bool client::connect(instant deadline) {
-    const auto address = raftkit::resolve_address(address_);
+    const auto address = raftkit::resolve_address(nodes_[at_]);
     if (!address) return false;
     auto made = raftkit::connect_tcp(*address);
     if (!made) return false;
@@ -135,7 +166,7 @@ bool client::fill(instant deadline) {
     }
 }
 
-// Simple strings, errors and bulk strings are all that GET and SET are answered with.
+// Its commands are answered with no arrays.
 bool client::read_reply(answer& into, instant deadline) {
     std::size_t end = 0;
     while ((end = input_.find("\r\n")) == std::string::npos) {
@@ -146,7 +177,7 @@ bool client::read_reply(answer& into, instant deadline) {
     if (line.empty()) return false;
     into.text = line.substr(1);
     into.how = line[0] == '-' ? fate::not_done : fate::done;
-    if (line[0] != '$') return line[0] == '-' || line[0] == '+';
+    if (line[0] != '$') return line[0] == '-' || line[0] == '+' || line[0] == ':';
     long length = 0;
     std::from_chars(line.data() + 1, line.data() + line.size(), length);
     into.null = length < 0;
@@ -158,20 +189,6 @@ bool client::read_reply(answer& into, instant deadline) {
     into.text = input_.substr(0, bytes);
     input_.erase(0, bytes + 2);
     return true;
-}
-
-void client::next_node() {
-    socket_.close();
-    at_ = (at_ + 1) % nodes_->size();
-    address_ = (*nodes_)[at_];
-}
-
-// "MOVED slot host:port"
-void client::follow(std::string_view moved) {
-    const std::string to(moved.substr(moved.rfind(' ') + 1));
-    if (to == address_) return pause();  // it does not know better yet
-    socket_.close();
-    address_ = to;
 }
 
 }  // namespace kvload

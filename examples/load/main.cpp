@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <cstring>
 #include <mutex>
+#include <optional>
 #include <thread>
 #include <vector>
 
@@ -60,26 +61,54 @@ raftkit::duration in_threads(u64 clients, const char* what, const counts& all, W
 
 unsigned long long number(u64 value) { return value; }
 
+// Without --incr, and for a key that is not there, 0.
+std::optional<long long> read_counter(const kvload::options& of) {
+    if (of.counter.empty()) return 0;
+    const answer got =
+        kvload::client(of.nodes, 0).get(of.counter, monotonic_now() + seconds(of.patience_seconds));
+    if (got.how == fate::done) return got.null ? 0 : std::atoll(got.text.c_str());
+    std::fprintf(stderr, "kvload: can't read %s: %s\n", of.counter.c_str(), got.text.c_str());
+    return std::nullopt;
+}
+
+// Each acknowledged INCR counts once, one of unknown fate at most once.
+bool counter_is_right(const kvload::options& of, long long before, const counts& all) {
+    const std::optional<long long> after = read_counter(of);
+    if (!after || of.counter.empty()) return after.has_value();
+    const u64 rose = static_cast<u64>(*after) - static_cast<u64>(before);
+    const bool right = rose >= all.done && rose <= all.done + all.unknown;
+    std::printf("%s rose by %lld: %s\n", of.counter.c_str(), static_cast<long long>(rose),
+                !right             ? "WRONG"
+                : all.unknown == 0 ? "exact"
+                                   : "within what is unknown");
+    return right;
+}
+
 int write_keys(const kvload::options& of) {
     kvload::ledger book;
     if (!book.open(of.acknowledged)) {
         std::fprintf(stderr, "kvload: can't write %s\n", of.acknowledged.c_str());
         return 2;
     }
+    const std::optional<long long> counter_before = read_counter(of);
+    if (!counter_before) return 1;
     counts all;
     std::atomic<u64> claimed{0};
     std::atomic<bool> book_failed{false};
     const instant begun = monotonic_now();
     const instant end = of.seconds != 0 ? begun + seconds(of.seconds) : raftkit::never;
     const auto work = [&](u64 self) {
-        kvload::client one(of.nodes, self);
+        kvload::client one(of.nodes, self, of.once);
         for (u64 next = 0; monotonic_now() < end && !book_failed; ++next) {
             if (of.keys != 0 && claimed++ >= of.keys) break;
             const std::string key =
                 of.prefix + ":" + std::to_string(self) + ":" + std::to_string(next);
             const std::string value = kvload::value_for(key, of.value_bytes);
             const instant patience = monotonic_now() + seconds(of.patience_seconds);
-            const answer got = one.set(key, value, std::min(end, patience));
+            // With ONCE the last request is seen to its end, too.
+            const instant deadline = of.once ? patience : std::min(end, patience);
+            const answer got = of.counter.empty() ? one.write({"SET", key, value}, deadline)
+                                                  : one.write({"INCR", of.counter}, deadline);
             if (got.how == fate::done) {
                 if (!book.add(key, value)) book_failed = true;
                 ++all.done;
@@ -106,7 +135,7 @@ int write_keys(const kvload::options& of) {
         return 1;
     }
     const bool enough = of.keys != 0 && of.seconds == 0 ? all.done >= of.keys : all.done != 0;
-    return enough && all.refused == 0 ? 0 : 1;
+    return counter_is_right(of, *counter_before, all) && enough && all.refused == 0 ? 0 : 1;
 }
 
 int read_back(const kvload::options& of) {

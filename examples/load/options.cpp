@@ -68,6 +68,13 @@ constexpr row table[] = {
      [](options& o, const std::string& t) { return take_file(t, o.acknowledged); }},
     {"verify", "FILE", "read all keys of such a file back instead of writing",
      [](options& o, const std::string& t) { return take_file(t, o.verify); }},
+    {"once", "yes|no", "write through ONCE, and ask again whatever became of a try (no)",
+     [](options& o, const std::string& t) -> std::string {
+         o.once = t == "yes";
+         return o.once || t == "no" ? "" : "give yes or no, not '" + t + "'";
+     }},
+    {"incr", "KEY", "increment this key instead, and see whether it comes out exact",
+     [](options& o, const std::string& t) { return take_prefix(t, o.counter); }},
     {"patience", "N", "seconds that the cluster may take for one key (30)",
      [](options& o, const std::string& t) { return take_number(t, 1, 3600, o.patience_seconds); }},
 };
@@ -92,6 +99,8 @@ std::string parse_options(int count, char** words, options& into) {
         }
     }
     if (into.nodes.empty()) return "--nodes is missing: name the nodes' client addresses";
+    if (!into.counter.empty() && (!into.verify.empty() || !into.acknowledged.empty()))
+        return "--incr checks its key by itself: leave --acknowledged and --verify out";
     if (into.verify.empty() && into.seconds == 0 && into.keys == 0) {
         return "say how long: --seconds or --keys, or what to read back: --verify";
     }

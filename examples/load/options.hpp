@@ -13,6 +13,8 @@ struct options {
     std::string acknowledged;        // file that every acknowledged key is appended to
     std::string verify;              // such a file: read its keys back instead of writing
     std::string prefix = "load";
+    std::string counter;  // a key that is incremented, instead of writing others
+    bool once = false;
     raftkit::u64 clients = 8;
     raftkit::u64 seconds = 0;  // 0: until `keys` are acknowledged
     raftkit::u64 keys = 0;     // 0: until `seconds` are over

@@ -184,6 +184,7 @@ private:
     std::vector<Session*> left_[2];  // for the next turn; those first for whom this one did nothing
     raftkit::detail::first_start_log first_start_;
     raftkit::node_id leader_;  // the last one that was known
+    std::pair<raftkit::member_care::wait, raftkit::node_id> care_{};
 };
 
 template <class Node, class Server, class Session>
@@ -523,7 +524,7 @@ void host<Node, Server, Session>::turn_end() {
                 "this node leads, so its data is good: do not empty it. The member that refuses it "
                 "has not yet seen that it was replaced. Transfer the lead to another member until "
                 "that one has caught up");
-        } else if (lost) {
+        } else if (lost && !options_->heal) {
             lines().line("%s", server_->way_back_of(lost).c_str());
         }
         const bool member = !view().is_removed(node.members(), now, raftkit::monotonic_now());
@@ -534,6 +535,9 @@ void host<Node, Server, Session>::turn_end() {
         const raftkit::node_id small = view().take_small_limit();
         if (small) lines().line("%s", server_->way_on_of(small).c_str());
     }
+    const auto care = std::pair(now.care.waits_for, now.care.id);
+    if (std::exchange(care_, care) != care && needs_operator(now.care))
+        lines().line("%s", care_text(now).c_str());
     serving = now.phase == raftkit::node_phase::serving;
     leading = now.role == raftkit::role_kind::leader;
     note_leader(now.leader);

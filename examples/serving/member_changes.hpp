@@ -5,12 +5,12 @@
 #include <cstdio>
 #include <string>
 
-#include <raftkit/core/configuration.hpp>
+#include <raftkit/core/configuration_change.hpp>
 #include <raftkit/io/socket.hpp>
 
 namespace serving {
 
-enum class member_change : raftkit::u8 { add, promote, remove };
+enum class member_change : raftkit::u8 { add, add_voter, promote, remove };
 
 // As --join takes it.
 inline std::string cluster_id_text(raftkit::u64 cluster) {
@@ -31,14 +31,15 @@ inline bool is_peer_address(const std::string& text) {
            text.size() <= raftkit::address_bytes_max;
 }
 
-// Changes `list`, or says why not. Only `add` needs the address.
+// Changes `list`, or says why not. Only who is added needs the address.
 inline std::string edit_members(raftkit::configuration& list, member_change how,
                                 raftkit::node_id id, const std::string& address) {
     using raftkit::member_role;
     const auto known = std::find_if(list.members.begin(), list.members.end(),
                                     [&](const raftkit::member& each) { return each.id == id; });
-    const bool adds = how == member_change::add;
-    if (adds == (known != list.members.end())) {
+    const bool adds = how == member_change::add || how == member_change::add_voter;
+    const bool away = raftkit::core::find_away(list, id) != nullptr;
+    if (adds == (known != list.members.end()) && !(away && how == member_change::remove)) {
         return "node " + std::to_string(id.value) +
                (adds ? " is a member already" : " is no member") + ": the members are " +
                member_ids(list);
@@ -46,12 +47,21 @@ inline std::string edit_members(raftkit::configuration& list, member_change how,
     if (adds) {
         if (!is_peer_address(address)) return "give its peer address as HOST:PORT";
         list.members.push_back({id, member_role::learner, member_role::none, 0, address});
+        if (how == member_change::add_voter && !away)
+            list.away.push_back({id, member_role::voter, member_role::none, 0, address});
     } else if (how == member_change::promote) {
         known->role = member_role::voter;
     } else {
-        list.members.erase(known);
+        raftkit::core::remove_member(list, id);
     }
     return {};
+}
+
+// Why that is no replacement, or empty. Only a node that is no member yet needs the address.
+inline std::string check_replacement(const raftkit::configuration& list, raftkit::node_id fresh,
+                                     const std::string& address) {
+    if (address.empty() ? list.find(fresh) != nullptr : is_peer_address(address)) return {};
+    return "give the peer address of node " + std::to_string(fresh.value) + " as HOST:PORT";
 }
 
 // Whoever removes a living member while another one is dead means the dead one, as a rule.

@@ -37,6 +37,14 @@ raftkit::node_options node_numbers(const options& of, raftkit::u64 command_bytes
     made.snapshot_lease = std::max(made.snapshot_lease, of.election_max * 2);
     made.heartbeat_interval = of.heartbeat;
     made.priority = static_cast<raftkit::u32>(of.priority);
+    if (of.heal) made.first_start = raftkit::start_rule::returns;
+    made.care.takes_back = made.care.promotes = of.heal;
+    made.care.stands_by = of.stand_by;
+    made.care.replaces_after =
+        raftkit::seconds(static_cast<raftkit::i64>(of.replace_after_seconds));
+    made.care.steady = of.election_min * 10;
+    made.care.return_after = std::max(of.election_min * 30, of.election_max);
+    made.level_after = raftkit::seconds(static_cast<raftkit::i64>(of.level_after_seconds));
     made.lease_reads = of.lease_reads;
     made.lease_drift_max = std::min(made.lease_drift_max, of.election_min / 2);
     made.apply_slice = std::min(made.apply_slice, of.heartbeat);

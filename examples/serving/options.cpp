@@ -190,6 +190,12 @@ std::string take_level(const std::string& text, log_level& into) {
     return {};
 }
 
+std::string take_yes_or_no(const std::string& text, bool& into) {
+    if (text != "yes" && text != "no") return "give yes or no, " + not_this(text);
+    into = text == "yes";
+    return {};
+}
+
 // The widest row of help says what the default is.
 constexpr option_row common[] = {
     {"id", "N", "this node's id in --cluster (required)",
@@ -226,10 +232,20 @@ constexpr option_row common[] = {
     {"disk-format", "1|2", "1: the first release opens --data also after a crash; slower (2)",
      [](options& o, const std::string& t) { return take_number(t, 1, 2, o.disk_format); }},
     {"lease-reads", "yes|no", "the leader answers reads without asking a majority (no)",
-     [](options& o, const std::string& t) -> std::string {
-         if (t != "yes" && t != "no") return "give yes or no, " + not_this(t);
-         o.lease_reads = t == "yes";
-         return {};
+     [](options& o, const std::string& t) { return take_yes_or_no(t, o.lease_reads); }},
+    {"heal", "yes|no", "a member with an emptied --data is taken back by itself; on all nodes (no)",
+     [](options& o, const std::string& t) { return take_yes_or_no(t, o.heal); }},
+    {"stand-by", "yes|no", "while it is a learner, this node may take a lost voter's place (no)",
+     [](options& o, const std::string& t) { return take_yes_or_no(t, o.stand_by); }},
+    {"replace-after", "SECONDS",
+     "a voter silent for so long gives way to one that stands by; 0: never (0)",
+     [](options& o, const std::string& t) {
+         return take_number(t, 0, seconds_max, o.replace_after_seconds);
+     }},
+    {"level-after", "SECONDS",
+     "all members run a newer program for so long, then its level counts (86400)",
+     [](options& o, const std::string& t) {
+         return take_number(t, 0, seconds_max, o.level_after_seconds);
      }},
     {"priority", "N", "0 to 100: of the nodes that keep up, the highest leads (100)",
      [](options& o, const std::string& t) { return take_number(t, 0, 100, o.priority); }},
@@ -414,6 +430,11 @@ std::string check(options& values) {
         return "--heartbeat-ms: at most a fifth of the shortest election timeout (--election-ms "
                "MIN-MAX)";
     }
+    const auto replace_after =
+        raftkit::seconds(static_cast<raftkit::i64>(values.replace_after_seconds));
+    if (replace_after.ns != 0 && replace_after < values.election_max)
+        return "--replace-after: at least the longest election timeout (--election-ms MIN-MAX), or "
+               "0";
     return {};
 }
 

@@ -40,6 +40,8 @@ struct options {
     log_level log = log_level::all;
     bool lease_reads = false;
     raftkit::u64 disk_format = 2, priority = 100;
+    bool heal = false, stand_by = false;
+    raftkit::u64 replace_after_seconds = 0, level_after_seconds = 86'400;
 };
 
 struct option_row {

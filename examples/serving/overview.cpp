@@ -155,6 +155,38 @@ void overview::add_progress(const snapshot_sends& sends) {
     }
 }
 
+std::string care_text(const raftkit::node_status& now) {
+    using enum raftkit::member_care::wait;
+    const std::string node = list_of({now.care.id.value});
+    const std::string emptied = node + " has an emptied directory and asks to return";
+    switch (now.care.waits_for) {
+        case nothing: return {};
+        case majority: return "No member is changed until most voters answer.";
+        case option:
+            return emptied +
+                   ", but this leader runs without --heal yes: restart it with that, "
+                   "or remove that node and add it again.";
+        case level:
+            return emptied +
+                   ", which needs level 2: remove that node, add it again, and raise "
+                   "the level for the next time.";
+        case silence: return emptied + ". It is taken back when its old one has stayed silent.";
+        case removal: return node + " is added again as soon as the voters know of its removal.";
+        case catching_up: return node + " is promoted when it has caught up and keeps up.";
+        case stand_by:
+            return node + " is gone, and no learner stands by for it: add one with --stand-by yes.";
+        case taken_back:
+            return "This node has an emptied directory and waits to be taken back: the leader's "
+                   "status page says what for.";
+    }
+    return {};
+}
+
+bool needs_operator(const raftkit::member_care::status& care) {
+    using enum raftkit::member_care::wait;
+    return care.waits_for == option || care.waits_for == level || care.waits_for == stand_by;
+}
+
 verdict judge(const overview& of) {
     verdict made;
     const auto add = [&](health how, const std::string& text) {
@@ -186,7 +218,7 @@ verdict judge(const overview& of) {
         add(health::problem,
             "Node " + number(now.self.value) +
                 " was removed from the cluster, and gets no news of it: its log says what to do. ");
-    } else if (!now.leader) {
+    } else if (!now.leader && now.care.waits_for != raftkit::member_care::wait::taken_back) {
         add(health::problem, "No leader has been known here for " +
                                  number(static_cast<u64>(of.without_leader.ns) / 1'000'000'000) +
                                  " s: nothing can be written. ");
@@ -201,6 +233,7 @@ verdict judge(const overview& of) {
             list_of(silent) + (silent.size() == 1 ? " does not answer: look whether it runs. "
                                                   : " do not answer: look whether they run. "));
     }
+    if (const std::string care = care_text(now); !care.empty()) add(health::warning, care + " ");
     if (!late.empty()) {
         add(health::warning, list_of(late) +
                                  (late.size() == 1 ? " is getting a snapshot, and stores"
@@ -228,6 +261,9 @@ verdict judge(const overview& of) {
             made.text += number(now.spare_voters) + " may fail. ";
     }
     if (now.level == 1) made.text += releases;
+    if (now.holds_overwritten_raise) {
+        made.text += "The first release would refuse this node's data until its log is compacted. ";
+    }
     made.text.pop_back();
     return made;
 }
@@ -275,7 +311,9 @@ std::string overview_json(const overview& of) {
     out.add("applied_index", number(now.applied.value));
     const bool leads = now.role == raftkit::role_kind::leader;
     out.add("spare_voters", leads ? number(now.spare_voters) : "null");
-    out.add("level", number(now.level));
+    out.add("level", number(now.level)).add("keyed_requests", or_false(now.keyed));
+    out.add("voters_away", number(now.voters_away));
+    out.say("care_waits_for", name_of(now.care.waits_for));
     out.add("uptime_seconds", number(static_cast<u64>(of.uptime.ns) / 1'000'000'000)).close();
     out.open("members", '[');
     for (const overview::member& each : of.members) {

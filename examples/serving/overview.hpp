@@ -56,6 +56,10 @@ struct verdict {
 };
 verdict judge(const overview& of);
 
+// What the care of the members waits for, in sentences; empty: for nothing.
+std::string care_text(const raftkit::node_status& now);
+bool needs_operator(const raftkit::member_care::status& care);
+
 const char* role_of(const overview& of, const overview::member& who);
 
 std::string overview_json(const overview& of);

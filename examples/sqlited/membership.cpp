@@ -41,10 +41,17 @@ std::string read_form(const request& asked, std::vector<std::string_view> names,
     return {};
 }
 
-std::string read_id(const request& form, raftkit::node_id& into) {
+std::string read_id(const request& form, raftkit::node_id& into, const std::string& name = "id") {
     const std::string why =
-        serving::take_number(form.parameter("id"), 1, serving::no_limit, into.value);
-    return why.empty() ? why : "id: " + why;
+        serving::take_number(form.parameter(name), 1, serving::no_limit, into.value);
+    return why.empty() ? why : name + ": " + why;
+}
+
+std::string read_flag(const request& form, const std::string& name, bool& into) {
+    const std::string text = form.parameter(name);
+    into = text == "true";
+    if (text.empty() || into || text == "false") return {};
+    return name + ": give true or false, " + serving::not_this(text);
 }
 
 // 409 where waiting would not help; 503 makes clients try again.
@@ -66,12 +73,12 @@ server::answered answer_when_done(session& from, const request& asked) {
 void change(session& from, const request& asked, member_change how) {
     request form;
     raftkit::node_id id;
-    std::string why =
-        read_form(asked, {"id", how == member_change::add ? "address" : "force"}, form);
+    bool force = false, voter = false;
+    std::string why = how == member_change::add ? read_form(asked, {"id", "address", "voter"}, form)
+                                                : read_form(asked, {"id", "force"}, form);
     if (why.empty()) why = read_id(form, id);
-    const std::string force = form.parameter("force");
-    if (why.empty() && !force.empty() && force != "true" && force != "false")
-        why = "force: give true or false, " + serving::not_this(force);
+    if (why.empty()) why = read_flag(form, "force", force);
+    if (why.empty()) why = read_flag(form, "voter", voter);
     const std::string address = form.parameter("address");
     if (why.empty() && how == member_change::add && !serving::is_peer_address(address))
         why = "address: give the node's peer address as HOST:PORT, " + serving::not_this(address);
@@ -80,9 +87,9 @@ void change(session& from, const request& asked, member_change how) {
     server& host = from.host();
     if (!host.leading()) return redirect(from, asked, host.status().leader);
     raftkit::configuration next = *host.members();
-    why = serving::edit_members(next, how, id, address);
+    why = serving::edit_members(next, voter ? member_change::add_voter : how, id, address);
     if (!why.empty()) return from.answer(409, error_json(why));
-    host.change_members(std::move(next), force == "true", answer_when_done(from, asked));
+    host.change_members(std::move(next), force, answer_when_done(from, asked));
 }
 
 }  // namespace
@@ -90,6 +97,31 @@ void change(session& from, const request& asked, member_change how) {
 void add_member(session& from, request& asked) { change(from, asked, member_change::add); }
 void promote_member(session& from, request& asked) { change(from, asked, member_change::promote); }
 void remove_member(session& from, request& asked) { change(from, asked, member_change::remove); }
+
+void replace_member(session& from, request& asked) {
+    request form;
+    raftkit::node_id gone, fresh;
+    std::string why = read_form(asked, {"id", "by", "address"}, form);
+    if (why.empty()) why = read_id(form, gone);
+    if (why.empty()) why = read_id(form, fresh, "by");
+    if (!why.empty()) return from.answer(400, error_json(why));
+    server& host = from.host();
+    if (!host.leading()) return redirect(from, asked, host.status().leader);
+    why = serving::check_replacement(*host.members(), fresh, form.parameter("address"));
+    if (!why.empty()) return from.answer(400, error_json("address: " + why));
+    host.replace_member(gone, fresh, form.parameter("address"), answer_when_done(from, asked));
+}
+
+// The number is asked for, so that nobody shuts older programs out by a slip.
+void raise_level(session& from, request& asked) {
+    request form;
+    raftkit::u64 level = 0;
+    std::string why = read_form(asked, {"level"}, form);
+    if (!why.empty()) return from.answer(400, error_json(why));
+    why = serving::take_number(form.parameter("level"), 2, raftkit::core::level_newest, level);
+    if (!why.empty()) return from.answer(400, error_json("level: " + why));
+    from.host().raise_level(answer_when_done(from, asked));
+}
 
 void transfer_lead(session& from, request& asked) {
     request form;

@@ -9,6 +9,8 @@ namespace sqlited {
 void add_member(session& from, request& asked);
 void promote_member(session& from, request& asked);
 void remove_member(session& from, request& asked);
+void replace_member(session& from, request& asked);
+void raise_level(session& from, request& asked);
 void transfer_lead(session& from, request& asked);
 void set_client_peers(session& from, request& asked);
 

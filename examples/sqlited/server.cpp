@@ -162,6 +162,19 @@ void server::change_members(raftkit::configuration next, bool force, answered th
     host_->node.change_members(*order);
 }
 
+void server::replace_member(raftkit::node_id gone, raftkit::node_id fresh, std::string address,
+                            answered then) {
+    auto* order = new ordered<raftkit::member_care::replacement>(*this, std::move(then));
+    order->gone = gone;
+    order->fresh = fresh;
+    order->address = std::move(address);
+    host_->node.replace_member(*order);
+}
+
+void server::raise_level(answered then) {
+    host_->node.raise_level(*new ordered<raftkit::operation>(*this, std::move(then)));
+}
+
 void server::transfer(raftkit::node_id to, answered then) {
     auto* order = new ordered<raftkit::leadership_transfer>(*this, std::move(then));
     order->to = to;

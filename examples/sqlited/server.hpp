@@ -43,6 +43,9 @@ public:
     void propose(const std::string& entry, raftkit::duration patience, answered then);
     void confirm_leader(answered then);  // a round with the majority
     void change_members(raftkit::configuration next, bool force, answered then);
+    void replace_member(raftkit::node_id gone, raftkit::node_id fresh, std::string address,
+                        answered then);
+    void raise_level(answered then);
     void transfer(raftkit::node_id to, answered then);  // {}: to the follower that has most
     using opened = raftkit::opened_snapshot<raftkit::file_snapshots>;
     void snapshot(raftkit::u64 trailing, std::function<void(raftkit::error, opened&)> then);

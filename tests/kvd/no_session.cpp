@@ -20,6 +20,7 @@ void do_shutdown(session&, words) { std::abort(); }
 void do_multi(session&, words) { std::abort(); }
 void do_exec(session&, words) { std::abort(); }
 void do_discard(session&, words) { std::abort(); }
+void do_once(session&, words) { std::abort(); }
 void do_cluster(session&, words) { std::abort(); }
 void do_sentinel(session&, words) { std::abort(); }
 void do_subscribe(session&, words) { std::abort(); }

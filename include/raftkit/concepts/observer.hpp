@@ -156,7 +156,14 @@ struct divergence_found {
 };
 namespace core {
 struct level_changed {  // committed: from now on these commands may be proposed
-    u32 level = 1, commands = 0;
+    u32 level = 1, commands = 0, traits = 0;
+};
+// What a leader has begun by itself (node/members.md); the last: what an emptied node has.
+enum class care_step : u8 { removed, added, promoted, replaced, asks_to_return };
+struct member_cared {
+    care_step step{};
+    node_id id{};
+    node_id instead_of{};  // of `replaced`
 };
 }  // namespace core
 struct stopped {  // the last event
@@ -173,7 +180,8 @@ struct future_event {};
 template <class Observer, class Event>
 concept takes_event = requires(Observer& observer, const Event& event) { observer.on(event); };
 template <class Event>
-concept later_event = std::same_as<Event, core::level_changed> || std::same_as<Event, future_event>;
+concept later_event = std::same_as<Event, core::level_changed> ||
+                      std::same_as<Event, core::member_cared> || std::same_as<Event, future_event>;
 }  // namespace detail
 
 // The call compiles; whether it may be made is what `observes` says.
@@ -199,7 +207,7 @@ using observed_events =
                snapshot_progress, snapshot_published, snapshot_failed, snapshot_shipped,
                snapshot_restored, snapshot_removed, compacted, rejected, peer_changed,
                phase_changed, recovery_progress, disk_measured, log_archived, damage_found,
-               divergence_found, stopped, core::level_changed>;
+               divergence_found, stopped, core::level_changed, core::member_cared>;
 
 // A hook with a misspelt name or a wrong parameter is silence: hence an observer must hear
 // something.

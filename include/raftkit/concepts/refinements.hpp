@@ -63,6 +63,19 @@ constexpr u32 commands_known_to(const Machine& machine) noexcept {
         return commands_of<Machine>;
     }
 }
+// It understands framed commands, and tells log time on any thread: exactly_once.
+template <class Machine>
+concept keyed_machine = requires { requires Machine::takes_request_keys; };
+template <class Machine>
+concept maybe_keyed = keyed_machine<Machine> || stands_for_another<Machine>;
+template <class Machine>
+constexpr bool takes_keys(const Machine& machine) noexcept {
+    if constexpr (stands_for_another<Machine>) {
+        return machine.takes_keys();
+    } else {
+        return keyed_machine<Machine>;
+    }
+}
 template <class Machine>
 constexpr bool can_digest(const Machine& machine) noexcept {
     if constexpr (stands_for_another<Machine>) {

@@ -5,8 +5,8 @@
 //
 //   level 1   u16 1 | u8 joint | u8 count | u32 zero | u64 index
 //   above     u16 2 | u8 joint | u8 count | u16 level | u16 traits | u64 index
-//             u32 commands | u32 zero
-//   then per member, sorted by id:
+//             u32 commands | u32 away
+//   then per member, sorted by id, and in the same way for those who are away:
 //   u64 id | u64 incarnation | u8 role | u8 old_role | u16 address_bytes | address
 //
 // At most 32 members; decoding checks every bound and trusts nothing. A program refuses a list of

@@ -18,8 +18,33 @@ inline constexpr char no_majority_answers[] =
     "core.change_members: the members that answer would be no majority";
 
 inline void sort_by_id(configuration& of) noexcept {
-    detail::sort_few(of.members.data(), of.members.size(),
-                     [](const member& a, const member& b) { return a.id < b.id; });
+    for (auto* list : {&of.members, &of.away}) {
+        detail::sort_few(list->data(), list->size(),
+                         [](const member& a, const member& b) { return a.id < b.id; });
+    }
+}
+
+inline const member* find_away(const configuration& in, node_id id) noexcept {
+    for (const member& each : in.away) {
+        if (each.id == id) return &each;
+    }
+    return nullptr;
+}
+
+inline void remove_member(configuration& from, node_id id) noexcept {
+    detail::drop_few(from.members, [id](const member& each) { return each.id == id; });
+    detail::drop_few(from.away, [id](const member& each) { return each.id == id; });
+}
+inline void set_role(configuration& in, node_id id, member_role role) noexcept {
+    for (member& each : in.members) each.role = each.id == id ? role : each.role;
+}
+
+// Who votes has arrived. Whom somebody removes, and says nothing new of, is not to come back.
+inline void settle_away(const configuration& current, configuration& next) noexcept {
+    detail::drop_few(next.away, [&](const member& each) {
+        if (const member* stays = next.find(each.id)) return stays->role == member_role::voter;
+        return current.find(each.id) != nullptr && detail::is_among(each, current.away);
+    });
 }
 
 // The joint configuration between `current` and `next`. A member without a given incarnation or
@@ -33,14 +58,19 @@ inline void sort_by_id(configuration& of) noexcept {
     next.level = std::max(next.level, current.level);
     next.commands = std::max(next.commands, current.commands);
     next.traits |= current.traits;
-    if (next.members.size() <= peers_max) sort_by_id(next);  // else it is refused
+    if (next.members.size() + next.away.size() <= peers_max) {  // else it is refused
+        sort_by_id(next);
+        settle_away(current, next);
+    }
     for (member& each : next.members) each.old_role = member_role::none;
     if (const error why = check_configuration(next)) return why;
 
     configuration joint;
     joint.joint = true;
     copy_level(next, joint);
-    bool changed = next.members.size() != current.members.size() || !same_level(next, current);
+    joint.away = next.away;
+    bool changed = next.members.size() != current.members.size() || !same_level(next, current) ||
+                   next.away != current.away;
     for (member each : next.members) {
         const member* now = current.find(each.id);
         if (now == nullptr && each.role == member_role::voter) {
@@ -73,6 +103,7 @@ inline configuration leave(const configuration& joint) noexcept {
     RAFTKIT_ASSERT(joint.joint);
     configuration next;
     copy_level(joint, next);
+    next.away = joint.away;
     for (member each : joint.members) {
         if (each.role == member_role::none) continue;
         each.old_role = member_role::none;

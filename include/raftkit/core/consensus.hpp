@@ -51,6 +51,8 @@ public:
     // Large: becomes a run of its own without a copy if it has 40 bytes of headroom and 8 of room
     // behind.
     result<log_id> propose(entry_kind kind, buffer command, i64 unix_ns = 0) noexcept;
+    // Behind a frame, which does not count for command_bytes_max.
+    result<log_id> propose_framed(byte_span frame, byte_span command, i64 unix_ns) noexcept;
     // Forced: also if the voters that answer could not commit it.
     result<log_id> change_members(configuration next, bool forced = false) noexcept;
     // The same members at the level of `wanted`, whose members are not looked at. The host vouches
@@ -98,6 +100,11 @@ public:
     // Needs no snapshot: the host vouches that the machine has synced all below `keep_from`.
     void compact_behind_machine(index_t keep_from) noexcept;
     void fence(const fence_mark& mark) noexcept;  // lifted by the core itself
+    // Of a node that has promised nothing; else false. From now on it is one that waits to be added.
+    bool forget_first_list() noexcept;
+    void is_incarnation(u64 stored) noexcept {
+        who_.incarnation = stored;
+    }  // of the same directory
     void stop(error why) noexcept;
     result<void> reconfigure(const options& numbers) noexcept;  // effective at the next decision
 
@@ -291,6 +298,8 @@ private:
     // consensus/replicate.hpp, consensus/persist.hpp
     void append_own(entry_kind kind, run_view& made) noexcept;
     result<void> may_propose(u64 bytes) const noexcept;
+    result<log_id> append_copy(entry_kind kind, byte_span frame, byte_span command,
+                               i64 unix_ns) noexcept;
     void flush_leader() noexcept;
     void flush_peer(leader_state& office, progress& peer, bool round_begins) noexcept;
     void send_append(leader_state& office, progress& peer, const run_view& entries) noexcept;

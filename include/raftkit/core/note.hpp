@@ -5,6 +5,7 @@
 
 #include <variant>
 
+#include <raftkit/base/buffer.hpp>
 #include <raftkit/base/error.hpp>
 #include <raftkit/core/types.hpp>
 
@@ -22,6 +23,8 @@ struct about {
     u64 process = 0;                         // drawn at each start
     bool takes_no_lease = false;             // for as long as that process runs
     u8 priority = 100;                       // to lead
+    bool wants_vote = false;                 // a learner that stands by for a voter
+    bool wants_traits = false;               // it was given a request that needs them
     friend bool operator==(const about&, const about&) = default;
 };
 
@@ -45,7 +48,43 @@ struct read_tell {
     friend bool operator==(const read_tell&, const read_tell&) = default;
 };
 
-using note = std::variant<about, read_ask, read_tell>;
+// A request with a key, for the leader. Its bytes are borrowed, as those of a message are.
+inline constexpr u32 passed_bytes_max = 64u << 10;
+struct passed_bytes : bytes_view {
+    friend bool operator==(const passed_bytes& a, const passed_bytes& b) noexcept {
+        return as_text(a.bytes()) == as_text(b.bytes());
+    }
+};
+struct pass_ask {
+    u64 number = 0;       // the same in each try
+    u32 patience_ms = 0;  // 0: no deadline
+    passed_bytes entry;   // frame and command
+    friend bool operator==(const pass_ask&, const pass_ask&) = default;
+};
+struct pass_tell {
+    u64 number = 0;
+    index_t index;   // of the entry that decided it; 0: there is none
+    node_id leader;  // with `not_leader`
+    errc status = errc::ok;
+    passed_bytes reply;
+    friend bool operator==(const pass_tell&, const pass_tell&) = default;
+};
+
+using note = std::variant<about, read_ask, read_tell, pass_ask, pass_tell>;
+
+// For who keeps a note beyond the call that lent it: afterwards it points into what is returned.
+inline buffer keep_bytes(note& body) noexcept {
+    bytes_view* lent = nullptr;
+    if (auto* ask = std::get_if<pass_ask>(&body)) lent = &ask->entry;
+    if (auto* tell = std::get_if<pass_tell>(&body)) lent = &tell->reply;
+    if (lent == nullptr || lent->size == 0) return {};
+    buffer kept = lent->keep();
+    // Without memory an empty reply would pass for the real one.
+    if (auto* tell = std::get_if<pass_tell>(&body); tell != nullptr && !kept.valid())
+        tell->status = errc::reply_lost;
+    *lent = bytes_view::of(kept);
+    return kept;
+}
 
 struct note_envelope {  // to or from, as `envelope`
     node_id peer;

@@ -20,6 +20,8 @@ struct run_view {
     // The core knows it from the append, so that nobody walks the run for other kinds. Nobody else
     // sets it: whoever joins views by hand would have to keep it right.
     bool commands_only = false;
+    // For a command_range: each command stands behind a frame (port/request_key.hpp).
+    bool framed = false;
 
     bool empty() const noexcept { return count == 0; }
     // Requires: not empty.
@@ -172,16 +174,18 @@ public:
 
     // Appends one record at `at`. Returns a view of just that record, lent while the builder or a
     // taker of a reference keeps its block; an empty view when out of memory. Large bodies get a
-    // block of their own.
-    run_view append(const log_id& at, entry_kind kind, byte_span body, i64 unix_ns) noexcept {
+    // block of their own. `frame` stands before the body.
+    run_view append(const log_id& at, entry_kind kind, byte_span body, i64 unix_ns,
+                    byte_span frame = {}) noexcept {
         const u32 stamp = unix_ns != 0 ? record_stamp_bytes : 0;
-        const u32 payload = static_cast<u32>(body.size()) + stamp;
+        const u32 payload = static_cast<u32>(frame.size() + body.size()) + stamp;
         const u32 bytes = record_bytes(payload);
         if ((open_ == nullptr || open_->capacity - used_ < bytes) && !begin_block(bytes)) return {};
         std::byte* start = open_->bytes() + used_;
         if (stamp != 0) store_le(start + record_header_bytes, unix_ns);
-        if (!body.empty())
-            std::memcpy(start + record_header_bytes + stamp, body.data(), body.size());
+        std::byte* const behind_stamp = start + record_header_bytes + stamp;
+        if (!frame.empty()) std::memcpy(behind_stamp, frame.data(), frame.size());
+        if (!body.empty()) std::memcpy(behind_stamp + frame.size(), body.data(), body.size());
         seal_record(start, at, static_cast<u8>(kind), stamp != 0 ? record_flag_timed : u8{0},
                     payload);
         const run_view made{open_, used_, bytes, at.index, at.term, 1};

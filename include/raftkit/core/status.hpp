@@ -6,6 +6,31 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+namespace member_care {
+// What the care of the members waits for. All but the last are a leader's.
+enum class wait : u8 {
+    nothing,
+    majority,     // most voters must answer before anything is changed
+    option,       // a member asks to return, and care.takes_back is off
+    level,        // the same, and the cluster is at level 1
+    silence,      // the same, and its old directory was heard within care.return_after
+    removal,      // it is added when the voters that answer know that it was removed
+    catching_up,  // it is promoted when it has kept up for care.steady
+    stand_by,     // a voter is gone, and no learner stands by for it
+    taken_back    // this node was emptied, and has asked to return
+};
+struct status {
+    wait waits_for = wait::nothing;
+    node_id id;
+};
+
+constexpr const char* name_of(wait what) noexcept {
+    constexpr const char* names[] = {"nothing", "majority",    "option",   "level",     "silence",
+                                     "removal", "catching_up", "stand_by", "taken_back"};
+    return names[static_cast<u8>(what)];
+}
+}  // namespace member_care
+
 namespace core {
 
 enum class peer_mode : u8 { probing, replicating, snapshotting };
@@ -48,6 +73,9 @@ struct status {
     // level 1 the first release can be a member.
     u32 level = 1, commands = 0;
     u32 level_waits_for_count = 0;  // of a leader: node_status::level_waits_for
+    bool keyed = false;             // agreed as well: requests with keys
+    u32 voters_away = 0;            // configuration::away
+    member_care::status care{};
 };
 
 }  // namespace core

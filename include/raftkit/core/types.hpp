@@ -44,6 +44,12 @@ struct identity {
 // Whether two incarnations are lives of one data directory.
 constexpr bool same_directory(u64 one, u64 other) noexcept { return (one >> 16) == (other >> 16); }
 
+namespace core {
+// In an incarnation's count: an emptied directory that asks to take its member's place again.
+inline constexpr u64 return_mark = 0x8000;
+constexpr bool asks_to_return(u64 incarnation) noexcept { return (incarnation & return_mark) != 0; }
+}  // namespace core
+
 struct hard_state {
     term_t term;
     node_id voted_for;
@@ -69,7 +75,10 @@ struct configuration {  // at most 32 members: checked when decoded, never assum
     // What the programs of all members can store and execute. Only a leader raises them.
     u32 level = 1;     // of raftkit's own formats; 1: the first release reads everything
     u32 commands = 0;  // of the state machine: its `commands`
-    u32 traits = 0;    // bits; none has a meaning yet
+    u32 traits = 0;    // what the machines of all members have: core::trait_keyed
+    // Voters to come, sorted by id: whose disk was emptied, or who was added to be one. They have
+    // no vote; a leader adds them as learners and promotes them (node/members.md). Needs level 2.
+    std::vector<member> away{};
 
     const member* find(node_id id) const noexcept {
         for (const member& each : members) {
@@ -85,6 +94,11 @@ struct configuration {  // at most 32 members: checked when decoded, never assum
     }
     friend bool operator==(const configuration&, const configuration&) = default;
 };
+
+namespace core {
+// Commands behind the first list that has it are framed: port/request_key.hpp.
+inline constexpr u16 trait_keyed = 1;
+}  // namespace core
 
 struct snapshot_id {  // the same position from two leaders is not the same bytes
     log_id at;

@@ -22,6 +22,7 @@ struct part_host {
     part_host(open_options&& from, const lent_machine& machine, lent_part policies,
               const policy_calls& how)
         : patience(patience_of(from)),
+          keyed_(machine.how->latest_until != nullptr),
           plain_(machine.plain),
           machine_({machine.self, machine.destroy}),
           here(std::move(from.node), wal(log_options_of(from)),
@@ -31,7 +32,8 @@ struct part_host {
 
     result<bool> begin_with(const std::string& directory) { return here.begin_with(directory); }
     void submit(operation& request, operation::kind what) noexcept {
-        request.what = what;
+        const bool once = keyed_ && what == operation::kind::propose;
+        request.what = once ? operation::kind::propose_once : what;
         here.submit(request);
     }
     const void* machine() noexcept { return plain_; }
@@ -41,6 +43,7 @@ struct part_host {
     first_start_log first_start;
 
 private:
+    bool keyed_;
     const void* plain_;
     owned machine_;
 

@@ -108,7 +108,20 @@ struct host {
     }
     void submit(operation& request, operation::kind what) noexcept {
         switch (what) {
-            case operation::kind::propose: here.propose(static_cast<proposal&>(request)); break;
+            case operation::kind::propose:
+                if constexpr (keyed_machine<inner>) {
+                    here.propose_once(static_cast<proposal&>(request));
+                } else {
+                    here.propose(static_cast<proposal&>(request));
+                }
+                break;
+            case operation::kind::propose_keyed:
+                if constexpr (keyed_machine<inner>)
+                    here.propose_once(static_cast<any_member::write&>(request));
+                break;
+            case operation::kind::replace_member:
+                here.replace_member(static_cast<member_care::replacement&>(request));
+                break;
             case operation::kind::read_anywhere:
                 here.read_anywhere(static_cast<any_member::read&>(request));
                 break;

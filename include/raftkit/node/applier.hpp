@@ -83,7 +83,9 @@ public:
         staged_.sweeps = true;
         staged_.sweep_at = now;
     }
-    void finish(operation& ended, error how) { staged_.ended.push_back({&ended, how}); }
+    void finish(operation& ended, error how, buffer reply = {}) {
+        staged_.ended.push_back({&ended, how, std::move(reply)});
+    }
     // What has changed since `since`, the state after entry `then`, which stays where it is until
     // the step has ended; null: all.
     void capture(const image* since = nullptr, index_t then = {}) {
@@ -149,6 +151,7 @@ private:
     struct ended_operation {
         operation* who;
         error how;
+        buffer reply;
     };
     struct queue {
         detail::lean_vector<item> items;
@@ -241,8 +244,8 @@ bool applier<Machine>::step_taken(clock_fn clock, duration slice) noexcept {
 
     // After the ranges: what was refused because of an applied entry is refused when it is applied.
     for (std::size_t i = 0; i < taken_.ended.size(); ++i) {
-        const ended_operation each = taken_.ended[i];
-        each.who->finish(*each.who, each.how, {});
+        const ended_operation& each = taken_.ended[i];
+        each.who->finish(*each.who, each.how, each.reply.bytes());
     }
     taken_.clear();
     return false;
@@ -312,7 +315,7 @@ void applier<Machine>::apply(const item& next) noexcept {
         } else if (at == log_.incoming().in_vain()) {
             who->finish(*who, {errc::restore_failed, 0, "replace_state: parts are missing"}, {});
         } else {
-            who->finish(*who, {}, replies_.reply_of(at));
+            who->finish(*who, replies_.refusal_of(at), replies_.reply_of(at));
         }
     }
 }

@@ -16,8 +16,11 @@
 
 #include <raftkit/base/owned.hpp>
 #include <raftkit/node/background.hpp>
+#include <raftkit/node/keyed_requests.hpp>
 #include <raftkit/node/level_keeper.hpp>
+#include <raftkit/node/member_replacement.hpp>
 #include <raftkit/node/other_members.hpp>
+#include <raftkit/node/overwritten_raise.hpp>
 #include <raftkit/node/parts.hpp>
 #include <raftkit/node/pending.hpp>
 #include <raftkit/node/preferred_leader.hpp>
@@ -27,8 +30,10 @@
 #include <raftkit/node/snapshots.hpp>
 #include <raftkit/node/startup.hpp>
 #include <raftkit/node/status.hpp>
+#include <raftkit/node/steward.hpp>
 #include <raftkit/node/unwell_leader.hpp>
 #include <raftkit/policy/execute.hpp>
+#include <raftkit/transport/refusal.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -87,6 +92,12 @@ public:
     void log_archived() noexcept { snapshots_->log_archived(); }
     void log_damaged(const damage& seen);
 
+    // For keyed_requests: driver/keyed.hpp
+    void pass_on(node_id leader, u64 number, byte_span frame, byte_span command,
+                 instant deadline) noexcept;
+    bool keys_may_come() noexcept;
+    void begin_plain(proposal& request) noexcept;
+
 private:
     static constexpr u32 rounds_max = 8;
     static constexpr duration publish_every = milliseconds(1);
@@ -94,6 +105,11 @@ private:
     static constexpr duration hand_over_max = seconds(1);
 
     static constexpr bool has_notes = need::transport_notes<typename Parts::transport_type>;
+    static constexpr bool maybe_keyed = detail::maybe_keyed<typename Parts::machine_type>;
+    static constexpr bool may_return = requires(Parts& parts) {
+        requires Parts::storage_type::stores_incarnation;
+        parts.transport.begin_again(u64{});
+    };
     static constexpr u64 asked_bit = u64{1} << 63;  // of the rounds for questions
     static constexpr u32 asked_by_one_max = 32;     // that wait for a majority
 
@@ -107,6 +123,8 @@ private:
     [[gnu::cold]] error import(Reader& snapshot);
     void begin_behind_import(detail::on_disk& found);
     void begin_anew();
+    void known_otherwise_by(node_id peer) noexcept;
+    void announce_return() noexcept;
 
     // open_close
     result<void> bind_executors();
@@ -175,6 +193,7 @@ private:
     error judge_proposal(const operation& proposal, u64 bytes) noexcept;
     void not_appended(operation& request, error why) noexcept;
     void raise_level(operation& request) noexcept;
+    result<log_id> append_command(byte_span command) noexcept;
     void propose_large(proposal& request) noexcept;
     void end_requests(errc why) noexcept;
     i64 stamp() const noexcept;
@@ -189,6 +208,26 @@ private:
     void send_note(node_id to, const core::note& body) noexcept;
     void receive(const core::note_envelope& mail) noexcept;
     void process_ended(node_id peer, u64 process) noexcept;
+
+    // keyed
+    struct keyed_try : operation {
+        driver* of = nullptr;
+        node_id by;
+        u64 number = 0;
+        index_t at;
+        error how;  // and `reply`: on their way from another thread
+        buffer reply;
+    };
+    bool frames_commands() const noexcept {
+        return maybe_keyed && (parts_.core->members().traits & core::trait_keyed) != 0;
+    }
+    void on_pass_ask(node_id by, bool known, const core::pass_ask& asked) noexcept;
+    void on_pass_tell(node_id by, const core::pass_tell& answer) noexcept;
+    void append_try(node_id by, u64 number, byte_span frame, byte_span command,
+                    instant deadline) noexcept;
+    static void try_applied(operation& self, error how, byte_span reply) noexcept;
+    void try_ended(keyed_try& one, error how, byte_span reply, bool in_apply) noexcept;
+    i64 stamp_for_keys() noexcept;
 
     // reads
     void read_stale(operation& request) noexcept;
@@ -227,6 +266,12 @@ private:
                                     to->parts_.options, to->begins_from_);
                 }
             }
+            if constexpr (requires { seen.reason == refusal_reason{} && seen.answered_as; }) {
+                const bool directory = seen.reason == refusal_reason::other_incarnation;
+                if (directory && seen.by_peer) to->known_otherwise_by(seen.peer);
+                if (directory && !seen.by_peer)
+                    to->steward_.met_stranger(seen.peer, seen.answered_as);
+            }
             if constexpr (requires { error(seen.why); }) {
                 if (seen.why) return to->parts_.notify(rejected{seen.peer, seen.why});
             }
@@ -259,6 +304,18 @@ private:
         bool running = false;
         bool more = false;
     };
+    struct with_keys {
+        with_keys(Parts& parts, driver& node) noexcept : requests(parts, node) {}
+        detail::keyed_requests<Parts, driver> requests;
+        detail::lean_vector<detail::owned<keyed_try>> tries;
+        keyed_try* spare = nullptr;  // a chain of those that are not under way
+        detail::lean_vector<std::byte> entry;
+        instant stamped_at = never;
+        i64 stamp = 0;
+    };
+    struct without_keys {
+        without_keys(Parts&, driver&) noexcept {}
+    };
     struct asked_question {
         node_id by;
         core::read_ask question;
@@ -274,6 +331,11 @@ private:
     bool lacked_room_ = false;
     detail::level_keeper<Parts> level_{parts_, program_, programs_};
     detail::preferred_leader<Parts> preferred_leader_{parts_, programs_};
+    detail::steward<Parts> steward_{parts_, programs_};
+    detail::member_replacement<Parts> replacement_{parts_};
+    detail::overwritten_raise<Parts> overwritten_{parts_};
+    std::conditional_t<maybe_keyed, with_keys, without_keys> keyed_{parts_, *this};
+    bool wants_traits_ = false;
     detail::read_questions questions_;
     node_id denied_by_;  // who answered the last question with `not_leader`
     node_id unheard_;    // a leader that has not said what it speaks
@@ -297,8 +359,10 @@ private:
     std::optional<std::vector<snapshot_manifest>> listing_;  // of open(), until the first poll
     ticket opening_ticket_;  // of the bootstrap record; what the core issues comes after it
     bool opening_durable_ = true;
-    index_t serve_at_;      // the commit known at open
-    index_t restoring_to_;  // at open; 0: nothing, or done
+    bool returns_ = false;   // it has dropped its list, and is to ask for its place again
+    ticket returns_behind_;  // the batch that makes that durable; 0: not given yet
+    index_t serve_at_;       // the commit known at open
+    index_t restoring_to_;   // at open; 0: nothing, or done
     recovery_progress recovery_;
     index_t replays_from_;
     instant recovery_report_at_{}, phase_since_{};
@@ -341,6 +405,7 @@ RAFTKIT_NAMESPACE_END
 
 #include <raftkit/node/driver/bootstrap.hpp>
 #include <raftkit/node/driver/disk.hpp>
+#include <raftkit/node/driver/keyed.hpp>
 #include <raftkit/node/driver/notes.hpp>
 #include <raftkit/node/driver/open_close.hpp>
 #include <raftkit/node/driver/poll.hpp>

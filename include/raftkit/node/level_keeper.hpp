@@ -3,8 +3,9 @@
 // ordinary change, to what the programs of all members know, learners included:
 //
 //   somebody asks for it                                    at once
-//   the machine has newer commands                          after `level_after` without a break
-//   the same in a cluster that has just been founded        at once: there is nothing to go back to
+//   newer commands, traits, or care.takes_back              after `level_after` without a break
+//   commands or care in a cluster that was just founded     at once: there is nothing to go back to
+//   traits, in one that only such programs have been in     with the first request that needs them
 //
 // It decides from the configuration and from what it hears, so the next leader goes on.
 // Raft context only.
@@ -25,13 +26,20 @@ public:
 
     core::level_changed agreed() const noexcept { return agreed_; }
     void founds_cluster() noexcept { founds_ = true; }
+    void heard(const core::about& program) noexcept {
+        met_older_ |= (own_.traits & ~program.traits) != 0;
+        traits_wanted_ |= program.wants_traits;
+    }
     // Why this program can't be a member under that list, or ok.
     error refuses(const configuration& members) const noexcept {
         if (core::can_follow(own_, members)) return {};
+        if ((members.traits & ~u32{own_.traits}) != 0)
+            return {errc::incompatible, 0, "level: the cluster has requests with keys"};
         return {errc::incompatible, 0, "level: the cluster has newer commands", members.commands};
     }
     // The rest requires that the core has started.
-    void advance() noexcept;
+    void advance(bool wants_traits) noexcept;
+    bool raises_on_demand() const noexcept { return founded() && !met_older_; }
     // Index 0: there is nothing to raise.
     result<log_id> raise_now() noexcept;
     void describe(node_status& into) const noexcept;
@@ -45,6 +53,14 @@ private:
         instant since;
         node_id unknown, least;
     };
+    // A member that lost its disk begins with the list, too; but it has been added anew since.
+    bool founded() const noexcept { return founds_ && !parts_.core->members().index; }
+    // A witness has them all, and asks for none.
+    u32 own_traits() const noexcept { return own_.traits == 0xffff ? 0 : own_.traits; }
+    static bool exceeds(const configuration& known, const configuration& now) noexcept {
+        return known.level > now.level || known.commands > now.commands ||
+               (known.traits & ~now.traits) != 0;
+    }
     const core::about* program_of(node_id id) const noexcept;
     common_ground survey() const noexcept;
     void note_agreed() noexcept;
@@ -55,13 +71,15 @@ private:
     const core::about& own_;
     const core::peer_programs& others_;
     bool founds_ = false;  // this process began a directory with a list of members
+    bool met_older_ = false, traits_wanted_ = false;
     instant started_ = never, young_until_ = never, look_at_{}, stuck_since_ = never;
     index_t agreed_at_;
     core::level_changed agreed_;
 };
 
 template <class Parts>
-void level_keeper<Parts>::advance() noexcept {
+void level_keeper<Parts>::advance(bool wants_traits) noexcept {
+    traits_wanted_ |= wants_traits;
     if (parts_.core->members().index != agreed_at_) note_agreed();
     if (parts_.now < look_at_) return;
     started_ = earliest(started_, parts_.now);
@@ -80,8 +98,10 @@ void level_keeper<Parts>::note_agreed() noexcept {
     // Still joint: the log begins in the middle of a change, which every leader will finish.
     if (now->joint) now = &parts_.core->members_at(now->index.previous());
     agreed_at_ = now->index;
-    if (now->level == agreed_.level && now->commands == agreed_.commands) return;
-    agreed_ = {now->level, now->commands};
+    if (now->level == agreed_.level && now->commands == agreed_.commands &&
+        now->traits == agreed_.traits)
+        return;
+    agreed_ = {now->level, now->commands, now->traits};
     parts_.notify(agreed_);
 }
 
@@ -101,6 +121,7 @@ auto level_keeper<Parts>::survey() const noexcept -> common_ground {
     common_ground all{{}, earliest(started_, parts_.now), {}, {}};
     all.known.level = own_.level_max;
     all.known.commands = own_.commands_max;
+    all.known.traits = own_traits();
     for (const member& each : parts_.core->members().members) {
         const core::about* program = program_of(each.id);
         if (program == nullptr) all.unknown = each.id;
@@ -108,21 +129,27 @@ auto level_keeper<Parts>::survey() const noexcept -> common_ground {
         if (!core::can_follow(*program, all.known)) all.least = each.id;
         all.known.level = std::min<u32>(all.known.level, program->level_max);
         all.known.commands = std::min(all.known.commands, program->commands_max);
+        all.known.traits &= program->traits;
         all.since = std::max(all.since, others_.find(each.id)->since);
     }
     // Witnesses know every command, and execute none.
     if (all.known.level == 1 || all.known.commands == ~u32{0}) all.known.commands = 0;
+    if (all.known.level == 1) all.known.traits = 0;
     return all;
 }
 
 template <class Parts>
 void level_keeper<Parts>::raise_if_needed() noexcept {
-    if (own_.commands_max <= parts_.core->members().commands) return;
+    const configuration& now = parts_.core->members();
+    const bool cares = parts_.options.care.takes_back && now.level == 1;
+    if (!cares && own_.commands_max <= now.commands && (own_traits() & ~now.traits) == 0) return;
     const common_ground all = survey();
-    if (all.unknown || all.known.commands <= parts_.core->members().commands) return;
-    // A member that lost its disk begins with the list, too; but it has been added anew since.
-    const bool young = founds_ && parts_.now < young_until_ && !parts_.core->members().index;
-    if (young || parts_.now - all.since >= parts_.options.level_after)
+    const bool pressing = all.known.commands > now.commands || (cares && all.known.level > 1);
+    const bool traits = (all.known.traits & ~now.traits) != 0;
+    if (all.unknown || (!pressing && !traits)) return;
+    const bool at_once = (pressing && founded() && parts_.now < young_until_) ||
+                         (traits && traits_wanted_ && raises_on_demand());
+    if (at_once || parts_.now - all.since >= parts_.options.level_after)
         (void)parts_.core->raise_level(all.known);  // or another change is open
 }
 
@@ -132,12 +159,13 @@ result<log_id> level_keeper<Parts>::raise_now() noexcept {
     const configuration& now = parts_.core->members();
     const bool open = now.joint || now.index > parts_.core->commit();
     if (open) return error{errc::change_in_progress, 0, "core.change_members"};
-    if (now.level >= own_.level_max && now.commands >= own_.commands_max) return log_id{};
+    const bool lacks_traits = (own_traits() & ~now.traits) != 0;
+    if (now.level >= own_.level_max && now.commands >= own_.commands_max && !lacks_traits)
+        return log_id{};
     const common_ground all = survey();
     if (all.unknown)
         return error{errc::busy, 0, "level: a member is not connected", all.unknown.value};
-    if (all.known.level > now.level || all.known.commands > now.commands)
-        return parts_.core->raise_level(all.known);
+    if (exceeds(all.known, now)) return parts_.core->raise_level(all.known);
     return error{errc::invalid_change, 0, "level: a member's program knows less", all.least.value};
 }
 
@@ -166,8 +194,10 @@ template <class Parts>
 void level_keeper<Parts>::describe(node_status& into) const noexcept {
     into.level_next = into.level = agreed_.level;
     into.commands_next = into.commands = agreed_.commands;
+    into.keyed = (agreed_.traits & core::trait_keyed) != 0;
     if (!parts_.core || !parts_.core->leads()) return;
     configuration own;
+    own.traits = own_traits();
     own.level = into.level_next = own_.level_max;
     if (own_.commands_max != ~u32{0}) into.commands_next = own_.commands_max;
     own.commands = into.commands_next;

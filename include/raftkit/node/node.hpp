@@ -72,11 +72,20 @@ public:
     // Any thread. An operation finishes once, in the apply context. What comes when the last poll()
     // is over is finished by who drives: see drive/loop.hpp, refuse_late().
     void propose(proposal& asked) noexcept;
+    // For an exactly_once machine, at any member (session/README.md). The node gives the command a
+    // key, and asks whoever leads until it is decided, or the deadline has come.
+    void propose_once(proposal& asked) noexcept
+        requires detail::keyed_machine<StateMachine>;
+    void propose_once(any_member::write& asked) noexcept  // under a client's own key
+        requires detail::keyed_machine<StateMachine>;
     void read(operation& asked) noexcept;  // linearizable: when it finishes, machine() may be read
     void read_stale(operation& asked) noexcept;  // the same without the round
     // As read(), on followers and learners too: they ask their leader how far they have to apply.
     void read_anywhere(any_member::read& asked) noexcept;
     void change_members(membership_change& asked) noexcept;
+    // Leader only: `fresh` is added as a learner, catches up, and takes the place of `gone` in one
+    // change. Asked again, it goes on where it stood.
+    void replace_member(member_care::replacement& asked) noexcept;
     // Leader only: the cluster agrees now on the level and commands that all its programs know.
     // After it programs that know less can't come back.
     void raise_level(operation& asked) noexcept;
@@ -172,6 +181,25 @@ void RAFTKIT_NODE::submit(operation& asked, operation::kind what) noexcept {
 
 RAFTKIT_NODE_MEMBER
 void RAFTKIT_NODE::propose(proposal& asked) noexcept { submit(asked, operation::kind::propose); }
+
+RAFTKIT_NODE_MEMBER
+void RAFTKIT_NODE::propose_once(proposal& asked) noexcept
+    requires detail::keyed_machine<StateMachine>
+{
+    submit(asked, operation::kind::propose_once);
+}
+
+RAFTKIT_NODE_MEMBER
+void RAFTKIT_NODE::propose_once(any_member::write& asked) noexcept
+    requires detail::keyed_machine<StateMachine>
+{
+    submit(asked, operation::kind::propose_keyed);
+}
+
+RAFTKIT_NODE_MEMBER
+void RAFTKIT_NODE::replace_member(member_care::replacement& asked) noexcept {
+    submit(asked, operation::kind::replace_member);
+}
 
 RAFTKIT_NODE_MEMBER
 void RAFTKIT_NODE::read(operation& asked) noexcept { submit(asked, operation::kind::read); }

@@ -14,10 +14,24 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 // all: a voter on an empty directory waits for every other voter. trusted: the host vouches for it.
-enum class start_rule : u8 { all, trusted };
+// returns: as `all`, but if the members knew it with another directory it asks to be taken back.
+enum class start_rule : u8 { all, trusted, returns };
 // What becomes of proposals whose outcome is open when leadership is lost: they wait for the new
 // leader's word, or end `outcome_unknown` at once.
 enum class lost_leadership : u8 { wait, unknown_now };
+
+namespace member_care {
+// What a leader does about members without being asked: node/members.md.
+struct options {
+    bool promotes = false;    // a learner that stands by, for a voter whose disk was emptied
+    bool takes_back = false;  // a voter whose disk was emptied, and which asks for it
+    duration
+        replaces_after{};    // a voter that is silent for so long, by one who stands by; 0: never
+    bool stands_by = false;  // this node, while it is a learner
+    duration steady = seconds(10);        // between two changes; a learner keeps up for so long
+    duration return_after = seconds(30);  // the old directory is silent for so long
+};
+}  // namespace member_care
 
 struct node_options : core::options, snapshot_options {
     identity who;                            // cluster 0: computed from the bootstrap list
@@ -37,6 +51,7 @@ struct node_options : core::options, snapshot_options {
     // For so long all members must have run programs that know more, before the cluster agrees on
     // it by itself: until then the earlier program can come back.
     duration level_after = minutes(24 * 60);
+    member_care::options care{};
 
     // invalid_option; `where` names the row.
     result<void> validate() const noexcept;

@@ -36,10 +36,10 @@ struct node_parts {
 
     completion_port port() noexcept { return {&inbox}; }
     // Every operation of the node ends by this, once, and finishes in the apply context.
-    void end(operation& who, error how) {
+    void end(operation& who, error how, buffer reply = {}) {
         RAFTKIT_ASSERT(operations > 0);
         --operations;
-        queue.finish(who, how);
+        queue.finish(who, how, std::move(reply));
     }
     auto ender() noexcept {
         return [this](operation& who, error how) { end(who, how); };

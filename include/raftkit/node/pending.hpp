@@ -31,6 +31,9 @@ constexpr error unknown_outcome(errc cause, const char* where) noexcept {
 
 class pending {
 public:
+    // An array, so that `where` can be compared with it.
+    static constexpr char covered_by_snapshot[] = "propose: applied by way of a snapshot";
+
     bool empty() const noexcept { return count_ == 0; }
     u64 size() const noexcept { return count_; }
     // No operation ends by its deadline before this instant.
@@ -180,7 +183,7 @@ void pending::covered(index_t upto, bool held, End&& end) {
             end(*each.asked,
                 error{errc::leader_changed, 0, "propose: another entry is committed there"});
         } else {
-            end(*each.asked, error{errc::reply_lost, 0, "propose: applied by way of a snapshot"});
+            end(*each.asked, error{errc::reply_lost, 0, covered_by_snapshot});
         }
         return true;
     });

@@ -84,6 +84,9 @@ public:
     // refused (`invalid_change`) if the members changed meanwhile, or if those of the new list that
     // answer are no majority, unless it is forced. node/README.md, "Adding a node".
     result<void> change_members(configuration next, duration patience, bool force = false);
+    // `fresh` catches up as a learner, and takes the place of `gone`: node/members.md.
+    result<void> replace_member(node_id gone, node_id fresh, std::string_view address,
+                                any_duration patience);
     result<void> raise_level(any_duration patience);       // node/upgrading.md
     result<void> transfer(node_id to, duration patience);  // {}: to the follower that knows most
     result<snapshot_id> snapshot(duration patience);       // of this node, durable when it returns
@@ -112,6 +115,8 @@ public:
     auto snapshot(chrono_duration auto patience) { return snapshot(duration::from(patience)); }
 
 protected:
+    result<std::string> call_keyed(const any_member::request_key& key, std::string_view command,
+                                   duration patience);
     // `at_end` runs on the loop, after a read barrier.
     using waited_read = waited<any_member::read>;
     error wait_for_read(duration staleness_max, duration patience,
@@ -123,6 +128,9 @@ protected:
 private:
     template <class Request>
     error wait_for(waited<Request>& asked, operation::kind what) noexcept;
+    template <class Request, class Prepare>
+    result<std::string> call_as(operation::kind what, std::string_view command, duration patience,
+                                Prepare prepare);
     error wait_until_serving(instant deadline, node_id& leader) noexcept;
     template <class Once>
     static error try_until(instant deadline, Once once);
@@ -141,7 +149,8 @@ public:
 
     // Replicates the command and waits until it is applied here; if need be, for an election.
     // A follower answers `not_leader`, with the leader's id in `detail`. Whether the command was
-    // executed in spite of an error: outcome_of(why.code).
+    // executed in spite of an error: outcome_of(why.code). With exactly_once<Machine> any member
+    // takes it, and asks again until it is decided.
     auto execute(std::string_view command, detail::any_duration patience) {
         if constexpr (std::is_same_v<reply, std::string>) {
             return call(command, patience);
@@ -150,7 +159,21 @@ public:
             return detail::decode_reply<reply>(bytes.why(), bytes ? as_bytes(*bytes) : byte_span());
         }
     }
-    // The same without a wait: done(result<reply>) runs once, on the loop, or on this thread if the
+    // With exactly_once<Machine>, for a client that has a session of its own and asks again by
+    // itself. latest_until() is the `until` of a request that begins now.
+    auto execute_once(const any_member::request_key& key, std::string_view command,
+                      detail::any_duration patience)
+        requires detail::keyed_machine<Machine>
+    {
+        const result<std::string> bytes = call_keyed(key, command, patience);
+        return detail::decode_reply<reply>(bytes.why(), bytes ? as_bytes(*bytes) : byte_span());
+    }
+    instant latest_until() const noexcept
+        requires detail::keyed_machine<Machine>
+    {
+        return static_cast<const Machine*>(calls_->machine(host_))->latest_until();
+    }
+    // As execute(), without a wait: done(result<reply>) runs once, on the loop, or on this thread if the
     // node has stopped. Commands of one thread enter the log in the order of their calls.
     template <class Done>
     void execute(std::string_view command, detail::any_duration patience, Done done);

@@ -23,6 +23,8 @@ struct reply_type<Machine> {
         decltype(detail::apply_simple(std::declval<Machine&>(), std::declval<command>()));
     using type = std::conditional_t<text_reply<returned>, std::string, std::remove_cv_t<returned>>;
 };
+template <keyed_machine Machine>
+struct reply_type<Machine> : reply_type<typename Machine::machine_type> {};
 template <class Machine>
 using reply_of = typename reply_type<Machine>::type;
 
@@ -36,8 +38,9 @@ result<Reply> decode_reply(error how, byte_span bytes) {
         return std::string(as_text(bytes));
     } else {
         if (how) return how;
-        // Replies never cross the wire: this process's own machine wrote these bytes.
-        RAFTKIT_ASSERT(bytes.size() == sizeof(Reply));
+        // That of a request with a key may be of a leader whose program is another one.
+        if (bytes.size() != sizeof(Reply))
+            return error{errc::reply_lost, 0, "propose: a reply of another type"};
         unsigned char copy[sizeof(Reply)];
         std::memcpy(copy, bytes.data(), sizeof(Reply));
         return __builtin_bit_cast(Reply, copy);

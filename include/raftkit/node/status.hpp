@@ -67,6 +67,9 @@ struct node_status : core::status {
     // connected.
     u32 level_next = 1, commands_next = 0;
     node_id level_waits_for[peers_max];
+    // A raise that was overwritten stands in this node's log files, and the first release would
+    // refuse them. The node saves and compacts until it is gone.
+    bool holds_overwritten_raise = false;
 
     node_status() noexcept = default;
 };

@@ -3,8 +3,10 @@
 // replies. Chunks are the pieces in which images, stores and restore writers exchange snapshot
 // bytes.
 
+#include <raftkit/base/error.hpp>
 #include <raftkit/base/lean_vector.hpp>
 #include <raftkit/core/run.hpp>
+#include <raftkit/port/request_key.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -23,12 +25,14 @@ public:
 
     class iterator {
     public:
-        iterator(run_view::iterator at, run_view::iterator end) noexcept : at_(at), end_(end) {
+        iterator(run_view::iterator at, run_view::iterator end, bool framed = false) noexcept
+            : at_(at), end_(end), framed_(framed) {
             skip();
         }
         command operator*() const noexcept {
             const entry_view entry = *at_;
-            return {entry.at, entry.body, entry.unix_ns};
+            return {entry.at, framed_ ? detail::behind_frame(entry.body) : entry.body,
+                    entry.unix_ns};
         }
         iterator& operator++() noexcept {
             ++at_;
@@ -44,13 +48,15 @@ public:
             while (at_ != end_ && (*at_).kind != entry_kind::command) ++at_;
         }
         run_view::iterator at_, end_;
+        bool framed_;
     };
-    iterator begin() const noexcept { return {of_.begin(), of_.end()}; }
+    iterator begin() const noexcept { return {of_.begin(), of_.end(), of_.framed}; }
     iterator end() const noexcept { return {of_.end(), of_.end()}; }
 
     index_t first() const noexcept { return of_.first; }
     index_t last() const noexcept { return of_.last(); }
     run keep() const noexcept { return run(of_); }
+    const run_view& entries() const noexcept { return of_; }
 
 private:
     run_view of_;
@@ -71,6 +77,9 @@ public:
         arena_.append(bytes.data(), bytes.data() + bytes.size());
     }
 
+    // Instead of a reply: the entry's proposal ends with this error. Requires: indexes rise.
+    void refuse(index_t at, error why) noexcept { refusals_.push_back({at, why}); }
+
     bool ordered() const noexcept { return ordered_; }
     index_t last() const noexcept { return replies_.empty() ? index_t{} : replies_.back().at; }
     // Every reply was for one of these entries.
@@ -84,7 +93,27 @@ public:
         const std::byte* const arena = arena_.data();
         return {arena + replies_[next_].offset, replies_[next_].bytes};
     }
+    error refusal_of(index_t at) noexcept {  // as reply_of()
+        for (; next_refusal_ < refusals_.size(); ++next_refusal_) {
+            const refusal& each = refusals_[next_refusal_];
+            if (each.at >= at) return each.at == at ? each.why : error{};
+        }
+        return {};
+    }
+    // For a machine around another one: what that has answered. Valid until the next reply.
+    byte_span given_for(index_t at) const noexcept {
+        std::size_t low = 0, high = replies_.size();
+        if (high != 0 && replies_.back().at <= at) low = high - 1;
+        while (high - low > 1) {
+            const std::size_t middle = low + (high - low) / 2;
+            (replies_[middle].at <= at ? low : high) = middle;
+        }
+        if (high == 0 || replies_[low].at != at) return {};
+        return {arena_.data() + replies_[low].offset, replies_[low].bytes};
+    }
     void clear() noexcept {
+        refusals_.clear();
+        next_refusal_ = 0;
         arena_.clear();
         replies_.clear();
         next_ = 0;
@@ -96,6 +125,12 @@ private:
         index_t at;
         std::size_t offset, bytes;
     };
+    struct refusal {
+        index_t at;
+        error why;
+    };
+    detail::lean_vector<refusal> refusals_;
+    std::size_t next_refusal_ = 0;
     detail::lean_vector<std::byte> arena_;
     detail::lean_vector<entry> replies_;
     std::size_t next_ = 0;

@@ -68,6 +68,7 @@ struct recovered_log {
     std::vector<log_id> term_runs;       // first position of every term in the log
     std::vector<configuration> members;  // every membership entry above base
     std::optional<damage> found;         // nothing was changed; the node asks corruption
+    u32 highest_level = 1;               // of any list in its files, also one that was superseded
 };
 
 RAFTKIT_NAMESPACE_END

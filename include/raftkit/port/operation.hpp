@@ -8,6 +8,7 @@
 #include <raftkit/base/buffer.hpp>
 #include <raftkit/base/error.hpp>
 #include <raftkit/core/types.hpp>
+#include <raftkit/port/request_key.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -25,7 +26,10 @@ struct operation {
         wait_applied,
         serving,
         read_anywhere,
-        raise_level
+        raise_level,
+        propose_once,
+        propose_keyed,
+        replace_member
     };
 
     finish_fn finish = nullptr;
@@ -82,6 +86,18 @@ struct read : operation {  // for node::read_anywhere()
     duration staleness_max{};
     duration staleness{};  // result: the same, as it turned out
 };
+struct write : proposal {  // for node::propose_once(), of a client that asks again by itself
+    using proposal::proposal;
+    request_key key;  // its session stays valid until it finishes
+};
 }  // namespace any_member
+
+namespace member_care {
+struct replacement : operation {  // for node::replace_member()
+    using operation::operation;
+    node_id gone, fresh;
+    std::string address;  // of `fresh`; not needed if that is a learner already
+};
+}  // namespace member_care
 
 RAFTKIT_NAMESPACE_END

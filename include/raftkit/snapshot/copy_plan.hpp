@@ -5,12 +5,14 @@
 //   a stored section has its length and digest           copy       all of it
 //   the newest snapshot here has one of that name, cut   compare    chunk by chunk, by the digests
 //      into chunks of the same size                                 that the leader tells
+//   so has what an install of another one had staged      compare    the same
 //   otherwise                                            fetch
 //
 // Copied, not linked: two snapshots that share a file are damaged together, and the older one is
 // kept for that very case.
 
 #include <algorithm>
+#include <optional>
 #include <string_view>
 
 #include <raftkit/base/lean_vector.hpp>
@@ -22,8 +24,9 @@ enum class copy_way : u8 { fetch, compare, copy };
 
 struct section_plan {
     copy_way way = copy_way::fetch;
-    snapshot_id base;  // stored here; of `compare` and `copy`
-    u32 section = 0;   // of that one
+    snapshot_id base;                   // stored here; of `compare` and `copy`
+    u32 section = 0;                    // of that one
+    std::optional<u32> left_section{};  // of `compare`: in what another install had staged
 };
 
 // One a section of `offered`, in their order; none if all must be fetched. O(n log n).
@@ -80,6 +83,23 @@ inline detail::lean_vector<section_plan> plan_copies(const snapshot_manifest& of
     }
     if (!helps) plan.clear();
     return plan;
+}
+
+// Snapshots of one machine have their sections in one order, so only those at the same place from
+// the beginning or from the end are looked at.
+inline void plan_leftover(detail::lean_vector<section_plan>& plan, const snapshot_manifest& offered,
+                          const snapshot_manifest& left) {
+    const std::size_t count = offered.sections.size();
+    plan.resize(count);
+    for (std::size_t section = 0; section < count; ++section) {
+        for (const std::size_t old : {section + left.sections.size() - count, section}) {
+            const bool fits = old < left.sections.size() && left.sections[old].bytes != 0 &&
+                              left.sections[old].name == offered.sections[section].name;
+            if (!fits || plan[section].way == copy_way::copy) continue;
+            plan[section].way = copy_way::compare;
+            plan[section].left_section = static_cast<u32>(old);
+        }
+    }
 }
 
 RAFTKIT_NAMESPACE_END

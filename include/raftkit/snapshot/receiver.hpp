@@ -138,6 +138,9 @@ private:
     };
 
     install_stage stage() const noexcept;
+    bool uses_leftovers() const noexcept {
+        return leftover_store<Store> && options_.snapshot_reuse;
+    }
     duration gap_max() const noexcept { return options_.snapshot_lease / 8; }
     [[gnu::cold]] void begin(const accept_snapshot& effect, offered_snapshot offered,
                              const kept_snapshots& kept);
@@ -206,6 +209,7 @@ private:
     u64 bytes_stored_ = 0;
     instant moved_at_{};   // the last progress of the transfer
     bool staged_ = false;  // an install ended early, and nobody has gone on with it
+    snapshot_id left_;     // which one that was, if it was of this process
     duration retry_gap_;   // of silence, before wants are repeated; doubled each time
     duration usual_gap_;   // what it is when something came
     detail::owned<job_t> job_;

@@ -22,6 +22,8 @@ struct memory_storage_options {
 
 class memory_storage {
 public:
+    static constexpr bool stores_incarnation = true;
+
     explicit memory_storage(memory_storage_options options = {}) noexcept : options_(options) {}
 
     result<recovered_log> open(const identity& who, completion_port port) noexcept;
@@ -114,6 +116,7 @@ inline persisted memory_storage::persist(const persist_batch& batch) noexcept {
         if (batch.fence->at_damage) fence_ = *batch.fence;
     }
     if (batch.peers != nullptr) peers_ = *batch.peers;
+    if (batch.incarnation != 0) self_.incarnation = batch.incarnation;
     if (batch.reset != nullptr) {
         truncate_from({0});
         base_ = *batch.reset;

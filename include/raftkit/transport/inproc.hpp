@@ -53,8 +53,13 @@ inline received_bulk own_mail(const bulk_envelope& mail) noexcept {
 }
 struct received_note {
     core::note_envelope mail;
+    buffer keep{};
 };
-inline received_note own_mail(const core::note_envelope& mail) noexcept { return {mail}; }
+inline received_note own_mail(const core::note_envelope& mail) noexcept {
+    received_note owned{mail};
+    owned.keep = core::keep_bytes(owned.mail.body);
+    return owned;
+}
 
 using inproc_mail = std::variant<received, received_bulk, peer_state, received_note>;
 
@@ -69,7 +74,7 @@ inline inproc_weight weight_of(const inproc_mail& mail) noexcept {
         return {inproc_lane::control, itself + one->keep.size()};
     if (const auto* note = std::get_if<received_note>(&mail)) {
         if (!std::holds_alternative<core::about>(note->mail.body))
-            return {inproc_lane::control, itself};
+            return {inproc_lane::control, itself + note->keep.size()};
     }
     const auto* bulk = std::get_if<received_bulk>(&mail);
     if (bulk == nullptr) return {inproc_lane::told, 0};

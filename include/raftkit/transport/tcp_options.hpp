@@ -57,8 +57,9 @@ struct peer_refused {
     node_id peer;
     refusal_reason reason{};
     bool by_peer = false;
-    error why{};      // for people, with the address: to_string(why)
-    u64 cluster = 0;  // the peer's, where that is the reason
+    error why{};          // for people, with the address: to_string(why)
+    u64 cluster = 0;      // the peer's, where that is the reason
+    u64 answered_as = 0;  // the incarnation that we refused, if we had dialled it at its address
     bool garbage() const noexcept { return reason == refusal_reason::garbage; }
 };
 

@@ -60,6 +60,8 @@ public:
     void pin_address(node_id peer, const std::string& address);
     // The directory that a peer must come from (the random 48 bits of its incarnation); 0: any.
     void know(node_id peer, u64 incarnation) noexcept;
+    // Our own from now on. Every connection ends, so that the next hello says it.
+    void begin_again(u64 incarnation) noexcept;
 
     // Inside drain: what this peer's message says under a right frame is damaged. Its connection
     // ends.

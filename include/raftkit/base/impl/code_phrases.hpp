@@ -57,7 +57,7 @@ inline phrase phrase_of(errc code, bool numbered) noexcept {
                     "Try again, or give it more time"};
         case errc::cancelled: return {"it was cancelled"};
         case errc::stale_session:
-            return {"the session has ended: others took its place", "Begin a new one"};
+            return {"the session has ended, and the request was not executed", "Begin a new one"};
         case errc::no_snapshot: return {"the node keeps no snapshots"};
         case errc::compacted:
             return {"the log no longer has these entries: a snapshot stands for them"};

@@ -381,6 +381,21 @@ inline void basic_consensus<Unused>::on(node_id from, const introduce& who) noex
     try_join();
 }
 
+// The reset is one batch, and the book a later one.
+template <class Unused>
+inline bool basic_consensus<Unused>::forget_first_list() noexcept {
+    const bool promised = hard_.term || log_.last_index() || may_vote() || fence_.up();
+    if (!running() || promised) return false;
+    if (!members_.latest().members.empty()) {
+        reset_log_to({});
+        announce_members(members_.latest());
+    }
+    introduced_.clear();
+    book_.newcomer = true;
+    book_changed();
+    return true;
+}
+
 template <class Unused>
 inline void basic_consensus<Unused>::fence(const fence_mark& mark) noexcept {
     fence_.raise(mark);

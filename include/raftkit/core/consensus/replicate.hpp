@@ -30,12 +30,27 @@ template <class Unused>
 [[gnu::flatten]] inline result<log_id> basic_consensus<Unused>::propose(entry_kind kind,
                                                                         byte_span command,
                                                                         i64 unix_ns) noexcept {
+    return append_copy(kind, {}, command, unix_ns);
+}
+
+template <class Unused>
+[[gnu::flatten]] inline result<log_id> basic_consensus<Unused>::propose_framed(
+    byte_span frame, byte_span command, i64 unix_ns) noexcept {
+    if (frame.size() + command.size() > record_payload_max - record_stamp_bytes)
+        return error{errc::too_large, 0, "core.propose: command_bytes_max", command.size()};
+    return append_copy(entry_kind::command, frame, command, unix_ns);
+}
+
+template <class Unused>
+inline result<log_id> basic_consensus<Unused>::append_copy(entry_kind kind, byte_span frame,
+                                                           byte_span command,
+                                                           i64 unix_ns) noexcept {
     if (result<void> may = may_propose(command.size()); !may) return may.why();
     if (uncommitted_bytes_ + command.size() > options_.uncommitted_bytes_max) {
         return error{errc::busy, 0, "core.propose: uncommitted_bytes_max"};
     }
     const log_id at{log_.last_index().next(), hard_.term};
-    run_view made = builder_.append(at, kind, command, unix_ns);
+    run_view made = builder_.append(at, kind, command, unix_ns, frame);
     if (made.empty()) return error{errc::busy, 0, "core.propose: out of memory"};
     append_own(kind, made);
     return at;

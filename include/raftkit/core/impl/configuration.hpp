@@ -7,8 +7,9 @@ RAFTKIT_NAMESPACE_BEGIN
 
 RAFTKIT_INLINE u32 encoded_bytes(const configuration& of) noexcept {
     u32 bytes = of.level > 1 ? core::levelled_header_bytes : configuration_header_bytes;
-    for (const member& each : of.members) {
-        bytes += configuration_member_bytes + static_cast<u32>(each.address.size());
+    for (const auto* list : {&of.members, &of.away}) {
+        for (const member& each : *list)
+            bytes += configuration_member_bytes + static_cast<u32>(each.address.size());
     }
     return bytes;
 }
@@ -24,21 +25,24 @@ RAFTKIT_INLINE void encode(const configuration& of, std::vector<std::byte>& into
     out.put_u8(static_cast<u8>(of.members.size()));
     out.put_u32(levelled ? of.level | of.traits << 16 : 0);
     out.put(of.index);
-    if (levelled) out.put_u64(of.commands);
-    for (const member& each : of.members) {
-        RAFTKIT_ASSERT(each.address.size() <= address_bytes_max);
-        out.put(each.id);
-        out.put_u64(each.incarnation);
-        out.put_u8(static_cast<u8>(each.role));
-        out.put_u8(static_cast<u8>(each.old_role));
-        out.put_u16(static_cast<u16>(each.address.size()));
-        out.put_bytes(as_bytes(each.address));
+    if (levelled) out.put_u64(of.commands | u64{of.away.size()} << 32);
+    for (const auto* list : {&of.members, &of.away}) {
+        for (const member& each : *list) {
+            RAFTKIT_ASSERT(each.address.size() <= address_bytes_max);
+            out.put(each.id);
+            out.put_u64(each.incarnation);
+            out.put_u8(static_cast<u8>(each.role));
+            out.put_u8(static_cast<u8>(each.old_role));
+            out.put_u16(static_cast<u16>(each.address.size()));
+            out.put_bytes(as_bytes(each.address));
+        }
     }
 }
 
 RAFTKIT_INLINE error check_configuration(const configuration& of) noexcept {
     const auto invalid = [](const char* why) { return error{errc::invalid_change, 0, why}; };
-    if (of.members.size() > peers_max) return invalid("configuration: more than 32 members");
+    if (of.members.size() + of.away.size() > peers_max)
+        return invalid("configuration: more than 32 members");
     if (of.level == 0 || of.level > core::level_newest || of.traits > 0xffff)
         return invalid("configuration: no such level");
     if (of.level == 1 && (of.commands != 0 || of.traits != 0))
@@ -61,6 +65,15 @@ RAFTKIT_INLINE error check_configuration(const configuration& of) noexcept {
         outgoing |= each.old_role == member_role::voter;
         before = each.id;
     }
+    if (of.level == 1 && !of.away.empty()) return invalid("level: a voter to come needs level 2");
+    before = {};
+    for (const member& each : of.away) {
+        const bool sound = each.id > before && each.id.next() && each.role == member_role::voter &&
+                           each.old_role == member_role::none &&
+                           each.address.size() <= address_bytes_max;
+        if (!sound) return invalid("configuration: `away` has no voters sorted by id");
+        before = each.id;
+    }
     if (!incoming) return invalid("configuration: needs at least one voter");
     if (of.joint && !outgoing) return invalid("configuration: joint without outgoing voters");
     return {};
@@ -80,20 +93,21 @@ RAFTKIT_INLINE result<configuration> decode_configuration(byte_span bytes) noexc
     const u8 count = in.take_u8();
     const u32 level_and_traits = in.take_u32();
     in.take(made.index);
-    u32 zero = level_and_traits;  // version 1 has neither
+    u32 away = 0;
     if (levelled) {
         made.level = level_and_traits & 0xffff;
         made.traits = level_and_traits >> 16;
         if (in.ok() && made.level > core::level_newest)
             return error{errc::incompatible, 0, "core/configuration.decode: level", made.level};
         made.commands = in.take_u32();
-        zero = in.take_u32();
+        away = in.take_u32();
         if (made.level < 2 || count == 0) return damaged;
     }
-    if (!in.ok() || joint > 1 || count > peers_max || zero != 0) return damaged;
+    if (!levelled && level_and_traits != 0) return damaged;
+    if (!in.ok() || joint > 1 || u64{count} + away > peers_max) return damaged;
     made.joint = joint == 1;
     made.members.reserve(count);
-    for (u32 left = count; left > 0; --left) {
+    for (u32 left = count + away; left > 0; --left) {
         member each;
         in.take(each.id);
         each.incarnation = in.take_u64();
@@ -105,7 +119,7 @@ RAFTKIT_INLINE result<configuration> decode_configuration(byte_span bytes) noexc
             return damaged;
         each.role = static_cast<member_role>(role);
         each.old_role = static_cast<member_role>(old_role);
-        made.members.push_back(std::move(each));
+        (left > away ? made.members : made.away).push_back(std::move(each));
     }
     if (!in.at_end()) return damaged;
     if (!made.members.empty() && check_configuration(made)) return damaged;

@@ -90,6 +90,7 @@ struct machine_calls {
     void (*on_membership)(void*, log_id, const configuration&);
     bool needs_time = false;
     u32 commands = 0;
+    instant (*latest_until)(const void*) noexcept = nullptr;
 };
 
 // The machine itself stays where it is.
@@ -118,6 +119,8 @@ public:
     bool keeps_no_state() const noexcept { return calls_->no_state; }
     bool needs_time() const noexcept { return calls_->needs_time; }
     u32 commands_known() const noexcept { return calls_->commands; }
+    bool takes_keys() const noexcept { return calls_->latest_until != nullptr; }
+    instant latest_until() const noexcept { return calls_->latest_until(machine_); }
     bool cuts_log() const noexcept { return calls_->cuts_log; }
     u32 schema_written() const noexcept { return calls_->schema; }
     bool reads_schema(u32 schema) const noexcept { return calls_->reads_schema(schema); }
@@ -204,6 +207,8 @@ struct machine_table {
                             nullptr};
         calls.needs_time = timed_machine<Machine>;
         calls.commands = commands_of<Machine>;
+        if constexpr (keyed_machine<Machine>)
+            calls.latest_until = [](const void* self) noexcept { return of(self).latest_until(); };
         if constexpr (versioned_machine<Machine>) calls.schema = Machine::schema;
         if constexpr (digesting_machine<Machine>)
             calls.digest = [](const void* self) noexcept { return of(self).digest(); };

@@ -35,7 +35,7 @@ result<bool> driver<Parts>::bootstrap_from(Reader& snapshot) {
 template <class Parts>
 template <class Reader>
 result<bool> driver<Parts>::begin_with(Reader& snapshot) {
-    if (gathered_->has_state()) return false;
+    if (gathered_->has_state() || core::asks_to_return(parts_.self.incarnation)) return false;
     bootstrap_failed_ = import(snapshot);
     if (bootstrap_failed_) return bootstrap_failed_;
     return true;
@@ -92,7 +92,8 @@ void driver<Parts>::begin_behind_import(detail::on_disk& found) {
 template <class Parts>
 void driver<Parts>::begin_anew() {
     core::recovered& seen = *recovered_;
-    const bool listed = begins_behind_import_ || parts_.options.bootstrap.has_value();
+    const bool listed = begins_behind_import_ || (parts_.options.bootstrap.has_value() &&
+                                                  !core::asks_to_return(parts_.self.incarnation));
     if (listed) level_.founds_cluster();
     persist_batch book, list;
     book.peers = &seen.peers;
@@ -108,6 +109,29 @@ void driver<Parts>::begin_anew() {
         event done(parts_.storage.persist(*each));
         handle(done);
     }
+}
+
+// A member knew this id with another directory. Under the list of the first start this node would
+// count itself a voter as soon as the others let it in. So that goes first, durably; then it asks.
+// A crash between the two leads back to the start.
+template <class Parts>
+void driver<Parts>::known_otherwise_by(node_id peer) noexcept {
+    steward_.refused_by(peer);
+    const bool asked = returns_ || core::asks_to_return(parts_.self.incarnation);
+    if (!may_return || parts_.options.first_start != start_rule::returns || asked) return;
+    returns_ = parts_.core && parts_.core->forget_first_list();
+}
+
+template <class Parts>
+void driver<Parts>::announce_return() noexcept {
+    returns_ = false;
+    returns_behind_ = {};
+    parts_.self.incarnation |= core::return_mark;
+    parts_.core->is_incarnation(parts_.self.incarnation);
+    if constexpr (may_return) {
+        if (transport_open_) parts_.transport.begin_again(parts_.self.incarnation);
+    }
+    parts_.notify(core::member_cared{core::care_step::asks_to_return, parts_.self.self});
 }
 
 RAFTKIT_NAMESPACE_END

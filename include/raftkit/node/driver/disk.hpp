@@ -12,6 +12,10 @@ void driver<Parts>::do_disk(effects& what) noexcept {
         persist_batch batch = what.persist;
         batch.id.value += opening_ticket_.value;
         if (batch.peers != nullptr) know(*batch.peers, parts_.core->members());
+        if (returns_ && !returns_behind_ && batch.peers != nullptr) {
+            batch.incarnation = parts_.self.incarnation | core::return_mark;
+            returns_behind_ = batch.id;
+        }
         const bool leads = parts_.core->leads();
         for (const run_view& each : batch.append) {
             parts_.appended_entries += each.count;
@@ -124,6 +128,7 @@ void driver<Parts>::on(persisted& done) noexcept {
         parts_.core->persisted({done.upto.value - opening_ticket_.value});
         if (snapshots_->watches_stable()) snapshots_->stable_reached(parts_.core->status().stable);
     }
+    if (returns_behind_ && done.upto >= returns_behind_) announce_return();
     if (done.status) fail(done.status);
 }
 

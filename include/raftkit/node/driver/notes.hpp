@@ -16,7 +16,8 @@ void driver<Parts>::introduce_program() noexcept {
     questions_.number_from(draws.next());
     program_.level_max = core::level_newest;
     program_.commands_max = is_witness() ? ~u32{0} : detail::commands_known_to(parts_.machine);
-    program_.traits = is_witness() ? 0xffff : 0;
+    program_.traits = detail::takes_keys(parts_.machine) ? core::trait_keyed : u16{0};
+    if (is_witness()) program_.traits = 0xffff;
     if constexpr (has_notes) {
         program_.priority = 0;
         program_.speaks_max = core::wire_newest;
@@ -24,6 +25,9 @@ void driver<Parts>::introduce_program() noexcept {
         program_.takes_no_lease = !parts_.options.lease_reads;
         parts_.transport.announce_program(program_);
     }
+    // Members may have one seed, and start at one instant.
+    prng own(draws.next() ^ parts_.self.incarnation ^ parts_.self.self.value);
+    if constexpr (maybe_keyed) keyed_.requests.draw(own);
 }
 
 // A node that could not serve as a leader announces priority 0. So does a witness: it leads only to
@@ -45,6 +49,8 @@ void driver<Parts>::announce_changes() noexcept {
         now.priority = static_cast<u8>(wants_lead() ? parts_.options.priority : 0);
         now.level_min = static_cast<u16>(level_.agreed().level);
         now.commands_min = level_.agreed().commands;
+        now.wants_vote = parts_.options.care.stands_by && parts_.phase == node_phase::serving;
+        now.wants_traits = wants_traits_;
         if (now == program_) return;
         program_ = now;
         parts_.transport.announce_program(program_);
@@ -82,6 +88,7 @@ void driver<Parts>::receive(const core::note_envelope& mail) noexcept {
         programs_.heard(mail.peer, *program, parts_.now,
                         parts_.core ? &parts_.core->members() : nullptr);
         programs_changed();
+        level_.heard(*program);
         // Its leader sends this node nothing more: somebody should know why.
         configuration agreed;
         agreed.commands = program->commands_min;
@@ -90,9 +97,16 @@ void driver<Parts>::receive(const core::note_envelope& mail) noexcept {
     }
     if (const auto* answer = std::get_if<core::read_tell>(&mail.body))
         return on_read_tell(mail.peer, *answer);
-    const core::read_ask& question = *std::get_if<core::read_ask>(&mail.body);
-    if (!same) return tell(mail.peer, {question.number, {}, {}, errc::not_member});
-    on_read_ask(mail.peer, question);
+    if constexpr (maybe_keyed) {
+        if (const auto* asked = std::get_if<core::pass_ask>(&mail.body))
+            return on_pass_ask(mail.peer, same, *asked);
+        if (const auto* answer = std::get_if<core::pass_tell>(&mail.body); answer && parts_.core)
+            return on_pass_tell(mail.peer, *answer);
+    }
+    const auto* question = std::get_if<core::read_ask>(&mail.body);
+    if (question == nullptr) return;
+    if (!same) return tell(mail.peer, {question->number, {}, {}, errc::not_member});
+    on_read_ask(mail.peer, *question);
 }
 
 // A leader with a lease may live, and serve reads, behind a firewall that rejects.

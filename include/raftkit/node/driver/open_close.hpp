@@ -17,12 +17,17 @@ template <class Parts>
 result<void> driver<Parts>::open() {
     if (parts_.clocks.monotonic != nullptr) phase_since_ = parts_.now = parts_.clocks.monotonic();
     if (bootstrap_failed_) return bootstrap_failed_;
+    if (detail::takes_keys(parts_.machine) && parts_.clocks.unix_ns == nullptr)
+        return error{errc::invalid_option, 0, "once: no clock"};
+    if (!may_return && parts_.options.first_start == start_rule::returns)
+        return error{errc::invalid_option, 0, "first_start: `returns` needs"};
     if (!gathered_) {
         if (const error why = look()) return why;
     }
     detail::on_disk found = std::move(*gathered_);
     gathered_.reset();
     begin_behind_import(found);
+    overwritten_.stored(found.log.highest_level);
     result<core::recovered> plan = startup_.plan(found);
     if (!plan) return plan.why();
     introduce_program();

@@ -50,7 +50,11 @@ instant driver<Parts>::poll(instant now) noexcept {
             background_.advance(*this);
             make_way();
             unwell_leader_.advance([this](u64 bytes) { return has_room_for(bytes); });
-            level_.advance();
+            level_.advance(wants_traits_);
+            steward_.advance();
+            replacement_.advance();
+            overwritten_.advance();
+            if constexpr (maybe_keyed) keyed_.requests.advance();
             preferred_leader_.advance();
             again_ |= parts_.core->has_effects();
         }
@@ -100,7 +104,8 @@ instant driver<Parts>::deadline() const noexcept {
         (!apply_.running && parts_.queue.has_work()) || (parts_.core && parts_.core->has_effects());
     if (at_once) return parts_.now;
     instant next = earliest(pending_.deadline(), requests_.deadline());
-    next = earliest(next, questions_.deadline());
+    next = earliest(next, earliest(questions_.deadline(), replacement_.deadline()));
+    if constexpr (maybe_keyed) next = earliest(next, keyed_.requests.deadline());
     if (!apply_.running) next = earliest(next, parts_.queue.reads_due());
     if (parts_.core) next = earliest(next, parts_.core->deadline());
     if (snapshots_ && parts_.core) next = earliest(next, snapshots_->deadline());
@@ -295,6 +300,7 @@ void driver<Parts>::do_rest(effects& what) noexcept {
         handing_over_ = false;
         if (operation* who = requests_.take_transfer()) parts_.end(*who, *what.rare.transfer);
     }
+    if (what.rare.members) overwritten_.in_force(parts_.core->members());
     if (!what.rare.role) return;
     const role_change now = *what.rare.role;
     const bool leads = now.role == role_kind::leader;
@@ -353,6 +359,7 @@ void driver<Parts>::machine_stepped() noexcept {
     const error failed = moved.failed;
     parts_.queue.clear_progress();
     requests_.applied(parts_.queue.applied(), parts_.ender());
+    if constexpr (maybe_keyed) keyed_.requests.applied();
     if (requests_.changing()) {
         const configuration& now = parts_.core->members_at(parts_.queue.applied());
         if (!now.joint) requests_.left(now.index, parts_.ender());

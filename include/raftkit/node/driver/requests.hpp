@@ -58,7 +58,10 @@ error driver<Parts>::refuses(const operation& request, u64 bytes) const noexcept
     const bool waits =
         request.what == operation::kind::serving || request.what == operation::kind::wait_applied;
     if (!parts_.core && !waits) return {errc::not_started, 0, "node: recovering"};
-    const bool appends = request.what == operation::kind::propose ||
+    const bool keyed = request.what == operation::kind::propose_once ||
+                       request.what == operation::kind::propose_keyed;
+    const bool appends = keyed || request.what == operation::kind::propose ||
+                         request.what == operation::kind::replace_member ||
                          request.what == operation::kind::change ||
                          request.what == operation::kind::raise_level;
     const bool reads = request.what == operation::kind::read ||
@@ -78,7 +81,7 @@ error driver<Parts>::refuses(const operation& request, u64 bytes) const noexcept
         return {appends ? errc::busy : errc::timed_out, 0, "node: too late before it was begun",
                 u64(errc::timed_out)};
     }
-    if (appends && parts_.core->leads() && !has_room_for(bytes))
+    if (appends && !keyed && parts_.core->leads() && !has_room_for(bytes))
         return {errc::busy, 0, "propose: no space for the log", u64(errc::no_space)};
     if (reads && parts_.phase != node_phase::serving)
         return {errc::not_started, 0, "node: not serving yet"};
@@ -136,6 +139,12 @@ void driver<Parts>::begin(operation& request) noexcept {
     switch (request.what) {
         case operation::kind::job: return;
         case operation::kind::propose: return propose_large(static_cast<proposal&>(request));
+        case operation::kind::propose_once:
+        case operation::kind::propose_keyed:
+            if constexpr (maybe_keyed) keyed_.requests.begin(static_cast<proposal&>(request));
+            return;
+        case operation::kind::replace_member:
+            return replacement_.begin(static_cast<member_care::replacement&>(request));
         case operation::kind::read: return requests_.collect_read(request);
         case operation::kind::read_stale: return read_stale(request);
         case operation::kind::read_anywhere:
@@ -194,13 +203,27 @@ void driver<Parts>::raise_level(operation& request) noexcept {
     appended(request, where);
 }
 
+// The place in the log decides whether a command is framed, not what is committed: each machine
+// reads it by the list before it.
+template <class Parts>
+inline result<log_id> driver<Parts>::append_command(byte_span command) noexcept {
+    if constexpr (maybe_keyed) {
+        if (frames_commands()) {
+            taken_bytes_ += detail::plain_frame_bytes + record_stamp_bytes;
+            return parts_.core->propose_framed(detail::command_frame().bytes(), command,
+                                               stamp_for_keys());
+        }
+    }
+    return parts_.core->propose(entry_kind::command, command, stamp());
+}
+
 template <class Parts>
 void driver<Parts>::propose_large(proposal& request) noexcept {
-    if (request.large.valid()) {
-        return appended(
-            request, parts_.core->propose(entry_kind::command, std::move(request.large), stamp()));
-    }
-    appended(request, parts_.core->propose(entry_kind::command, request.command, stamp()));
+    if (!request.large.valid()) return appended(request, append_command(request.command));
+    buffer large = std::move(request.large);
+    appended(request, frames_commands()
+                          ? append_command(large.bytes())
+                          : parts_.core->propose(entry_kind::command, std::move(large), stamp()));
 }
 
 template <class Parts>
@@ -212,7 +235,7 @@ void driver<Parts>::propose(byte_span command, operation& request) noexcept {
             return refuse(request, why, command.size());
     }
     taken_bytes_ += record_bytes(static_cast<u32>(command.size()));
-    appended(request, parts_.core->propose(entry_kind::command, command, stamp()));
+    appended(request, append_command(command));
 }
 
 template <class Parts>
@@ -247,6 +270,8 @@ i64 driver<Parts>::stamp() const noexcept {
 template <class Parts>
 void driver<Parts>::end_requests(errc why) noexcept {
     requests_.end_all(why, parts_.ender());
+    replacement_.end_all(why);
+    if constexpr (maybe_keyed) keyed_.requests.end_all(why);
     questions_.close_all([&](operation& chain) { end_reads(chain, {why, 0, "request"}); });
 }
 
@@ -257,6 +282,7 @@ void driver<Parts>::take_changes() noexcept {
     pending_.cancel_asked(parts_.ender());
     requests_.cancel_asked(parts_.ender());
     questions_.sweep(parts_.now, parts_.ender());
+    if constexpr (maybe_keyed) keyed_.requests.cancel_asked();
     parts_.queue.sweep_reads(parts_.now);
     if (snapshots_) snapshots_->cancel_asked();
     const std::unique_ptr<node_options> next(

@@ -40,6 +40,8 @@ void driver<Parts>::describe(node_status& into) const noexcept {
     if (into.leader) into.leader_speaks = speaks(into.leader);
     for (u32 at = 0; at < into.peer_count; ++at) into.peers[at].speaks = speaks(into.peers[at].id);
     level_.describe(into);
+    into.holds_overwritten_raise = overwritten_.held();
+    steward_.describe(into);
     into.differs = others_.peer;
     into.members_there = others_.theirs;
     into.members_here = others_.mine;

@@ -54,6 +54,13 @@ RAFTKIT_INLINE result<void> node_options::validate() const noexcept {
     if (digest_interval.ns != 0 && digest_interval < milliseconds(10))
         return invalid("digest_interval: at least 10 ms, or 0");
     if (level_after.ns < 0) return invalid("level_after: not negative");
+    if (care.steady.ns <= 0) return invalid("care.steady: above 0");
+    if (care.takes_back && care.return_after < election_timeout_max)
+        return invalid("care.return_after: at least election_timeout_max");
+    if (care.replaces_after.ns != 0 && care.replaces_after < election_timeout_max)
+        return invalid("care.replaces_after: at least election_timeout_max, or 0");
+    if (first_start == start_rule::returns && first_start_trusted)
+        return invalid("first_start: `returns` not together with first_start_trusted");
     return {};
 }
 

@@ -50,22 +50,36 @@ error node_handle::try_until(instant deadline, Once once) {
     }
 }
 
-RAFTKIT_INLINE result<std::string> node_handle::call(std::string_view command, duration patience) {
+template <class Request, class Prepare>
+result<std::string> node_handle::call_as(operation::kind what, std::string_view command,
+                                         duration patience, Prepare prepare) {
     const instant deadline = monotonic_now() + patience;
     std::string reply;
     const error why = try_until(deadline, [&] {
-        waited<proposal> asked;
+        waited<Request> asked;
+        prepare(asked);
         asked.command = as_bytes(command);
         asked.deadline = deadline;
         asked.waits_for_leader = true;
         asked.with = &reply;
-        asked.at_end = [](waited<proposal>& self, byte_span bytes) noexcept {
+        asked.at_end = [](waited<Request>& self, byte_span bytes) noexcept {
             *static_cast<std::string*>(self.with) = as_text(bytes);
         };
-        return wait_for(asked, operation::kind::propose);
+        return wait_for(asked, what);
     });
     if (why) return explain_first_start(why, status());
     return reply;
+}
+
+RAFTKIT_INLINE result<std::string> node_handle::call(std::string_view command, duration patience) {
+    return call_as<proposal>(operation::kind::propose, command, patience, [](proposal&) {});
+}
+
+RAFTKIT_INLINE result<std::string> node_handle::call_keyed(const any_member::request_key& key,
+                                                           std::string_view command,
+                                                           duration patience) {
+    return call_as<any_member::write>(operation::kind::propose_keyed, command, patience,
+                                      [&key](any_member::write& asked) { asked.key = key; });
 }
 
 RAFTKIT_INLINE error node_handle::wait_until_serving(instant deadline, node_id& leader) noexcept {
@@ -151,6 +165,17 @@ RAFTKIT_INLINE result<void> node_handle::change_members(configuration next, dura
     asked.deadline = monotonic_now() + patience;
     asked.next = std::move(next);
     return explain_first_start(wait_for(asked, operation::kind::change), status());
+}
+
+RAFTKIT_INLINE result<void> node_handle::replace_member(node_id gone, node_id fresh,
+                                                        std::string_view address,
+                                                        any_duration patience) {
+    waited<member_care::replacement> asked;
+    asked.deadline = monotonic_now() + patience;
+    asked.gone = gone;
+    asked.fresh = fresh;
+    asked.address = address;
+    return explain_first_start(wait_for(asked, operation::kind::replace_member), status());
 }
 
 RAFTKIT_INLINE result<void> node_handle::raise_level(any_duration patience) {

@@ -148,8 +148,31 @@ RAFTKIT_INLINE void log_lines::on(const divergence_found& now) noexcept {
         log_text::n(now.theirs));
 }
 RAFTKIT_INLINE void log_lines::on(const core::level_changed& now) noexcept {
-    say(level::all, 0, "level=%u commands=%u: programs that know less can't be members any more",
-        now.level, now.commands);
+    say(level::all, 0, "level=%u commands=%u%s: programs that know less can't be members any more",
+        now.level, now.commands, (now.traits & core::trait_keyed) != 0 ? " keyed=yes" : "");
+}
+RAFTKIT_INLINE void log_lines::on(const core::member_cared& now) noexcept {
+    const auto who = log_text::n(now.id.value);
+    switch (now.step) {
+        case core::care_step::removed:
+            return say(level::problems, 0,
+                       "node %llu answers with an emptied directory and asks to return: it is "
+                       "removed now, then added as a learner and promoted. Look at its disk",
+                       who);
+        case core::care_step::added:
+            return say(level::all, 0, "node %llu is added as a learner", who);
+        case core::care_step::promoted:
+            return say(level::all, 0, "node %llu has caught up, and is promoted", who);
+        case core::care_step::replaced:
+            return say(level::problems, 0,
+                       "node %llu has been silent for too long, and node %llu takes its place. Add "
+                       "another learner that stands by",
+                       log_text::n(now.instead_of.value), who);
+        case core::care_step::asks_to_return:
+            return say(level::problems, 0,
+                       "the members knew this node with another directory: it asks to be taken "
+                       "back. If its old one is only not mounted, stop it now");
+    }
 }
 RAFTKIT_INLINE void log_lines::on(const stopped& now) noexcept {
     if (now.why) {

@@ -53,6 +53,7 @@ public:
     void on(const damage_found& now) noexcept;
     void on(const divergence_found& now) noexcept;
     void on(const core::level_changed& now) noexcept;
+    void on(const core::member_cared& now) noexcept;
     void on(const stopped& now) noexcept;
 
     // For what is no event of the node; as printf().

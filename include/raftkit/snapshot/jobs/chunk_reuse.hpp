@@ -1,7 +1,7 @@
 #pragma once
 // Copies chunks of a section from a snapshot that is stored here into one that is being installed:
 // all of them, or those whose digests are the ones that the leader told. On the work executor, a
-// bounded step at a time.
+// bounded step at a time. What an install of another snapshot had staged is a second source.
 //
 // It never fails for what it reads: what our disk lost, or told wrong, is fetched. What it writes
 // is verified with the rest, by the section's digest.
@@ -17,10 +17,11 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 struct reuse_range {
-    snapshot_id base;  // stored here
+    snapshot_id base;  // stored here; index 0: none
     u32 base_section = 0, section = 0;
-    u64 chunk = 0, end = 0;          // of the section, half-open
-    std::vector<digest128> digests;  // the leader's; empty: all are the same
+    u64 chunk = 0, end = 0;             // of the section, half-open
+    std::vector<digest128> digests;     // the leader's; empty: all are the same
+    std::optional<u32> left_section{};  // of the leftover
 };
 
 template <class Store>
@@ -34,10 +35,25 @@ public:
         ours_.clear();
     }
     bool ended() const noexcept { return range_.chunk >= range_.end; }
-    // Lets go of the snapshot that it reads.
-    void close() noexcept {
+    // Lets go of the snapshots that it reads.
+    void close(Store& from) noexcept {
         range_ = {};
         reader_.reset();
+        const bool had_leftover = bool(leftover_);
+        leftover_.reset();
+        if constexpr (forgetting_store<Store>) {
+            if (had_leftover) (void)from.forget_staged();  // its space
+        }
+    }
+    // Before the writer of `wanted` is made, which would drop it.
+    void take_leftover(Store& from, const snapshot_manifest& wanted) noexcept {
+        if constexpr (leftover_store<Store>) {
+            result<typename Store::reader> staged = from.leftover(wanted);
+            if (staged) leftover_.emplace(std::move(*staged));
+        }
+    }
+    const snapshot_manifest* leftover() const noexcept {
+        return leftover_ ? &leftover_->manifest() : nullptr;
     }
 
     // Returns the bytes copied. `whole`: what is being installed.
@@ -45,21 +61,18 @@ public:
     result<u64> step(Store& from, Writer& into, const snapshot_manifest& whole) noexcept {
         u64 copied = 0;
         if constexpr (possible) {
-            if (!ready(from)) range_.chunk = range_.end;
+            if (!ready(from)) range_.base = {};
             while (!ended() && copied < step_bytes) {
                 const u64 chunk = range_.chunk++;
                 const u64 offset = chunk * whole.chunk_bytes;
-                const u64 bytes =
-                    std::min<u64>(whole.chunk_bytes, whole.sections[range_.section].bytes - offset);
-                if (!same(chunk) || into.holds(range_.section, offset, bytes)) continue;
-                result<chunk_t> read =
-                    reader_->read(range_.base_section, offset, static_cast<u32>(bytes));
-                if (!read || read->bytes.size() != bytes) {
-                    range_.chunk = range_.end;
-                    break;
-                }
+                const auto bytes = static_cast<u32>(std::min<u64>(
+                    whole.chunk_bytes, whole.sections[range_.section].bytes - offset));
+                if (into.holds(range_.section, offset, bytes)) continue;
+                buffer same = from_base(chunk, offset, bytes);
+                if (!same.valid()) same = from_leftover(chunk, offset, bytes);
+                if (!same.valid()) continue;
                 const result<void> written =
-                    into.write({range_.section, offset, std::move(read->bytes), false, false});
+                    into.write({range_.section, offset, std::move(same), false, false});
                 if (!written) return written.why();
                 copied += bytes;
             }
@@ -68,13 +81,14 @@ public:
     }
 
 private:
-    using chunk_t = raftkit::chunk;
+    using reader = typename Store::reader;
     static constexpr u64 step_bytes = u64{1} << 20;
 
     bool ready(Store& from) noexcept {
+        if (!range_.base.at.index) return false;
         if (!reader_ || reader_->manifest().meta.id != range_.base) {
             reader_.reset();
-            result<typename Store::reader> opened = from.open(range_.base);
+            result<reader> opened = from.open(range_.base);
             if (!opened) return false;
             reader_.emplace(std::move(*opened));
         }
@@ -82,22 +96,37 @@ private:
         const snapshot_manifest& base = reader_->manifest();
         const u64 chunks =
             (base.sections[range_.base_section].bytes + base.chunk_bytes - 1) / base.chunk_bytes;
-        range_.end = std::min(range_.end, chunks);
-        if (ended()) return false;
-        ours_.resize(static_cast<std::size_t>(range_.end - range_.chunk));
-        return bool(reader_->digests(range_.base_section, range_.chunk,
-                                     std::span(ours_.data(), ours_.size())));
+        if (chunks <= first_) return false;
+        ours_.resize(static_cast<std::size_t>(std::min(range_.end, chunks) - first_));
+        return bool(
+            reader_->digests(range_.base_section, first_, std::span(ours_.data(), ours_.size())));
     }
-    bool same(u64 chunk) const noexcept {
-        if (range_.digests.empty()) return true;
+    static buffer read(reader& from, u32 section, u64 offset, u32 bytes) noexcept {
+        result<chunk> got = from.read(section, offset, bytes);
+        return got && got->bytes.size() == bytes ? std::move(got->bytes) : buffer();
+    }
+    buffer from_base(u64 chunk, u64 offset, u32 bytes) noexcept {
         const auto at = static_cast<std::size_t>(chunk - first_);
-        return ours_[at] == range_.digests[at];
+        const bool same =
+            range_.digests.empty() || (at < ours_.size() && ours_[at] == range_.digests[at]);
+        if (!range_.base.at.index || !same) return {};
+        buffer got = read(*reader_, range_.base_section, offset, bytes);
+        if (!got.valid()) range_.base = {};
+        return got;
+    }
+    // It has holes anywhere, so each chunk is asked for by itself.
+    buffer from_leftover(u64 chunk, u64 offset, u32 bytes) noexcept {
+        digest128 staged{};
+        const bool same = range_.left_section &&
+                          leftover_->digests(*range_.left_section, chunk, std::span(&staged, 1)) &&
+                          staged == range_.digests[static_cast<std::size_t>(chunk - first_)];
+        return same ? read(*leftover_, *range_.left_section, offset, bytes) : buffer();
     }
 
     reuse_range range_;
     u64 first_ = 0;                        // where it began
     detail::lean_vector<digest128> ours_;  // from there on
-    detail::lean_optional<typename Store::reader> reader_;
+    detail::lean_optional<reader> reader_, leftover_;
 };
 
 RAFTKIT_NAMESPACE_END

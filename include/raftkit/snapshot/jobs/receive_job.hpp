@@ -46,6 +46,7 @@ public:
 
     command_t command = command_t::create;
     detail::lean_vector<chunk> batch;  // for `write`; emptied by it
+    bool wants_leftover = false;       // for `create`
     bool stored = false;               // after `probe`: the store opens it,
     bool differs = false;              // but it is not what was offered under that id
     // After `create`, `recheck` and `publish`: bytes that the writer read; 0: it needs no more.
@@ -67,12 +68,12 @@ public:
         RAFTKIT_ASSERT(!done);
         if (!cancelled()) status = obey();
         if (!cancelled() && !status && !published) return;
+        reusing.close(*store_);
         if constexpr (resumable) {
             const bool keep = !status && !published && !forget.load(std::memory_order_relaxed);
             if (writer_ && keep) (void)writer_->suspend();
         }
         writer_.reset();
-        reusing.close();
         batch.clear();
         done = true;
     }
@@ -91,6 +92,7 @@ private:
                 return {};
             }
             case command_t::create: {
+                if (wants_leftover) reusing.take_leftover(*store_, manifest_);
                 result<typename Store::writer> made = store_->create(manifest_);
                 if (!made) return made.why();
                 writer_.emplace(std::move(*made));
@@ -120,7 +122,7 @@ private:
     }
     // After the first gap of a copy nearly all of a snapshot came out of order.
     error publish() noexcept {
-        reusing.close();
+        reusing.close(*store_);
         if (const error why = recheck(); why || rechecked != 0) return why;
         result<snapshot_manifest> made = writer_->publish();
         if (!made) return made.why();
@@ -130,7 +132,7 @@ private:
     // What the store refuses is not sent again piece by piece: its writer is spent.
     error write() noexcept {
         error why;
-        reusing.close();
+        reusing.close(*store_);
         for (const chunk& each : batch) {
             if (cancelled()) break;
             result<void> written = writer_->write(each);

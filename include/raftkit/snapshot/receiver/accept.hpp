@@ -44,7 +44,7 @@ void receiver<Store>::accept(const accept_snapshot& offered, index_t commit,
             if (install_->transferring()) ask_again(now, out);
             return;
         case install_verdict::replace:
-            if (job_) job_->forget = true;
+            if (job_) job_->forget = !uses_leftovers();
             close(false, out);
             break;
         case install_verdict::start: break;

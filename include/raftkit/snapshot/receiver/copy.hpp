@@ -58,8 +58,8 @@ void receiver<Store>::digests_came(node_id from, const snapshot_piece& got, inst
     const u64 first = copying_.chunk;
     copying_.chunk += std::exchange(copying_.wanted, 0);
     copying_.asked = 0;
-    job_->reusing.begin(
-        {base.base, base.section, copying_.section, first, copying_.chunk, std::move(digests)});
+    job_->reusing.begin({base.base, base.section, copying_.section, first, copying_.chunk,
+                         std::move(digests), base.left_section});
     run(job_t::command_t::reuse, out);
 }
 

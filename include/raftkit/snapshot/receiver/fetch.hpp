@@ -25,8 +25,12 @@ void receiver<Store>::create(instant now, snapshot_actions& out) {
            slots_.size() < options_.snapshot_window_chunks) {
         slots_.push_back({chunks_.at(next_++), from_, now, slot::asked, false});
     }
-    if (plan_.empty()) fill_window(now, out);
-    run(job_t::command_t::create, out);
+    job_->wants_leftover = uses_leftovers() && id() != distrusted_ && chunks_.count() > credit_;
+    const snapshot_id left = std::exchange(left_, {});
+    const bool expects_leftover = job_->wants_leftover && left.at.index && left != id();
+    if (plan_.empty() && !expects_leftover) fill_window(now, out);
+    // What a cancelled job has staged is there after its last step: retired() goes on.
+    if (!expects_leftover || retiring_.empty()) run(job_t::command_t::create, out);
     const detail::lean_vector<early_piece> early = std::exchange(early_, {});
     for (const early_piece& each : early) piece(each.from, each.got, now, out);
 }
@@ -299,6 +303,8 @@ void receiver<Store>::obeyed(instant now, snapshot_actions& out) {
             return create(now, out);
         }
         case phase_t::creating:
+            if (const snapshot_manifest* left = job_->reusing.leftover())
+                plan_leftover(plan_, manifest_, *left);
             if (job_->rechecked == 0) return reuse(now, out);
             job_->bytes = job_->rechecked;  // the throttle's business as much as what is written
             return run(job_t::command_t::recheck, out);
@@ -334,6 +340,8 @@ void receiver<Store>::retired(const operation* job, snapshot_actions& out) {
     }
     if (gone.published) out.add(order::remove_snapshot{gone.published->meta.id});
     retiring_.erase(at);
+    if (retiring_.empty() && phase() == phase_t::creating && !job_->running)
+        run(job_t::command_t::create, out);
 }
 
 RAFTKIT_NAMESPACE_END

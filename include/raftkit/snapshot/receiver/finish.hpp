@@ -90,6 +90,7 @@ void receiver<Store>::close(bool installed, snapshot_actions& out) {
     if (job_) {
         job_->cancel();
         if constexpr (forgetting_store<Store>) staged_ |= phase() >= phase_t::creating;
+        if (phase() >= phase_t::creating && !job_->forget) left_ = id();
         const bool last_step = !job_->running && job_->holds_writer();
         if (job_->running) out.add(order::expedite_job{job_.get()});
         if (last_step) run(job_t::command_t::write, out);

@@ -73,6 +73,16 @@ public:
     }
     // Also one that is not listed any more, because a delta was made from it.
     result<reader> open(snapshot_id id);
+    result<reader> leftover(const snapshot_manifest& wanted)
+        requires leftover_store<Store>
+    {
+        result<typename Store::reader> staged = home_->store.leftover(wanted);
+        if (!staged) return staged.why();
+        snapshot_manifest whole = staged->manifest();
+        std::vector<typename Store::reader> links;
+        links.push_back(std::move(*staged));
+        return reader(home_, std::move(whole), std::move(links));
+    }
     result<listing> list();
     result<void> remove(snapshot_id id);
     result<void> quarantine(snapshot_id id)

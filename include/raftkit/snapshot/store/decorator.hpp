@@ -205,6 +205,13 @@ public:
     {
         return through(store_call::quarantine, [&] { return inner().quarantine(id); });
     }
+    result<reader> leftover(const snapshot_manifest& wanted)
+        requires leftover_store<Store>
+    {
+        auto made = inner().leftover(wanted);  // mostly there is none, and that is no failure
+        if (!made) return made.why();
+        return reader(home_, std::move(*made));
+    }
     result<void> forget_staged()
         requires forgetting_store<Store>
     {

@@ -211,6 +211,7 @@ bool wal_engine<Files, Clock>::run_peers(const job& asked) noexcept {
     flush_draft();
     if (halted()) return !waits_;
     identity_.peers = working_.peers[asked.peers_at];
+    if (asked.incarnation != 0) identity_.self.incarnation = asked.incarnation;
     // All of it is written again, beside the one that counts.
     if (check(identities_.write(identity_), false)) accepted_ = asked.id;
     return !waits_;
@@ -233,9 +234,13 @@ bool wal_engine<Files, Clock>::begin_compaction(const job& asked) noexcept {
     if (!halted() && done_before && retirer_.wanting()) retire_segments();  // it went first
     if (halted() || done_before) return false;
     RAFTKIT_ASSERT(asked.base.index <= last_.index);
-    if (ends_full_segment(asked.base)) {
+    // With the last spare a full disk would have no room for votes: a later compaction does it.
+    const bool sheds = asked.shedding != shed_begun_ && ready_for(options_->segment_bytes / 2);
+    if (sheds || ends_full_segment(asked.base)) {
         const result<void> done = rotate(0);
         if (!check(done, writer_.spoilt())) return false;
+        if (std::exchange(shed_begun_, asked.shedding) != asked.shedding)
+            shed_below_ = writer_.segment().seq;
     }
     job_begun_ = true;
     draft_.add_record(working_.record_of(asked));
@@ -390,6 +395,7 @@ void wal_engine<Files, Clock>::queue_retired() noexcept {
         const wal_disk::kept_segment gone = places_.drop_lowest_segment();
         retirer_.add(seq, spares_.kind_of_retired(gone.bytes, gone.filled));
     }
+    if (places_.lowest_segment() >= shed_below_) shed_done_.store(shed_begun_);
 }
 
 template <files Files, class Clock>

@@ -87,8 +87,10 @@ public:
     }
     void enqueue_compaction(const log_base& upto) noexcept {
         const std::lock_guard hold(guard_);
-        filling_.add_compaction(upto);
+        filling_.add_compaction(upto, shed_asked_);
     }
+    void shed_superseded() noexcept { ++shed_asked_; }
+    bool holds_superseded() const noexcept { return shed_done_.load() != shed_asked_; }
     // May entries of this size be accepted, behind all that was enqueued? False while the disk has
     // no room for segments and the rest is kept for votes and a compaction. Any context.
     bool ready_for(u64 bytes) const noexcept;
@@ -210,8 +212,12 @@ private:
     std::atomic<bool> background_failed_{false};
     std::atomic<u64> room_allocated_{0};
     std::atomic<u64> waiting_bytes_{0};  // of entries that are enqueued and not written
+    u32 shed_asked_ = 0;                 // the raft context's
+    std::atomic<u32> shed_done_{0};
 
     // The runner's context.
+    u32 shed_begun_ = 0;
+    u64 shed_below_ = 0;  // the segment that was begun for that
     job_list working_;
     wal_disk::frame_draft draft_;
     wal_disk::catalog places_;

@@ -37,6 +37,8 @@ struct job {
     u32 fence_at = 0;                     // the fence's
     u32 runs_at = 0, runs = 0;            // in job_list::runs
     u32 peers_at = 0;                     // in job_list::peers
+    u64 incarnation = 0;                  // with them; 0: as it was
+    u32 shedding = 0;                     // of a compaction: how often that was asked for before it
     load_request load;
 };
 
@@ -75,6 +77,7 @@ struct job_list {
             RAFTKIT_ASSERT(batch.append.empty());
             made.kind = job_kind::peers;
             made.peers_at = static_cast<u32>(peers.size());
+            made.incarnation = batch.incarnation;
             peers.push_back(*batch.peers);
         }
         made.has_hard = batch.hard != nullptr;
@@ -90,8 +93,9 @@ struct job_list {
         made.runs = static_cast<u32>(runs.size()) - made.runs_at;
         jobs.push_back(made);
     }
-    void add_compaction(const log_base& upto) {
+    void add_compaction(const log_base& upto, u32 shedding = 0) {
         job made;
+        made.shedding = shedding;
         made.kind = job_kind::compact;
         add_base(made, upto, local_record::base);
         jobs.push_back(made);

@@ -151,6 +151,7 @@ result<recovered_log> wal_engine<Files, Clock>::open_found(wal_verdict&& verdict
     found.last = last_;
     found.term_runs = std::move(verdict.log.term_runs());
     found.members = std::move(verdict.log.members());
+    found.highest_level = verdict.log.highest_level();
     return found;
 }
 

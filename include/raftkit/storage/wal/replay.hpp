@@ -50,6 +50,7 @@ public:
     const std::optional<fence_mark>& fence() const noexcept { return fence_; }
     std::vector<log_id>& term_runs() noexcept { return term_runs_; }
     std::vector<configuration>& members() noexcept { return members_; }
+    u32 highest_level() const noexcept { return highest_level_; }
     catalog& places() noexcept { return places_; }
     const catalog& places() const noexcept { return places_; }
 
@@ -73,6 +74,7 @@ private:
     std::optional<fence_mark> fence_;
     std::vector<log_id> term_runs_;
     std::vector<configuration> members_;
+    u32 highest_level_ = 1;
     catalog places_;
 };
 
@@ -126,6 +128,7 @@ inline error log_replay::take_entry(const entry_view& entry) {
         auto decoded = decode_configuration(entry.body);
         if (!decoded) return decoded.why();
         decoded->index = index;
+        highest_level_ = std::max(highest_level_, decoded->level);
         members_.push_back(std::move(*decoded));
     }
     last_ = entry.at;

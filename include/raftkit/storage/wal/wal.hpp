@@ -47,6 +47,7 @@ public:
     result<recovered_log> repair(const identity& who, completion_port port,
                                  const log_base* snapshot, index_t reaches) noexcept;
 
+    static constexpr bool stores_incarnation = true;
     persisted persist(const persist_batch& batch) noexcept;
     void load(load_request asked) noexcept;
     void compact(const log_base& upto) noexcept;
@@ -65,6 +66,10 @@ public:
     // May a proposal of this size be accepted? False: there is no room, the rest is kept for votes
     // and a compaction.
     bool ready_for(u64 bytes) const noexcept;
+    // What was superseded so far is to leave the files: the next compaction begins a segment, and
+    // it is held until compactions have passed the ones before that.
+    void shed_superseded() noexcept;
+    bool holds_superseded() const noexcept;
     // Attempts to make a file ahead that failed, and were repeated.
     u64 prepare_failures() const noexcept;
 

@@ -33,6 +33,11 @@ public:
         raft_rules::applied(who, entry.at, sum_of(entry));
     }
     void applied_command(node_id who, const entry_view& entry);
+    // The same for a command in a frame; then executes() if the machine inside was given it.
+    void applied_framed(node_id who, const entry_view& entry);
+    void executes(node_id who, index_t at, byte_span command);
+    // Its table of requests behind that entry.
+    void remembers(node_id who, index_t at, u64 table);
     // The status says what is applied: no command may be missing.
     void check_applied(node_id who);
     // The digest of a machine that has applied everything up to `at`.
@@ -60,7 +65,7 @@ public:
     void stored(node_id who, log_id at, index_t command, u64 digest_now);
 
 private:
-    void execute(node_id who, u64 what, index_t at);
+    void execute(node_id who, u64 what, index_t at, const char* rule = raft_rule::executed);
     void check_contents(node_id who, const snapshot_meta& meta);
     void check_members(node_id who, const char* of, index_t at, const configuration& members);
     void check_peers(node_id who, const core::status& now);
@@ -72,6 +77,11 @@ private:
     std::map<snapshot_id, digest128, bool (*)(snapshot_id, snapshot_id) noexcept> contents_{older};
     // Hashes of applied commands and names of states, and where they stand in the log.
     std::unordered_map<u64, index_t> executed_;
+    struct framed_entry {
+        bool executed = false;
+        std::optional<u64> table;
+    };
+    std::unordered_map<u64, framed_entry> framed_;  // by index
     index_t acknowledged_;
     u64 changes_seen_ = 0;
     u64 inflight_bytes_max_ = ~u64{0}, tail_bytes_max_ = ~u64{0}, uncommitted_bytes_max_ = ~u64{0};

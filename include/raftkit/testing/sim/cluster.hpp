@@ -76,6 +76,20 @@ private:
         index_t began;
         instant began_at;
     };
+    // One request of a client that has a session, over all of its tries.
+    struct keyed_request {
+        std::string session;
+        any_member::request_key key;
+        std::vector<std::byte> bytes;
+        index_t began;
+        prng dice;
+        u32 tries = 0, refused = 0;
+        bool done = false, never = false;
+    };
+    struct asked_keyed : asked<any_member::write> {
+        keyed_request* of = nullptr;
+    };
+    struct asked_replacement : asked<member_care::replacement> {};
     struct asked_import : asked<operation> {
         foreign_state state;
         bool refused = false;
@@ -85,7 +99,9 @@ private:
     seat_plan draw_seat(u64 id) const;
     void run_until(instant until);
     sim_seat* somebody(prng& dice);
-    void write(sim_seat& at, prng& dice);
+    void write(sim_seat& at, prng& dice, bool once = false);
+    std::vector<std::byte> next_command(prng& dice);
+    void acknowledged(node_id at, index_t began, byte_span command, byte_span reply);
     void read(prng& dice);
     void raise_level();
     void note_answered();
@@ -112,6 +128,12 @@ private:
     void closed(node_id who);
     std::vector<observed_node> observed(std::vector<node_status>& into);
     run_outcome report();
+
+    // --- clients with keys: sim/cluster/keyed.hpp
+    void write_keyed(prng& dice);
+    void try_keyed(keyed_request& what, bool settles);
+    void ended(asked_keyed& mine, error why, byte_span reply);
+    void check_keyed();
 
     // --- the nemesis: sim/cluster/perform.hpp
     void under_faults();
@@ -146,9 +168,12 @@ private:
     // --- the operator who replaces nodes: sim/cluster/replace.hpp
     struct replacement {
         node_id who;
-        bool removed = false;  // and a majority knows it
-        index_t removed_by;    // who has this entry knows it too
+        bool removed = false;    // and a majority knows it
+        index_t removed_by;      // who has this entry knows it too
+        bool by_itself = false;  // it asks to return, and leaders see to the rest
     };
+    void replace_member(prng& dice);
+    void ended(asked_replacement& mine, error why, byte_span);
     void attend(node_id who);
     bool carry_on(replacement& mine);
     bool all_know(const replacement& mine);
@@ -166,6 +191,9 @@ private:
     std::vector<std::unique_ptr<asked<leadership_transfer>>> transfers_;
     std::vector<std::unique_ptr<asked<snapshot_ticket>>> tickets_;
     std::vector<std::unique_ptr<asked<operation>>> raises_;
+    std::vector<std::unique_ptr<keyed_request>> keyed_;
+    std::vector<std::unique_ptr<asked_keyed>> tries_;
+    std::vector<std::unique_ptr<asked_replacement>> replacements_;
     std::vector<std::unique_ptr<sim_seat>> seats_;
     std::vector<replacement> replacing_;
     std::optional<fault::interrupt> interrupt_;          // of the next snapshot that is sent
@@ -198,6 +226,10 @@ inline seat_plan cluster::draw_seat(u64 id) const {
     options.digest_interval = world_.plan.digest_every;
     if (world_.plan.priorities)
         options.priority = static_cast<u32>(prng(world_.plan.seed * 733 + id).below(101));
+    if (world_.plan.heals) {
+        const duration timeout = options.election_timeout_max;
+        options.care = {true, true, timeout, id > world_.plan.voters, timeout / 8, timeout};
+    }
     made.numbers.snapshot_every = world_.plan.snapshot_every;
     made.numbers.trailing = world_.plan.trailing;
     made.numbers.persist_batches_max = one_of(dice, {1U, 4U});
@@ -258,18 +290,34 @@ std::unique_ptr<Asked> cluster::request(sim_seat& at) {
     return made;
 }
 
-inline void cluster::write(sim_seat& at, prng& dice) {
-    auto mine = request<asked_write>(at);
-    mine->began = world_.clients.begin();
+inline std::vector<std::byte> cluster::next_command(prng& dice) {
     const u64 padding =
         world_.plan.value_bytes_max == 0 ? 0 : dice.below(world_.plan.value_bytes_max);
-    mine->bytes = register_command(register_op::add, static_cast<u32>(dice.below(5)), ++next_value_,
-                                   static_cast<u32>(padding));
+    return register_command(register_op::add, static_cast<u32>(dice.below(5)), ++next_value_,
+                            static_cast<u32>(padding));
+}
+
+inline void cluster::write(sim_seat& at, prng& dice, bool once) {
+    auto mine = request<asked_write>(at);
+    mine->began = world_.clients.begin();
+    mine->bytes = next_command(dice);
     mine->command = byte_span(mine->bytes);
     if (dice.below(2) == 0) mine->deadline = instant{never.ns - 1};
-    at.node().propose(static_cast<proposal&>(*mine));
+    if (once) {
+        mine->deadline = at.clock() + drawn(dice, milliseconds(50), seconds(3));
+        at.node().propose_once(static_cast<proposal&>(*mine));
+    } else {
+        at.node().propose(static_cast<proposal&>(*mine));
+    }
     writes_.push_back(std::move(mine));
     at.nudge();
+}
+
+inline void cluster::acknowledged(node_id at, index_t began, byte_span command, byte_span reply) {
+    if (reply.size() != 8) return world_.fail(at, "a write without its reply");
+    world_.check.acknowledged_command(at, {load_le<u64>(reply.data())}, command);
+    world_.clients.write_ended(began, {load_le<u64>(reply.data())});
+    note_answered();
 }
 
 inline void cluster::ended(asked_write& mine, error why, byte_span reply) {
@@ -280,10 +328,7 @@ inline void cluster::ended(asked_write& mine, error why, byte_span reply) {
                 RAFTKIT_MARK(sim_reply_lost);
                 return;
             }
-            if (reply.size() != 8) return world_.fail(mine.at, "a write without its reply");
-            world_.check.acknowledged_command(mine.at, {load_le<u64>(reply.data())}, mine.bytes);
-            world_.clients.write_ended(mine.began, {load_le<u64>(reply.data())});
-            return note_answered();
+            return acknowledged(mine.at, mine.began, mine.bytes, reply);
         case outcome::not_done:
             RAFTKIT_MARK(sim_write_refused);
             mine.refused = true;  // said to be certainly not executed
@@ -324,6 +369,10 @@ inline void cluster::clients() {
     });
     client(1, world_.plan.read_every, [this](prng& dice) { read(dice); });
     client(u64{1} << 32, world_.plan.raise_every, [this](prng&) { raise_level(); });
+    client(u64{2} << 32, world_.plan.keyed_every, [this](prng& dice) { write_keyed(dice); });
+    if (world_.plan.heals)
+        client(u64{3} << 32, world_.plan.change_every,
+               [this](prng& dice) { replace_member(dice); });
 }
 
 }  // namespace testing
@@ -331,6 +380,7 @@ inline void cluster::clients() {
 RAFTKIT_NAMESPACE_END
 
 #include <raftkit/testing/sim/cluster/import.hpp>
+#include <raftkit/testing/sim/cluster/keyed.hpp>
 #include <raftkit/testing/sim/cluster/perform.hpp>
 #include <raftkit/testing/sim/cluster/read.hpp>
 #include <raftkit/testing/sim/cluster/replace.hpp>

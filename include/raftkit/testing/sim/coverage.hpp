@@ -59,7 +59,16 @@
     X(sim_read_needs_wire_2) /* its leader is of the first release */            \
     X(sim_level_raised)                                                          \
     X(sim_old_program_refuses) /* a directory of level 2 */                      \
-    X(sim_dial_refused)
+    X(sim_dial_refused)                                                          \
+    X(sim_raise_overwritten)                                                     \
+    X(sim_passed_on)      /* a request with a key, to the leader */              \
+    X(sim_asked_again)    /* and told the reply of an earlier try */             \
+    X(sim_never_executed) /* settled, or too late */                             \
+    X(sim_request_forgotten)                                                     \
+    X(sim_table_full)                                                            \
+    X(sim_healed)          /* an emptied voter, without an operator */           \
+    X(sim_member_replaced) /* in one change */                                   \
+    X(sim_leftover_taken)  /* of an install of another snapshot */
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -22,6 +22,13 @@ struct link_faults {  // chances are per million
         milliseconds(500);  // of a message that overtakes nobody: the late, stale ones
 };
 
+struct kept_note {
+    explicit kept_note(const core::note_envelope& lent)
+        : mail(lent), bytes(core::keep_bytes(mail.body)) {}
+    core::note_envelope mail;
+    buffer bytes;
+};
+
 // Who gets the mail of a node. The parcel is the receiver's to move from; what it points to lives
 // as long as it does.
 struct mail_slot {
@@ -32,6 +39,9 @@ struct mail_slot {
     core::about program{};
     void (*deliver_note)(void* who, const core::note_envelope& mail) = nullptr;
     void (*refused_by)(void* who, node_id peer) = nullptr;  // after every connection to it ended
+    // Of one that refuses directories, as TCP's hellos do. `answered_as` 0: the peer refuses it.
+    bool (*lets_in)(void* who, node_id peer, u64 incarnation) = nullptr;
+    void (*not_let_in)(void* who, node_id peer, u64 answered_as) = nullptr;
 };
 
 // What a partition stops, as those inside see it.
@@ -126,21 +136,23 @@ public:
     // The same for a note, which goes through its bytes as well.
     void send_note(node_id from, const core::note_envelope& mail) {
         encoded_frame made;
-        RAFTKIT_ASSERT(raftkit::detail::encode_note(mail.body, made) && made.tail.size == 0);
-        const auto head = raftkit::detail::peek_note(made.head.data());
-        RAFTKIT_ASSERT(head && *raftkit::detail::decode_note(*head, made.head.data()) == mail.body);
+        RAFTKIT_ASSERT(raftkit::detail::encode_note(mail.body, made));
+        std::vector<std::byte> frame(made.head_span().begin(), made.head_span().end());
+        frame.insert(frame.end(), made.tail.bytes().begin(), made.tail.bytes().end());
+        const auto head = raftkit::detail::peek_note(frame.data());
+        RAFTKIT_ASSERT(head && *raftkit::detail::decode_note(*head, frame.data()) == mail.body);
         const node_id to = mail.peer;
         ++sent;
         if (!connected(from, to) || dice_.chance(faults.loss)) return void(++lost);
         const core::note_envelope arrives{from, mail.incarnation, mail.body};
         for (int copies = dice_.chance(faults.repeat) ? 2 : 1; copies > 0; --copies) {
-            time_->after(draw_delay(from, to), 0, [this, to, arrives] {
+            time_->after(draw_delay(from, to), 0, [this, from, to, kept = kept_note(arrives)] {
                 const mail_slot* slot = slots_.find(to);
-                if (slot == nullptr || slot->deliver_note == nullptr ||
-                    !connected(arrives.peer, to))
+                if (slot == nullptr || slot->deliver_note == nullptr || !connected(from, to) ||
+                    !greet(from, to))
                     return void(++lost);
                 ++delivered;
-                slot->deliver_note(slot->who, arrives);
+                slot->deliver_note(slot->who, kept.mail);
             });
         }
     }
@@ -169,6 +181,18 @@ public:
     }
 
 private:
+    // False if one of the two does not let the other in; then both are told.
+    bool greet(node_id one, node_id other) {
+        for (int sides = 2; sides > 0; --sides, std::swap(one, other)) {
+            const mail_slot *judge = slots_.find(one), *judged = slots_.find(other);
+            if (judge == nullptr || judged == nullptr || judge->lets_in == nullptr) return true;
+            if (judge->lets_in(judge->who, other, judged->incarnation)) continue;
+            judge->not_let_in(judge->who, other, judged->incarnation);
+            if (connected(one, other)) judged->not_let_in(judged->who, one, 0);
+            return false;
+        }
+        return true;
+    }
     void refuse(node_id at, node_id by) {
         const mail_slot* slot = slots_.find(at);
         if (slot != nullptr && slot->refused_by != nullptr) slot->refused_by(slot->who, by);
@@ -190,7 +214,7 @@ private:
         time_->after(delay, 0, [this, from, to, mail = std::move(mail)]() mutable {
             const mail_slot* slot = slots_.find(to);
             // A cut takes what is under way with it, as a reset connection does.
-            if (slot == nullptr || !connected(from, to)) {
+            if (slot == nullptr || !connected(from, to) || !greet(from, to)) {
                 ++lost;
                 return;
             }

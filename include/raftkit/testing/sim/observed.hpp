@@ -36,6 +36,8 @@ inline bool carried_durably(const sim_disk& disk, const std::vector<snapshot_met
 
 class observed_wal {
 public:
+    static constexpr bool stores_incarnation = true;
+
     observed_wal(witness_handle by, wal_options options, sim_runner runner)
         : by_(std::move(by)), log_(std::move(options), by_->disk->files(), std::move(runner)) {}
 
@@ -86,6 +88,11 @@ public:
     bool flush_waits() const noexcept { return log_.flush_waits(); }
     instant tick(instant now) noexcept { return log_.tick(now); }
     bool ready_for(u64 bytes) const noexcept { return log_.ready_for(bytes); }
+    void shed_superseded() noexcept {
+        RAFTKIT_MARK(sim_raise_overwritten);
+        log_.shed_superseded();
+    }
+    bool holds_superseded() const noexcept { return log_.holds_superseded(); }
     result<identity> stored_identity() noexcept { return log_.stored_identity(); }
 
 private:
@@ -194,6 +201,12 @@ public:
         RAFTKIT_MARK(sim_quarantined);
         // The newest delta of a chain stood for those before it: they are listed now.
         return tell_listing();
+    }
+    result<reader> leftover(const snapshot_manifest& wanted) {
+        if (by_->in->plan.as_before) return error{errc::not_found, 0, "as before"};
+        result<reader> staged = inner_.leftover(wanted);
+        if (staged) RAFTKIT_MARK(sim_leftover_taken);
+        return staged;
     }
     result<void> forget_staged() {
         if (by_->in->log.in_words()) by_->in->say(by_->id, "forgets what is staged");

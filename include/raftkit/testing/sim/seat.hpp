@@ -11,6 +11,7 @@
 #include <raftkit/node/node.hpp>
 #include <raftkit/testing/sim/disk_actions.hpp>
 #include <raftkit/testing/sim/observed.hpp>
+#include <raftkit/testing/sim/observed/keyed_machine.hpp>
 #include <raftkit/testing/switched_repair.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -24,7 +25,8 @@ struct sim_policies : manual_policies {
     throttle::none throttle{};
     sim_executor work_on{};
 };
-using sim_node = node<observed_wal, sim_transport, sim_machine, observed_snapshots, sim_policies>;
+using sim_node =
+    node<observed_wal, sim_transport, sim_keyed_machine, observed_snapshots, sim_policies>;
 
 struct seat_plan {  // what the cluster draws beside the swarm
     life_numbers numbers;
@@ -34,6 +36,8 @@ struct seat_plan {  // what the cluster draws beside the swarm
 // What a node reads that asks how long its machine has slept: that of the seat which polls.
 inline thread_local duration sim_slept;
 inline suspension::reading sim_sleep() noexcept { return {sim_slept, sim_slept}; }
+inline thread_local i64 sim_time_of_day;  // the same for stamps
+inline i64 sim_unix_ns() noexcept { return sim_time_of_day; }
 
 // How a life ends: the process dies, or the power goes and takes what was not synced.
 enum class death : u8 { process, power };
@@ -82,6 +86,7 @@ public:
     // --- its machine: sim/seat/clock.hpp
     void sleep(duration how_long);
     void set_clock(i64 ppm);
+    instant clock() const noexcept { return local(in_->time.now()); }
     // --- faults of its disk: sim/seat/disk.hpp. False: there was nothing to do it to.
     bool disturb(const disk_action& what, duration down_for);
     bool damage(const disk_action& what);
@@ -109,7 +114,7 @@ public:
     void work_fast();
     // Its disk is gone, and with it who it was; then somebody else may begin on an empty one.
     void lose();
-    void renew(bool from_list);
+    void renew(bool from_list, start_rule rule = start_rule::all);
     // Ends it, and looks at what it has stored: sim/seat/shelf.hpp
     void check_shelf();
     bool renewed() const noexcept { return renewed_; }
@@ -122,6 +127,8 @@ private:
     duration real(duration local_wait) const noexcept;
     void look();
     void check_level(const node_status& now);
+    void check_change(const node_status& now);
+    void check_vote(const message& sent);
     void wake();
     void poll();
     void schedule(instant when);
@@ -140,6 +147,7 @@ private:
     void make_workshop();
     void make_witness();
     machine_watch watch() noexcept;
+    sim_keyed_machine::frame_watch frame_watch() noexcept;
 
     world* in_;
     node_id id_;
@@ -160,6 +168,7 @@ private:
     bool disturbed_ = false, damaged_ = false, lost_ = false, renewed_ = false;
     bool stored_level_2_ = false;  // ever: the first release does not start there
     u32 level_ = 1;                // of its newest list, at the last look
+    index_t list_at_;              // the same
     bool incurable_ = false;       // not all of its damage can be repaired
     duration troubled_for_;        // how long it is down when an error of its disk ends it
     u64 snapshots_max_ = 0;        // that it may keep in this life
@@ -222,27 +231,45 @@ inline void sim_seat::make_witness() {
 }
 
 inline machine_watch sim_seat::watch() noexcept {
+    return {this,
+            [](void* who, const command& done, const register_state& now) {
+                auto* self = static_cast<sim_seat*>(who);
+                if (done.at.index > self->in_->check.committed()) self->look();
+                if (self->node_->machine().takes_keys_now()) {
+                    self->in_->check.executes(self->id_, done.at.index, done.body);
+                } else {
+                    self->in_->check.applied_command(self->id_,
+                                                     {done.at, entry_kind::command, done.body});
+                }
+                self->in_->check.digest(self->id_, done.at.index, digest_of(now));
+                self->in_->log.note(now.chain);
+            },
+            [](void* who, const snapshot_meta& from, const register_state& now) {
+                auto* self = static_cast<sim_seat*>(who);
+                const bool replaced = from.origin == snapshot_origin::imported;  // through the log
+                if (replaced && now.at != from.id.at) return;  // where it stands is told next
+                self->look();
+                if (replaced)
+                    return self->in_->check.replaced(self->id_, now.at, now.chain, digest_of(now));
+                ++self->installs_;
+                if (self->in_->log.in_words())
+                    self->in_->say(self->id_, "restored " + words(from.id.at));
+                self->in_->check.restored(self->id_, from.id.at);
+                self->in_->check.digest(self->id_, now.at.index, digest_of(now));
+            }};
+}
+
+inline sim_keyed_machine::frame_watch sim_seat::frame_watch() noexcept {
     return {
         this,
-        [](void* who, const command& done, const register_state& now) {
+        [](void* who, const command& entry) {
             auto* self = static_cast<sim_seat*>(who);
-            if (done.at.index > self->in_->check.committed()) self->look();
-            self->in_->check.applied_command(self->id_, {done.at, entry_kind::command, done.body});
-            self->in_->check.digest(self->id_, done.at.index, digest_of(now));
-            self->in_->log.note(now.chain);
+            if (entry.at.index > self->in_->check.committed()) self->look();
+            self->in_->check.applied_framed(self->id_, {entry.at, entry_kind::command, entry.body});
         },
-        [](void* who, const snapshot_meta& from, const register_state& now) {
+        [](void* who, index_t at, u64 table) {
             auto* self = static_cast<sim_seat*>(who);
-            const bool replaced = from.origin == snapshot_origin::imported;  // through the log
-            if (replaced && now.at != from.id.at) return;  // where it stands is told next
-            self->look();
-            if (replaced)
-                return self->in_->check.replaced(self->id_, now.at, now.chain, digest_of(now));
-            ++self->installs_;
-            if (self->in_->log.in_words())
-                self->in_->say(self->id_, "restored " + words(from.id.at));
-            self->in_->check.restored(self->id_, from.id.at);
-            self->in_->check.digest(self->id_, now.at.index, digest_of(now));
+            self->in_->check.remembers(self->id_, at, table);
         }};
 }
 
@@ -284,12 +311,13 @@ inline void sim_seat::start() {
     rules.corruption.on = in_->plan.repairs;
     rules.work_on = sim_executor(workshop_);
     const bool misreads = in_->plan.defect == sabotage::misread_command;
-    node_ = std::make_unique<sim_node>(options, observed_wal(witness_, log, sim_runner(workshop_)),
-                                       sim_transport(witness_),
-                                       sim_machine(watch(), misreads, in_->plan.image_weight),
-                                       observed_snapshots(witness_), std::move(rules));
+    node_ = std::make_unique<sim_node>(
+        options, observed_wal(witness_, log, sim_runner(workshop_)), sim_transport(witness_),
+        sim_keyed_machine(sim_machine(watch(), misreads, in_->plan.image_weight), frame_watch()),
+        observed_snapshots(witness_), std::move(rules));
     in_->check.started(id_);
-    if (in_->plan.sleeps) node_->use_clocks({.slept = &sim_sleep});
+    sim_time_of_day = 0;
+    node_->use_clocks({.unix_ns = &sim_unix_ns, .slept = in_->plan.sleeps ? &sim_sleep : nullptr});
     const result<void> opened = node_->open();
     if (!opened && !disk_.crashed()) return refused(opened.why());
     opened_ = true;
@@ -350,6 +378,7 @@ inline void sim_seat::look() {
     if (now.snapshots_kept > snapshots_max_)
         in_->fail(id_, "I-12 it keeps " + std::to_string(now.snapshots_kept) + " snapshots");
     if (in_->plan.raise_every.ns != 0) check_level(now);
+    check_change(now);
     phase_ = now.phase;
     role_ = now.role;
 }
@@ -387,6 +416,10 @@ inline void sim_seat::poll() {
     if (disk_.crashed()) return sort_out();  // it died in a task of its own
     polling_ = true;
     sim_slept = slept_;
+    witness_->now = local(in_->time.now());
+    // Clocks of machines differ by seconds, and one is a day ahead.
+    if (in_->plan.keyed_every.ns != 0)
+        sim_time_of_day = (witness_->now + minutes(id_.value == 2 ? 24 * 60 : 1)).ns;
     const instant next = node_->poll(local(in_->time.now()));
     polling_ = false;
     settled_ = next > local(in_->time.now());
@@ -428,12 +461,13 @@ inline void sim_seat::deliver() {
                 in_->say(id_, "-> " + words(letter->peer) + " " + words(letter->body));
             in_->check.sending(id_, *letter);
             mark_sent(letter->body);
+            if (renewed_) check_vote(letter->body);
         } else {
             mark_sent(mail.bulk()->body);
         }
         in_->net.send(id_, std::move(mail));
     }
-    for (const core::note_envelope& mail : std::exchange(witness_->notes_leaving, {})) {
+    for (const auto& [mail, keep] : std::exchange(witness_->notes_leaving, {})) {
         in_->log.note(id_.value << 56 ^ mail.peer.value << 48 ^ mail.body.index());
         if (in_->log.in_words())
             in_->say(id_, "-> " + words(mail.peer) + " " + note_words(mail.body));
@@ -448,4 +482,5 @@ RAFTKIT_NAMESPACE_END
 
 #include <raftkit/testing/sim/seat/clock.hpp>
 #include <raftkit/testing/sim/seat/disk.hpp>
+#include <raftkit/testing/sim/seat/members.hpp>
 #include <raftkit/testing/sim/seat/shelf.hpp>

@@ -75,6 +75,8 @@ struct swarm {
     bool cuts_reject = false;     // and by a firewall, where a link is cut both ways
     duration raise_every;         // an operator asks for the next level
     bool priorities = false;      // each member has one of its own
+    duration keyed_every;         // requests with a key, at any member, and often more than once
+    bool heals = false;           // leaders take back emptied voters, and replace silent ones
 };
 
 inline duration drawn(prng& dice, duration low, duration high) noexcept {
@@ -169,6 +171,8 @@ inline void draw_programs(swarm& made) noexcept {
     made.cuts_reject = dice.below(4) == 0;
     made.raise_every = sometimes(dice, milliseconds(50), seconds(3));
     made.priorities = dice.below(4) == 0;
+    made.keyed_every = sometimes(dice, milliseconds(10), milliseconds(150));
+    made.heals = dice.below(2) == 0;
 }
 
 // What only clusters of real nodes go by. Own dice: the clusters of bare cores stay what they are.

@@ -23,8 +23,8 @@ struct world {
           dice(drawn_plan.seed * 4 + 3) {
         if (plan.as_before) {
             plan.reads_anywhere = plan.old_members = plan.crashes_show = plan.cuts_reject = false;
-            plan.priorities = false;
-            plan.raise_every = {};
+            plan.priorities = plan.heals = false;
+            plan.raise_every = plan.keyed_every = {};
         }
         net.faults = plan.wire;
         check.limit(plan.numbers);

@@ -69,6 +69,9 @@ public:
     void applied_command(node_id who, const entry_view& entry) {
         both(&trace_writer::apply, &safety::applied_command, who, entry);
     }
+    void applied_framed(node_id who, const entry_view& entry) {
+        both(&trace_writer::apply, &safety::applied_framed, who, entry);
+    }
     void published(node_id who, const snapshot_meta& meta) {
         both(&trace_writer::publish, &safety::published, who, meta);
     }

@@ -56,6 +56,9 @@ RAFTKIT_INLINE void tcp_transport::pin_address(node_id peer, const std::string& 
 RAFTKIT_INLINE void tcp_transport::know(node_id peer, u64 incarnation) noexcept {
     state_->know(peer, incarnation);
 }
+RAFTKIT_INLINE void tcp_transport::begin_again(u64 incarnation) noexcept {
+    state_->begin_again(incarnation);
+}
 RAFTKIT_INLINE void tcp_transport::distrust(node_id peer) noexcept { state_->distrust(peer); }
 
 RAFTKIT_INLINE const tcp_counters& tcp_transport::counters() const noexcept {

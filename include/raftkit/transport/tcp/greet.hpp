@@ -35,6 +35,8 @@ inline void tcp_state::take_hello(tcp_connection& from, const hello& greeting) n
         const u64 cluster = *bad == refusal_reason::other_cluster ? greeting.cluster : 0;
         refuse(from, greeting.from, *bad);
         refusals_.back().cluster = cluster;
+        if (from.dialled() && greeting.from == from.peer)
+            refusals_.back().answered_as = greeting.incarnation;
         return;
     }
     if (from.dialled() && (greeting.from != from.peer || greeting.lane != from.lane)) {

@@ -63,7 +63,8 @@ inline void tcp_state::send_note(const core::note_envelope& mail) noexcept {
     const tcp_peer* peer = open_ ? peers_.find(mail.peer) : nullptr;
     if (peer == nullptr) return void(++counters_.frames_dropped);
     const tcp_link& link = peer->control;
-    const bool asks = std::holds_alternative<core::read_ask>(mail.body);
+    const bool asks = std::holds_alternative<core::read_ask>(mail.body) ||
+                      std::holds_alternative<core::pass_ask>(mail.body);
     for (tcp_connection* over :
          {asks ? link.answerer() : link.sender(), link.dialled, link.accepted}) {
         if (over != nullptr && over->speaks >= note_version) return write_note(*over, mail.body);

@@ -96,6 +96,12 @@ inline void tcp_state::members(const configuration& now) noexcept {
     if (open_) rearm();
 }
 
+inline void tcp_state::begin_again(u64 incarnation) noexcept {
+    self_.incarnation = incarnation;
+    for (const auto& each : connections_) end(*each);
+    if (open_) rearm();
+}
+
 inline void tcp_state::know(node_id id, u64 incarnation) noexcept {
     if (id == self_.self) return;
     if (incarnation == 0) {

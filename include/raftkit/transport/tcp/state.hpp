@@ -49,6 +49,7 @@ public:
     void members(const configuration& now) noexcept;
     void pin_address(node_id peer, const std::string& address);
     void know(node_id peer, u64 incarnation) noexcept;
+    void begin_again(u64 incarnation) noexcept;
     void distrust(node_id peer) noexcept;
 
     const tcp_counters& counters() const noexcept { return counters_; }

@@ -9,9 +9,12 @@
 //   13 about      u8 speaks_max | u8 speaks_min | u16 level_max | u16 level_min | u16 traits
 //                 u32 commands_max | u32 commands_min | u64 process
 //                 tail: records u16 tag | u16 bytes | value, padded to 8; unknown tags are skipped
-//                 1: u8 priority, if not 100; 4: u8 1, it takes no lease
+//                 1: u8 priority, if not 100; u8 1 in 2: it wants to vote; in 4: it takes no lease;
+//                 in 5: it wants its traits agreed
 //   14 read_ask   u64 number | u8 lease_allowed
 //   15 read_tell  u64 number | u64 index | u64 leader | u16 errc
+//   16 pass_ask   u64 number | u32 patience_ms; tail: frame and command (port/request_key.hpp)
+//   17 pass_tell  as read_tell; tail: the reply
 
 #include <algorithm>
 #include <optional>
@@ -25,8 +28,12 @@ namespace detail {
 inline constexpr u64 marker_magic = 0x6b616570736b7472;  // "rtkspeak"
 inline constexpr u8 note_version = 2;
 inline constexpr u32 note_body_max = 4096;
-enum class note_kind : u8 { about = 13, read_ask, read_tell };
-enum class about_tag : u16 { priority = 1, takes_no_lease = 4 };
+enum class note_kind : u8 { about = 13, read_ask, read_tell, pass_ask, pass_tell };
+enum class about_tag : u16 { priority = 1, wants_vote, takes_no_lease = 4, wants_traits };
+
+constexpr bool has_tail(note_kind kind) noexcept {
+    return kind != note_kind::read_ask && kind != note_kind::read_tell;
+}
 
 struct spoken_versions {
     u8 max = core::wire_newest, min = wire_version;
@@ -49,12 +56,12 @@ inline std::optional<spoken_versions> marker_in(const envelope& mail) noexcept {
 }
 
 inline void seal_note(frame_writer& to, note_kind kind, bytes_view tail = {}) noexcept {
-    to.seal(static_cast<frame_kind>(kind), tail, kind == note_kind::about, note_version);
+    to.seal(static_cast<frame_kind>(kind), tail, has_tail(kind), note_version);
 }
 
 inline result<void> encode_about(const core::about& m, frame_writer& to,
                                  encoded_frame& into) noexcept {
-    std::array<std::byte, 16> records;
+    std::array<std::byte, 32> records;
     byte_writer tail(records);
     const auto put_record = [&](about_tag tag, u8 value) {
         tail.put_u16(static_cast<u16>(tag));
@@ -62,7 +69,9 @@ inline result<void> encode_about(const core::about& m, frame_writer& to,
         tail.put_u32(value);
     };
     if (m.priority != core::about{}.priority) put_record(about_tag::priority, m.priority);
+    if (m.wants_vote) put_record(about_tag::wants_vote, 1);
     if (m.takes_no_lease) put_record(about_tag::takes_no_lease, 1);
+    if (m.wants_traits) put_record(about_tag::wants_traits, 1);
     buffer kept;
     if (tail.position() != 0) {
         kept = buffer::copy_of(tail.written());
@@ -81,6 +90,14 @@ inline result<void> encode_about(const core::about& m, frame_writer& to,
     return {};
 }
 
+template <class Tell>
+void put_tell(const Tell& m, frame_writer& to) noexcept {
+    to.fields().put_u64(m.number);
+    to.fields().put(m.index);
+    to.fields().put(m.leader);
+    to.fields().put_u16(static_cast<u16>(m.status));
+}
+
 inline result<void> encode_note(const core::note& body, encoded_frame& into) noexcept {
     frame_writer to(into);
     if (const auto* m = std::get_if<core::read_ask>(&body)) {
@@ -89,11 +106,17 @@ inline result<void> encode_note(const core::note& body, encoded_frame& into) noe
         return seal_note(to, note_kind::read_ask), result<void>();
     }
     if (const auto* m = std::get_if<core::read_tell>(&body)) {
-        to.fields().put_u64(m->number);
-        to.fields().put(m->index);
-        to.fields().put(m->leader);
-        to.fields().put_u16(static_cast<u16>(m->status));
+        put_tell(*m, to);
         return seal_note(to, note_kind::read_tell), result<void>();
+    }
+    if (const auto* m = std::get_if<core::pass_ask>(&body)) {
+        to.fields().put_u64(m->number);
+        to.fields().put_u32(m->patience_ms);
+        return seal_note(to, note_kind::pass_ask, m->entry), result<void>();
+    }
+    if (const auto* m = std::get_if<core::pass_tell>(&body)) {
+        put_tell(*m, to);
+        return seal_note(to, note_kind::pass_tell, m->reply), result<void>();
     }
     return encode_about(*std::get_if<core::about>(&body), to, into);
 }
@@ -105,8 +128,9 @@ inline bool is_note_frame(const std::byte* at) noexcept {
 
 // As peek_frame().
 inline result<frame_head> peek_note(const std::byte* at) noexcept {
-    return peek_head(at, note_body_max, static_cast<u8>(note_kind::about),
-                     static_cast<u8>(note_kind::read_tell));
+    const bool passes = load_le<u8>(at + 9) >= static_cast<u8>(note_kind::pass_ask);
+    return peek_head(at, note_body_max + (passes ? core::passed_bytes_max : 0),
+                     static_cast<u8>(note_kind::about), static_cast<u8>(note_kind::pass_tell));
 }
 
 inline result<core::note> decode_about(byte_reader& fields, byte_span tail) noexcept {
@@ -132,27 +156,15 @@ inline result<core::note> decode_about(byte_reader& fields, byte_span tail) noex
         const u8 first = bytes == 0 ? u8{0} : load_le<u8>(value.data());
         if (tag == about_tag::priority) m.priority = std::min(first, core::about{}.priority);
         if (tag == about_tag::takes_no_lease) m.takes_no_lease = first == 1;
+        if (tag == about_tag::wants_vote) m.wants_vote = first == 1;
+        if (tag == about_tag::wants_traits) m.wants_traits = first == 1;
     }
     return core::note(m);
 }
 
-// Requires: `head` is what peek_note() said, and all bytes of the frame are there.
-inline result<core::note> decode_note(const frame_head& head, const std::byte* at) noexcept {
-    if (!head_is_sound(head, at)) return bad_frame("transport/wire.head_checksum");
-    const auto kind = static_cast<note_kind>(head.kind);
-    const byte_span tail{at + head.head_bytes(), head.body_bytes - head.fixed_bytes};
-    const bool summed = kind == note_kind::about;
-    if (head.tail_crc != (summed ? mask_crc(crc32c(tail)) : 0) || (!summed && !tail.empty()))
-        return bad_frame("transport/wire.tail_checksum");
-    byte_reader fields({at + frame_header_bytes, head.fixed_bytes});
-    if (kind == note_kind::about) return decode_about(fields, tail);
-    const u64 number = fields.take_u64();
-    if (kind == note_kind::read_ask) {
-        const core::read_ask m{number, fields.take_u8() == 1};
-        return fields.ok() ? result<core::note>(m) : bad_frame("transport/wire.message");
-    }
-    core::read_tell m;
-    m.number = number;
+template <class Tell>
+result<core::note> take_tell(Tell m, byte_reader& fields) noexcept {
+    m.number = fields.take_u64();
     fields.take(m.index);
     fields.take(m.leader);
     // A refusal that a later version has thought of is a refusal.
@@ -161,6 +173,28 @@ inline result<core::note> decode_note(const frame_head& head, const std::byte* a
         status <= static_cast<u16>(errc::unauthentic) ? static_cast<errc>(status) : errc::busy;
     const bool sound = fields.ok() && m.index < index_max;
     return sound ? result<core::note>(m) : bad_frame("transport/wire.message");
+}
+
+// Requires: `head` is what peek_note() said, and all bytes of the frame are there. The note borrows
+// from them.
+inline result<core::note> decode_note(const frame_head& head, const std::byte* at) noexcept {
+    if (!head_is_sound(head, at)) return bad_frame("transport/wire.head_checksum");
+    const auto kind = static_cast<note_kind>(head.kind);
+    const byte_span tail{at + head.head_bytes(), head.body_bytes - head.fixed_bytes};
+    const bool summed = has_tail(kind);
+    if (head.tail_crc != (summed ? mask_crc(crc32c(tail)) : 0) || (!summed && !tail.empty()))
+        return bad_frame("transport/wire.tail_checksum");
+    byte_reader fields({at + frame_header_bytes, head.fixed_bytes});
+    const core::passed_bytes passed{bytes_view::of(tail)};
+    if (kind == note_kind::about) return decode_about(fields, tail);
+    if (kind == note_kind::read_tell) return take_tell(core::read_tell{}, fields);
+    if (kind == note_kind::pass_tell)
+        return take_tell(core::pass_tell{0, {}, {}, {}, passed}, fields);
+    const u64 number = fields.take_u64();
+    const core::note asked = kind == note_kind::read_ask
+                                 ? core::note(core::read_ask{number, fields.take_u8() == 1})
+                                 : core::note(core::pass_ask{number, fields.take_u32(), passed});
+    return fields.ok() ? result<core::note>(asked) : bad_frame("transport/wire.message");
 }
 
 // The header of a hello in a version that nobody knows yet; anything else there is noise.

@@ -65,6 +65,7 @@ public:
     result<void> remove(snapshot_id id) { return files_.remove(id); }
     result<void> settle(snapshot_id id) { return files_.settle(id); }
     result<void> quarantine(snapshot_id id) { return files_.quarantine(id); }
+    result<reader> leftover(const snapshot_manifest& wanted) { return files_.leftover(wanted); }
     result<void> forget_staged() { return files_.forget_staged(); }
     result<u64> free_bytes() { return files_.free_bytes(); }
     u64 stored_bytes(const snapshot_manifest& of) const noexcept { return files_.stored_bytes(of); }

@@ -152,10 +152,34 @@ result<void> basic_file_snapshots<Files>::quarantine(snapshot_id id) noexcept {
     return files().sync_directory(catalog().root);
 }
 
+// It is trash from here on, which its reader keeps: no crash leaves two installs to go on with.
+template <class Files>
+result<typename basic_file_snapshots<Files>::reader> basic_file_snapshots<Files>::leftover(
+    const snapshot_manifest& wanted) noexcept {
+    if (!catalog().ready()) return snapshot_disk::not_ready();
+    std::optional<snapshot_manifest>& staged = catalog().suspended;
+    const bool helps = staged && staged->meta.id != wanted.meta.id &&
+                       staged->codec == wanted.codec && staged->chunk_bytes == wanted.chunk_bytes;
+    if (!helps) return snapshot_disk::not_there(wanted.meta.id);
+    const result<u64> free = files().free_bytes(catalog().root);
+    if (!free || *free / 2 < stored_bytes(wanted)) return snapshot_disk::not_there(wanted.meta.id);
+    snapshot_manifest old = *std::exchange(staged, std::nullopt);
+    for (section_meta& each : old.sections) each.origin = section_origin::owned;  // as it is staged
+    const auto place = std::make_shared<snapshot_disk::stored_place>(
+        catalog().path(snapshot_disk::staging_prefix, old.meta.id));
+    const std::string staged_as = place->directory();
+    if (const result<void> moved = catalog().move_to_trash(place, old.meta.id); !moved) {
+        if (place->directory() == staged_as) catalog().trash.push_back(place);
+        return moved.why();
+    }
+    return snapshot_disk::reader_of(files(), place, std::move(old));
+}
+
 template <class Files>
 result<void> basic_file_snapshots<Files>::forget_staged() noexcept {
     if (!catalog().ready()) return snapshot_disk::not_ready();
     catalog().drop_suspended();
+    catalog().sweep();
     return {};
 }
 

@@ -164,6 +164,16 @@ bool basic_wal<Files, Runner>::ready_for(u64 bytes) const noexcept {
 }
 
 template <class Files, class Runner>
+void basic_wal<Files, Runner>::shed_superseded() noexcept {
+    if (is_open()) parts_->engine->shed_superseded();
+}
+
+template <class Files, class Runner>
+bool basic_wal<Files, Runner>::holds_superseded() const noexcept {
+    return is_open() && parts_->engine->holds_superseded();
+}
+
+template <class Files, class Runner>
 u64 basic_wal<Files, Runner>::prepare_failures() const noexcept {
     return is_open() ? parts_->engine->prepare_failures() : 0;
 }

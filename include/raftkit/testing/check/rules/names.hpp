@@ -33,6 +33,7 @@ inline constexpr const char* bounds = "I-9 applied <= commit <= last";
 inline constexpr const char* compaction = "I-10 a log begins at a durable snapshot";
 inline constexpr const char* limits = "I-12 a core keeps to its limits of bytes";
 inline constexpr const char* silence = "I-14 nothing leaves after a failed write";
+inline constexpr const char* once = "I-18 a request with a key is executed at most once";
 
 }  // namespace testing::raft_rule
 

@@ -13,12 +13,29 @@ inline void safety::applied_command(node_id who, const entry_view& entry) {
     execute(who, hash_of(entry.body), entry.at.index);
 }
 
-// Whoever asks twice is another matter: nobody in a simulation does, and every body is unique.
-inline void safety::execute(node_id who, u64 what, index_t at) {
+inline void safety::applied_framed(node_id who, const entry_view& entry) {
+    pass_silent(who, entry.at.index.previous());
+    applied(who, entry);
+    framed_.try_emplace(entry.at.index.value);
+}
+
+inline void safety::executes(node_id who, index_t at, byte_span command) {
+    framed_[at.value].executed = true;
+    execute(who, hash_of(command), at, raft_rule::once);
+}
+
+inline void safety::remembers(node_id who, index_t at, u64 table) {
+    std::optional<u64>& known = framed_[at.value].table;
+    if (known.value_or(table) != table) broken(raft_rule::once, who, "tables differ", at);
+    known = table;
+}
+
+// Every request of a simulation has a body of its own, and only those with a key are sent twice.
+inline void safety::execute(node_id who, u64 what, index_t at, const char* rule) {
     const auto [known, fresh] = executed_.try_emplace(what, at);
     if (!fresh && known->second != at) {
-        broken(raft_rule::executed, who,
-               "executes a command twice, first at " + words(known->second) + " and now", at);
+        broken(rule, who, "executes a command twice, first at " + words(known->second) + " and now",
+               at);
     }
 }
 
@@ -67,7 +84,11 @@ inline void safety::acknowledged_command(node_id who, index_t at, byte_span body
     const ghost_entry& truth = committed_[at.value - 1];
     const u64 before = at.value > 1 ? committed_[at.value - 2].chain : 0;
     const entry_view mine{{at, truth.term}, entry_kind::command, body};
-    if (truth.chain != entry_chain(before, mine.at, sum_of(mine)))
+    const auto executed = executed_.find(hash_of(body));
+    const bool its_own = framed_.contains(at.value)
+                             ? executed != executed_.end() && executed->second == at
+                             : truth.chain == entry_chain(before, mine.at, sum_of(mine));
+    if (!its_own)
         return broken(raft_rule::machine, who, "answers a command with another's reply", at);
     acknowledged(who, {at, truth.term});
 }
@@ -75,7 +96,9 @@ inline void safety::acknowledged_command(node_id who, index_t at, byte_span body
 inline void safety::stored(node_id who, log_id at, index_t command, u64 digest_now) {
     for (index_t next = command.next(); next <= std::min(at.index, committed());
          next = next.next()) {
-        if (committed_[next.value - 1].kind == entry_kind::command)
+        const auto framed = framed_.find(next.value);
+        const bool passed_over = framed != framed_.end() && !framed->second.executed;
+        if (committed_[next.value - 1].kind == entry_kind::command && !passed_over)
             return broken(raft_rule::snapshots, who, "a snapshot lacks a command", next);
     }
     if (command) digest(who, command, digest_now);

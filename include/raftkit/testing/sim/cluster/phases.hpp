@@ -45,7 +45,8 @@ inline void cluster::heal() {
     rest_between_ = 4;
     const duration timeout = world_.plan.numbers.election_timeout_max;
     const bool strong = world_.plan.numbers.prevote && world_.plan.numbers.check_quorum;
-    come_to_rest(timeout * 6);
+    // Each emptied voter is silent for a time-out, and then it takes three changes.
+    come_to_rest(timeout * (world_.plan.heals ? 12 : 6));
     // Whoever is no member may disturb for ever where nothing protects the leader; a host stops it.
     for (auto& each : seats_) {
         const bool member_of_it = world_.check.members_now().find(each->id()) != nullptr;
@@ -115,6 +116,8 @@ inline void cluster::bury_some() {
 template <class Look>
 void cluster::look_at_requests(Look look) {
     look("a write", writes_);
+    look("a request with a key", tries_);
+    look("a replacement of a member", replacements_);
     look("a read", reads_);
     look("a replacement of the state", imports_);
     look("a change of the members", changes_);
@@ -159,6 +162,7 @@ inline run_outcome cluster::report() {
         if (each->refused && world_.check.has_replaced(each->state.name()))
             world_.fail(each->at, "I-8 a refused state took the place of another");
     }
+    check_keyed();
     counted_.ok = world_.ok();
     counted_.ended_at = world_.time.now();
     counted_.why = world_.what();

@@ -59,7 +59,7 @@ inline void cluster::ended(asked_read& mine, error why, byte_span) {
             world_.plan.clock_every.ns != 0 ? mine.staleness * 3 / 2 : mine.staleness;
         must_see = answered_by(mine.began_at - real);
     }
-    world_.clients.read_ended(must_see, at.node().machine().state().at.index);
+    world_.clients.read_ended(must_see, at.node().machine()->state().at.index);
     note_answered();
 }
 

@@ -26,6 +26,12 @@ inline bool names_level_2(const envelope& mail) {
 inline std::string note_words(const core::note& said) {
     if (const auto* ask = std::get_if<core::read_ask>(&said))
         return "read_ask " + std::to_string(ask->number % 1000);
+    if (const auto* ask = std::get_if<core::pass_ask>(&said))
+        return "pass_ask " + std::to_string(ask->number % 1000);
+    if (const auto* told = std::get_if<core::pass_tell>(&said)) {
+        return "pass_tell " + std::to_string(told->number % 1000) + " " + words(told->index) + " " +
+               name_of(told->status);
+    }
     const auto* answer = std::get_if<core::read_tell>(&said);
     if (answer == nullptr) return "about";
     return "read_tell " + std::to_string(answer->number % 1000) + " " +
@@ -40,11 +46,15 @@ public:
     explicit sim_transport(witness_handle by) : by_(std::move(by)) {}
 
     result<void> open(const identity& who, completion_port) {
-        by_->incarnation = who.incarnation;
-        by_->in->net.attach(by_->id,
-                            {by_.get(), &take, who.incarnation, program_, &take_note, &refused});
+        begin_again(who.incarnation);
         return {};
     }
+    void begin_again(u64 incarnation) noexcept {
+        by_->incarnation = incarnation;
+        by_->in->net.attach(by_->id, {by_.get(), &take, incarnation, program_, &take_note, &refused,
+                                      by_->in->plan.heals ? &lets_in : nullptr, &not_let_in});
+    }
+    void know(node_id peer, u64 incarnation) noexcept { by_->known[peer] = incarnation; }
     void send(const envelope& mail) noexcept {
         const core::about* theirs = by_->programs.find(mail.peer);
         if (theirs != nullptr && theirs->level_max < 2 && names_level_2(mail))
@@ -61,7 +71,14 @@ public:
         const core::about* theirs = by_->programs.find(mail.peer);
         if (theirs != nullptr && theirs->speaks_max < 2)
             by_->in->fail(by_->id, "I-16 a note for a member that can't read it");
-        if (!by_->disk->crashed() && !by_->speaks_1) by_->notes_leaving.push_back(mail);
+        if (const auto* passed = std::get_if<core::pass_ask>(&mail.body)) {
+            RAFTKIT_MARK(sim_passed_on);
+            any_member::request_key key;
+            if (!raftkit::detail::read_command_frame(passed->entry.bytes(), key) ||
+                key.session.empty())
+                by_->in->fail(by_->id, "I-18 passes a proposal on that has no key");
+        }
+        if (!by_->disk->crashed() && !by_->speaks_1) by_->notes_leaving.emplace_back(mail);
     }
     void members(const configuration&) noexcept {}
     void close() noexcept { by_->in->net.detach(by_->id); }
@@ -72,6 +89,7 @@ public:
         while (!by_->arrived.empty()) {
             const parcel mail = std::move(by_->arrived.front());
             by_->arrived.pop_front();
+            by_->heard_at[mail.peer()] = by_->now;
             if (mail.letter() != nullptr) {
                 sink(*mail.letter());
             } else {
@@ -83,13 +101,14 @@ public:
                 if (const core::about* was = by_->programs.find(peer))
                     sink.process_ended(peer, was->process);
             }
+            for (const peer_refused& each : std::exchange(by_->refusals, {})) sink(each);
         }
     }
 
 private:
     template <class Sink>
     void drain_notes(Sink& sink) noexcept {
-        for (const core::note_envelope& mail : by_->notes_arrived) {
+        for (const auto& [mail, keep] : by_->notes_arrived) {
             if (const auto* said = std::get_if<core::about>(&mail.body))
                 by_->programs[mail.peer] = *said;
             sink.take_note(mail);
@@ -104,7 +123,7 @@ private:
         const core::about* theirs = by.in->net.program_at(peer);
         const core::about* known = by.programs.find(peer);
         if (by.speaks_1 || theirs == nullptr || (known != nullptr && *known == *theirs)) return;
-        by.notes_arrived.push_back({peer, incarnation, *theirs});
+        by.notes_arrived.emplace_back(core::note_envelope{peer, incarnation, *theirs});
     }
     static void take(void* who, parcel&& mail) {
         auto* by = static_cast<sim_witness*>(who);
@@ -123,7 +142,7 @@ private:
         if (by->in->log.in_words())
             by->in->say(by->id, "<- " + words(mail.peer) + " " + note_words(mail.body));
         meet(*by, mail.peer, mail.incarnation);
-        by->notes_arrived.push_back(mail);
+        by->notes_arrived.emplace_back(mail);
         by->wake(by->seat);
     }
     static void refused(void* who, node_id peer) {
@@ -131,6 +150,16 @@ private:
         if (by->in->log.in_words()) by->in->say(by->id, "is refused by " + words(peer));
         RAFTKIT_MARK(sim_dial_refused);
         by->refused_by.push_back(peer);
+        by->wake(by->seat);
+    }
+    static bool lets_in(void* who, node_id peer, u64 incarnation) {
+        const u64* known = static_cast<sim_witness*>(who)->known.find(peer);
+        return known == nullptr || *known == 0 || same_directory(*known, incarnation);
+    }
+    static void not_let_in(void* who, node_id peer, u64 answered_as) {
+        auto* by = static_cast<sim_witness*>(who);
+        by->refusals.push_back(
+            {peer, refusal_reason::other_incarnation, answered_as == 0, {}, 0, answered_as});
         by->wake(by->seat);
     }
 

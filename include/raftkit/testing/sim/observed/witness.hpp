@@ -7,6 +7,7 @@
 
 #include <raftkit/testing/sim/disk.hpp>
 #include <raftkit/testing/sim/world.hpp>
+#include <raftkit/transport/tcp_options.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -28,9 +29,13 @@ struct sim_witness {
     void (*wake)(void* seat) = nullptr;       // something arrived
     bool speaks_1 = false;                    // as the first release
     flat_map<node_id, core::about> programs;  // of its peers, as it was told
-    std::vector<core::note_envelope> notes_arrived, notes_leaving;
+    std::vector<kept_note> notes_arrived, notes_leaving;
     std::vector<node_id> refused_by;
     bool* stored_level_2 = nullptr;  // in any life
+    instant now;                     // of its poll
+    flat_map<node_id, instant> heard_at;
+    flat_map<node_id, u64> known;  // the directories that its transport lets in
+    std::vector<peer_refused> refusals;
 };
 using witness_handle = std::shared_ptr<sim_witness>;
 

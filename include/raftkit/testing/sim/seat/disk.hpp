@@ -96,11 +96,11 @@ inline bool sim_seat::weak() const noexcept {
 
 // Nobody vouches for an empty directory. With the list of the first start it may take itself for
 // the one that it was: the others must not.
-inline void sim_seat::renew(bool from_list) {
+inline void sim_seat::renew(bool from_list, start_rule rule) {
     mend();
     lost_ = damaged_ = disturbed_ = incurable_ = false;
     renewed_ = true;
-    plan_.options.first_start = start_rule::all;
+    plan_.options.first_start = rule;
     if (!from_list) plan_.options.bootstrap.reset();
     in_->check.emptied(id_);
     if (in_->log.in_words()) in_->say(id_, "begins anew on an empty disk");

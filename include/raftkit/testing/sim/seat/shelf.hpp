@@ -15,7 +15,7 @@ namespace testing {
 
 namespace detail {
 template <class Store>
-error restore_stored(Store& store, const snapshot_manifest& of, sim_machine& into) {
+error restore_stored(Store& store, const snapshot_manifest& of, sim_keyed_machine& into) {
     auto reader = store.open(of.meta.id);
     if (!reader) return reader.why();
     auto writer = into.restore(of.meta);
@@ -67,11 +67,11 @@ inline void sim_seat::check_shelf() {
     if (witness_->published && listing->size() > std::size_t{plan_.numbers.retained} + 1)
         return in_->fail(id_, "I-12 it keeps " + std::to_string(listing->size()) + " snapshots");
     for (const snapshot_manifest& each : *listing) {
-        sim_machine machine({}, false, in_->plan.image_weight);
+        sim_keyed_machine machine(sim_machine({}, false, in_->plan.image_weight));
         if (const error why = detail::restore_stored(store, each, machine))
             return in_->fail(id_,
                              std::string("I-6 a listed snapshot does not restore: ") + why.where);
-        in_->check.stored(id_, each.meta.id.at, machine.state().at.index, machine.digest());
+        in_->check.stored(id_, each.meta.id.at, machine->state().at.index, machine->digest());
     }
 }
 

@@ -1,0 +1,158 @@
+// ONCE: a write that is executed at most once, whichever server gets the line and however often.
+
+#include <memory>
+
+#include <raftkit/base/error_text.hpp>
+
+#include "data_commands.hpp"
+#include "local_commands.hpp"
+#include "session.hpp"
+
+namespace kvd {
+
+namespace {
+
+using raftkit::errc;
+
+struct once_request : raftkit::any_member::write {
+    request* of = nullptr;
+    once_key named;
+    std::string entry;
+    std::string refusal;  // of one that is settled instead of executed
+};
+
+// Empty: as for any other write.
+std::string once_error_text(const once_request& asked, raftkit::error why) {
+    const auto cause = static_cast<errc>(why.detail);
+    if (why.code == errc::stale_session && !asked.refusal.empty()) return asked.refusal;
+    if (why.code == errc::stale_session) {
+        return "NEVER not executed, and it never will be: it was settled, or its session is over. "
+               "Send it in a new session if you still want it";
+    }
+    if (why.code == errc::reply_lost) return "EXECUTED " + to_string(why);
+    if (why.code == errc::outcome_unknown && cause == errc::stale_session)
+        return "FORGOTTEN " + to_string(why);
+    if (why.code == errc::busy && !asked.of->host->status().keyed) {
+        return "ERR ONCE needs level 2: when every member runs this version, send RAFT LEVEL 2. "
+               "The first release can't be a member afterwards";
+    }
+    if (why.code == errc::busy) return "TRYAGAIN " + to_string(why);
+    return {};
+}
+
+void end_once(raftkit::operation& self, raftkit::error why, raftkit::byte_span reply) noexcept {
+    const std::unique_ptr<once_request> done(static_cast<once_request*>(&self));
+    request& one = *done->of;
+    const std::string text = why ? once_error_text(*done, why) : std::string();
+    if (text.empty()) return one.finish(one, why, reply);
+    std::string answer;
+    reply_writer(answer, one.protocol).error(text);
+    one.finish(one, {}, raftkit::as_bytes(answer));
+}
+
+std::string unfit_for_once(words command) {
+    const command_row* row = find_command(command[0]);
+    if (row == nullptr) return unknown_command(command);
+    if (!arity_fits(*row, command.size())) return wrong_arity(row->name);
+    if ((row->flags & write_flag) != 0) return syntax_error(*row, command);
+    return "ERR ONCE takes a command that writes, EXEC or SETTLE: send '" + lower(command[0]) +
+           "' without it";
+}
+
+}  // namespace
+
+void do_once(session& self, words args) {
+    if (same_text(args[1], "help")) {
+        const char* const lines[] = {
+            "ONCE BEGIN",
+            "    The name of a new session. It is good for ten minutes in which something is "
+            "written.",
+            "ONCE <session> <number> [DONE <number>] <command> [<arg> ...]",
+            "    Execute a write, or EXEC, at most once. The same line again gets the same reply.",
+            "    DONE: up to which number you have all answers.",
+            "ONCE <session> <number> SETTLE",
+            "    The reply of that request; or NEVER, and then it never will be executed."};
+        reply_writer reply = self.answer();
+        reply.array(std::size(lines));
+        for (const char* each : lines) reply.status(each);
+        return;
+    }
+    if (!same_text(args[1], "begin"))
+        return self.answer().error(
+            "ERR ONCE takes BEGIN, or a session and a number. Try ONCE HELP.");
+    const server& host = self.host();
+    if (!host.serving()) return self.answer().error(loading);
+    self.answer().bulk(once_session_name(host.cluster_id(), host.latest_until(),
+                                         raftkit::os_random(), raftkit::os_random()));
+}
+
+// Into entry_; returns why there is no room for it, or nothing.
+std::string session::write_once_entry(const std::vector<queued_command>& commands, bool transaction,
+                                      growth& appends) {
+    entry_.begin(protocol, transaction);
+    for (const queued_command& each : commands) {
+        const std::vector<std::string_view> args = views(each.args);
+        if (std::string why = growth_refusal(*each.row, args, true); !why.empty()) return why;
+        entry_.add(*each.row, args);
+        will_append(appends, *each.row, args);
+    }
+    return {};
+}
+
+session::flow session::dispatch_once(words args) {
+    once_line line;
+    std::string why = read_once_line(args, server_->cluster_id(), line);
+    const bool alone = line.command.size() == 1;
+    const bool exec = alone && same_text(line.command[0], "exec");
+    const bool settles = alone && same_text(line.command[0], "settle");
+    if (transaction_ && !exec) {
+        transaction_failed_ = true;
+        fail(why.empty() ? "ERR inside a transaction ONCE takes EXEC alone" : why);
+        return flow::on;
+    }
+    if (why.empty() && exec && !transaction_) why = "ERR EXEC without MULTI";
+    if (why.empty() && !exec && !settles) why = unfit_for_once(line.command);
+    if (why.empty() && !server_->serving()) why = loading;
+    if (!why.empty()) {
+        if (exec) drop_transaction();
+        fail(why);
+        return flow::on;
+    }
+    // Only the table keeps requests in order that may be tried again.
+    const request* newest = newest_under_way();
+    const bool follows = newest != nullptr && newest->use == request::what_for::once &&
+                         line.key.session == last_once_.session &&
+                         line.key.number == last_once_.number + 1;
+    if (newest != nullptr && (!follows || settles)) return flow::wait;
+    last_once_ = line.key;
+
+    auto asked = std::make_unique<once_request>();
+    std::vector<queued_command> commands = std::move(transaction_commands_);
+    if (exec && transaction_failed_)
+        asked->refusal = "EXECABORT Transaction discarded because of previous errors.";
+    drop_transaction();
+    if (!exec && !settles)
+        commands.push_back(queue_of(*find_command(line.command[0]), line.command));
+    request& made = add_request(request::what_for::once);
+    if (!settles && asked->refusal.empty())
+        asked->refusal = write_once_entry(commands, exec, made.appends);
+    asked->named = line.key;
+    asked->key = asked->named.for_node();
+    asked->key.in_order = follows;
+    // An earlier try may have been executed: that there is no room now must not hide its reply.
+    asked->key.settles = settles || !asked->refusal.empty();
+    if (!asked->key.settles) asked->entry = raftkit::as_text(entry_.bytes());
+    if (entry_.memory() > serving::buffer_kept) entry_.release();
+    if (!commands.empty()) made.slot = slot_of(*commands[0].row, views(commands[0].args));
+    made.bytes = asked->entry.size();
+    server_->bytes_under_way += made.bytes;
+    asked->of = &made;
+    asked->command = raftkit::as_bytes(asked->entry);
+    asked->deadline = server_->deadline();
+    asked->waits_for_leader = true;
+    asked->finish = &end_once;
+    server_->propose_once(*asked.release());
+    return flow::on;
+}
+
+}  // namespace kvd

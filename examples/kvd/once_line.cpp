@@ -1,0 +1,75 @@
+#include "once_line.hpp"
+
+#include <charconv>
+#include <cstdio>
+
+namespace kvd {
+
+namespace {
+
+using raftkit::u64;
+
+constexpr std::size_t name_bytes = 8 + 1 + 10 + 1 + 32;
+constexpr raftkit::i64 millisecond = 1'000'000;
+
+bool read_hexadecimal(std::string_view text, u64& into) {
+    const char* const end = text.data() + text.size();
+    const auto [read, why] = std::from_chars(text.data(), end, into, 16);
+    return why == std::errc{} && read == end;
+}
+
+std::string quoted(std::string_view text) { return "'" + std::string(text.substr(0, 128)) + "'"; }
+
+std::string read_session(std::string_view name, u64 cluster, once_key& into) {
+    u64 of_cluster = 0;
+    std::array<u64, 3> parts{};
+    const bool sound = name.size() == name_bytes && name[8] == '-' && name[19] == '-' &&
+                       read_hexadecimal(name.substr(0, 8), of_cluster) &&
+                       read_hexadecimal(name.substr(9, 10), parts[0]) &&
+                       read_hexadecimal(name.substr(20, 16), parts[1]) &&
+                       read_hexadecimal(name.substr(36), parts[2]);
+    if (!sound) return "ERR " + quoted(name) + " is no session: use what ONCE BEGIN answers";
+    if (of_cluster != (cluster & 0xffff'ffff)) {
+        return "ERR that session is of another cluster, or from before a restore: nobody here "
+               "knows what became of its requests. Send ONCE BEGIN";
+    }
+    std::memcpy(into.session.data(), parts.data(), into.session.size());
+    return {};
+}
+
+}  // namespace
+
+std::string once_session_name(u64 cluster, raftkit::instant until, u64 random, u64 more_random) {
+    using number = unsigned long long;
+    char name[64];
+    std::snprintf(name, sizeof name, "%08llx-%010llx-%016llx%016llx", number{cluster & 0xffff'ffff},
+                  static_cast<number>(until.ns / millisecond), number{random}, number{more_random});
+    return name;
+}
+
+raftkit::any_member::request_key once_key::for_node() const {
+    const std::string_view name(session.data(), session.size());
+    const auto until_ms = raftkit::load_le<raftkit::i64>(raftkit::as_bytes(name).data());
+    return {name, number, done + 1, {until_ms * millisecond}};
+}
+
+std::string read_once_line(words args, u64 cluster, once_line& into) {
+    const bool has_done = args.size() > 3 && same_text(args[3], "done");
+    const std::size_t command_at = has_done ? 5 : 3;
+    if (args.size() <= command_at) return wrong_arity("once");
+    if (std::string why = read_session(args[1], cluster, into.key); !why.empty()) return why;
+    std::int64_t number = 0, done = 0;
+    if (!parse_integer(args[2], number) || number < 1)
+        return "ERR give the request a number from 1 on, not " + quoted(args[2]);
+    if (has_done && (!parse_integer(args[4], done) || done < 0 || done >= number)) {
+        return "ERR after DONE stands the number up to which you have all answers, which is below "
+               "this request's, not " +
+               quoted(args[4]);
+    }
+    into.key.number = static_cast<u64>(number);
+    into.key.done = static_cast<u64>(done);
+    into.command = args.subspan(command_at);
+    return {};
+}
+
+}  // namespace kvd

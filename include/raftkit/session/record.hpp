@@ -1,0 +1,131 @@
+#pragma once
+// What became of the requests of one session: runs of consecutive numbers that ended alike, sorted.
+// A client that writes one command after another, and is always told "OK", has one run.
+//
+//   answered            [5..7 reply lost] [8 "41"] [9 "42"]      [11 settled]
+//   1 2 3 4: forgotten                                       10: open
+
+#include <algorithm>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <raftkit/base/bytes.hpp>
+#include <raftkit/base/instant.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+enum class request_end : u8 { replied, reply_lost, settled };
+
+struct request_run {
+    u64 first = 0, last = 0;
+    request_end end{};
+    std::string reply;
+};
+
+class session_record {
+public:
+    // What is counted against a table's bound: the same on every machine, and near what it takes.
+    static constexpr u64 own_bytes = 512, run_bytes = 64;
+    static constexpr std::size_t runs_prepaid = 3, reply_bytes_prepaid = 15;
+    static constexpr u64 cost_of(std::size_t reply_bytes) noexcept {
+        return reply_bytes > reply_bytes_prepaid ? reply_bytes : 0;
+    }
+
+    instant expires{};
+    u64 generation = 0;  // of its table, when it was copied last
+
+    u64 answered() const noexcept { return answered_; }
+    std::span<const request_run> runs() const noexcept { return std::span(runs_).subspan(head_); }
+    std::size_t replies() const noexcept { return replies_; }
+    u64 bytes() const noexcept {
+        return own_bytes + run_bytes * std::max(runs().size(), runs_prepaid) + reply_bytes_;
+    }
+    // No number above it has ended; it has itself, unless it is 0.
+    u64 highest() const noexcept { return runs().empty() ? answered_ - 1 : runs_.back().last; }
+    const request_run* find(u64 number) const noexcept {
+        const std::size_t at = place_of(number);
+        return at != runs_.size() && runs_[at].first <= number ? &runs_[at] : nullptr;
+    }
+
+    void forget_below(u64 number) noexcept;
+    // Requires: it is not below answered(), and has no run.
+    void add(u64 number, request_end end, std::string_view reply);
+    // As it is, behind all others.
+    void append(request_run run) { insert(runs_.size(), std::move(run)); }
+    // Requires: replies() > 0.
+    void lose_oldest_reply() noexcept;
+
+private:
+    // Of the first run that does not end before `number`.
+    std::size_t place_of(u64 number) const noexcept {
+        if (number > highest()) return runs_.size();
+        const auto before = [number](const request_run& each) { return each.last < number; };
+        return head_ +
+               static_cast<std::size_t>(std::partition_point(runs().begin(), runs().end(), before) -
+                                        runs().begin());
+    }
+    void insert(std::size_t at, request_run run) {
+        replies_ += run.end == request_end::replied;
+        reply_bytes_ += cost_of(run.reply.size());
+        runs_.insert(runs_.begin() + static_cast<std::ptrdiff_t>(at), std::move(run));
+    }
+    void lose_reply(request_run& of) noexcept {
+        if (of.end != request_end::replied) return;
+        --replies_;
+        reply_bytes_ -= cost_of(of.reply.size());
+        of.end = request_end::reply_lost;
+        if (!of.reply.empty()) std::string().swap(of.reply);
+    }
+    void pop_front() noexcept {
+        if (++head_ * 2 < runs_.size()) return;
+        runs_.erase(runs_.begin(), runs_.begin() + static_cast<std::ptrdiff_t>(head_));
+        head_ = 0;
+        // What a burst left would be memory that nobody counts.
+        if (runs_.capacity() > 16 + 4 * runs_.size()) runs_.shrink_to_fit();
+    }
+
+    u64 answered_ = 1;
+    std::vector<request_run> runs_;  // those before head_ are gone
+    std::size_t head_ = 0, replies_ = 0;
+    u64 reply_bytes_ = 0;
+};
+
+inline void session_record::forget_below(u64 number) noexcept {
+    if (number <= answered_) return;
+    answered_ = number;
+    while (!runs().empty() && runs_[head_].last < number) {
+        lose_reply(runs_[head_]);
+        pop_front();
+    }
+    if (!runs().empty()) runs_[head_].first = std::max(runs_[head_].first, number);
+}
+
+inline void session_record::add(u64 number, request_end end, std::string_view reply) {
+    const std::size_t at = place_of(number);
+    if (at > head_) {
+        request_run& before = runs_[at - 1];
+        if (before.last + 1 == number && before.end == end && before.reply == reply)
+            return void(before.last = number);
+    }
+    insert(at, {number, number, end, std::string(reply)});
+}
+
+inline void session_record::lose_oldest_reply() noexcept {
+    std::size_t at = head_;
+    while (runs_[at].end != request_end::replied) ++at;
+    lose_reply(runs_[at]);
+    const bool joins = at > head_ && runs_[at - 1].end == request_end::reply_lost &&
+                       runs_[at - 1].last + 1 == runs_[at].first;
+    if (!joins) return;
+    runs_[at].first = runs_[at - 1].first;
+    for (--at; at > head_; --at) runs_[at] = std::move(runs_[at - 1]);
+    pop_front();
+}
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

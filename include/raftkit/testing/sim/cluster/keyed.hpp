@@ -1,0 +1,84 @@
+#pragma once
+// Bodies of testing/sim/cluster.hpp: clients whose requests have keys (I-18). They ask any member,
+// ask again whatever they were told, give up, settle, and leave copies that come late. Included by it.
+
+#include <raftkit/testing/sim/cluster.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing {
+
+// Under the node's own key, in the session of the request before, or in a new one.
+inline void cluster::write_keyed(prng& dice) {
+    sim_seat& at = seat(all_[dice.below(all_.size())]);
+    if (!at.up() || at.speaks_1()) return;
+    if (dice.below(2) == 0) {
+        for (u64 burst = dice.below(4) == 0 ? dice.below(20) : 1; burst > 0; --burst)
+            write(at, dice, true);
+        return;
+    }
+    const keyed_request* before =
+        keyed_.empty() || dice.below(3) == 0 ? nullptr : keyed_.back().get();
+    keyed_.push_back(std::make_unique<keyed_request>(
+        keyed_request{before != nullptr ? before->session : std::to_string(keyed_.size()),
+                      {},
+                      next_command(dice),
+                      world_.clients.begin(),
+                      prng(dice.next())}));
+    keyed_request& made = *keyed_.back();
+    const u64 number = before != nullptr ? before->key.number + 1 : 1;
+    made.key = {made.session, number, number - dice.below(number + 1),
+                at.node().machine().latest_until(), dice.below(2) == 0};
+    try_keyed(made, false);
+}
+
+inline void cluster::try_keyed(keyed_request& what, bool settles) {
+    sim_seat& at = seat(all_[what.dice.below(all_.size())]);
+    if (quiet_) return;
+    if (what.dice.below(2) == 0) {
+        const duration later = one_of(what.dice, {milliseconds(5), milliseconds(300), seconds(4)});
+        world_.time.after(drawn(what.dice, {}, later), 0,
+                          [this, &what] { try_keyed(what, what.dice.below(4) == 0); });
+    }
+    if (!at.up() || at.speaks_1()) return;
+    auto mine = request<asked_keyed>(at);
+    mine->of = &what;
+    mine->key = what.key;
+    mine->key.settles = settles;
+    if (!settles) mine->command = byte_span(what.bytes);
+    mine->deadline = at.clock() + drawn(what.dice, milliseconds(50), seconds(3));
+    ++what.tries;
+    at.node().propose_once(static_cast<any_member::write&>(*mine));
+    tries_.push_back(std::move(mine));
+    at.nudge();
+}
+
+inline void cluster::ended(asked_keyed& mine, error why, byte_span reply) {
+    if (seat(mine.at).disk().crashed()) return;
+    keyed_request& what = *mine.of;
+    const outcome how = outcome_of(why.code);
+    if (how == outcome::done && std::exchange(what.done, true)) RAFTKIT_MARK(sim_asked_again);
+    if (why.code == errc::stale_session) RAFTKIT_MARK(sim_never_executed);
+    if (how == outcome::unknown && why.detail == u64(errc::stale_session))
+        RAFTKIT_MARK(sim_request_forgotten);
+    if (std::string_view(why.where).ends_with("is full")) RAFTKIT_MARK(sim_table_full);
+    what.never |= why.code == errc::stale_session;
+    what.refused += how == outcome::not_done;
+    if (how == outcome::done && !world_.check.executed(what.bytes))
+        return world_.fail(mine.at, "I-18 a request is done that was not executed");
+    if (why) return;
+    acknowledged(mine.at, what.began, what.bytes, reply);
+    if (seat(mine.at).node().machine()->state().at.index.value < load_le<u64>(reply.data()))
+        world_.fail(mine.at, "I-18 answers a write that a read here would not see");
+}
+
+inline void cluster::check_keyed() {
+    for (const auto& each : keyed_) {
+        if ((each->never || each->refused == each->tries) && world_.check.executed(each->bytes))
+            world_.fail({}, "I-18 a request was executed that never was to be");
+    }
+}
+
+}  // namespace testing
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,45 @@
+#pragma once
+// The machine of a simulated node: registers inside exactly_once, with bounds so small that sessions
+// expire and the table fills within a run. Until its cluster agrees on keys it is the registers alone.
+
+#include <raftkit/exactly_once.hpp>
+#include <raftkit/testing/sim/observed.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing {
+
+inline constexpr once::bounds sim_bounds{
+    .table_bytes = 8192, .replies_a_session = 12, .window = milliseconds(1500)};
+
+class sim_keyed_machine : public exactly_once<sim_machine, sim_bounds> {
+public:
+    // Told of a framed entry before the registers may be, and of the table behind it.
+    struct frame_watch {
+        void* who;
+        void (*before)(void* who, const command& entry);
+        void (*after)(void* who, index_t at, u64 table);
+    };
+
+    explicit sim_keyed_machine(sim_machine inner, frame_watch watch = {})
+        : exactly_once(std::move(inner)), watch_(watch) {}
+
+    result<void> apply(const command& entry, reply_sink& replies) {
+        if (!takes_keys_now()) return exactly_once::apply(entry, replies);
+        watch_.before(watch_.who, entry);
+        const result<void> done = exactly_once::apply(entry, replies);
+        const once::table& table = requests();
+        // All of it now and then: to walk it costs more than the rest of an entry.
+        const u64 whole = entry.at.index.value % 8 == 0 ? hash_of(table.encode()) : 0;
+        const u64 sums = chained(static_cast<u64>(table.log_time().ns), table.bytes());
+        watch_.after(watch_.who, entry.at.index, chained(sums, whole));
+        return done;
+    }
+
+private:
+    frame_watch watch_;
+};
+
+}  // namespace testing
+
+RAFTKIT_NAMESPACE_END

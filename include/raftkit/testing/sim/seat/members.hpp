@@ -1,0 +1,44 @@
+#pragma once
+// Bodies of testing/sim/seat.hpp: what a node may do to the list of members, and under it. Included
+// by it.
+
+#include <raftkit/testing/sim/seat.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing {
+
+// I-19, by what its transport has handed it, and not by what the node makes of that. No change of a
+// simulation is forced.
+inline void sim_seat::check_change(const node_status& now) {
+    const configuration* list = node_->members();
+    if (list == nullptr || std::exchange(list_at_, list->index) >= list->index) return;
+    if (!list->joint || role_ != role_kind::leader || now.role != role_) return;
+    u32 voters = 0, answering = 0;
+    bool same = true;
+    for (const member& each : list->members) {
+        const bool votes = each.role == member_role::voter;
+        const instant* heard = witness_->heard_at.find(each.id);
+        same &= votes == (each.old_role == member_role::voter);
+        voters += votes;
+        answering +=
+            votes &&
+            (each.id == id_ ||
+             (heard != nullptr && witness_->now - *heard <= plan_.options.election_timeout_min));
+    }
+    if (!same && answering <= voters / 2)
+        in_->fail(id_, "I-19 accepts a change after which those who answer are no majority");
+}
+
+// I-20
+inline void sim_seat::check_vote(const message& sent) {
+    const auto* answer = std::get_if<vote_reply>(&sent);
+    const bool votes = std::holds_alternative<vote_request>(sent) || (answer && answer->granted);
+    const configuration& agreed = in_->check.members_now();
+    if (votes && agreed.votes(id_) && !same_directory(agreed.find(id_)->incarnation, incarnation()))
+        in_->fail(id_, "I-20 votes while its id still stands for another directory");
+}
+
+}  // namespace testing
+
+RAFTKIT_NAMESPACE_END
