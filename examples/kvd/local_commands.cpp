@@ -45,7 +45,7 @@ const char* name_error(std::string_view name) {
                      : "ERR Client names cannot contain spaces, newlines or special characters.";
 }
 
-// RAFT ADD id address [VOTER], PROMOTE id [FORCE], REMOVE id [FORCE]: one member of the list as it is now.
+// RAFT ADD id address [VOTER], PROMOTE id [FORCE], REMOVE id [FORCE]: one member of the list.
 void change_members(session& self, words args) {
     server& host = self.host();
     if (!host.leading()) return self.answer().error(self.moved(host.status().leader, 0));

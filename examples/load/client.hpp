@@ -1,7 +1,7 @@
 #pragma once
-// One connection to a cluster that finds the leader by itself. raftkit's client::caller says whom to
-// ask and when; here are the socket, and what kvd's answers mean. A write ends done, certainly not
-// done, or unknown. Without ONCE only the second may be tried again.
+// One connection to a cluster that finds the leader by itself. raftkit's client::caller says whom
+// to ask and when; here are the socket, and what kvd's answers mean. A write ends done, certainly
+// not done, or unknown. Without ONCE only the second may be tried again.
 //
 //     caller ──▶ connect ──▶ send, read ──▶ reply, MOVED, CLUSTERDOWN, UNKNOWN, silence ──▶ caller
 

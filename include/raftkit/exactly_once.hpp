@@ -60,7 +60,7 @@ public:
     // Not explicit: open() is given the machine itself.
     exactly_once(Machine machine) : inner_(std::move(machine)) {}
 
-    // Any thread: the `until` of a request that begins now. A late member's is earlier, and as safe.
+    // Any thread: the `until` of a request that begins now. A late member's is as safe.
     instant latest_until() const noexcept { return until_.get(); }
 
     // The rest: where apply runs.

@@ -72,3 +72,19 @@ TEST_CASE("the answer of the first release to a marker deposes no leader") {
     CHECK(leader.node.leads());
     CHECK(leader.node.term() == term);
 }
+
+TEST_CASE("voters to come stand behind the members, and need level 2") {
+    configuration list = at_level_2();
+    list.away.push_back({{7}, member_role::voter, {}, 0x18000, "a:1"});
+    const std::vector<std::byte> bytes = bytes_of_list(list);
+    CHECK(bytes.size() == 24 + 20 + 23);
+    CHECK(load_le<u64>(bytes.data() + 16) == 0x00000001'01020304);
+    CHECK(load_le<u64>(bytes.data() + 44) == 7);
+    CHECK(*decode_configuration(bytes) == list);
+    CHECK(!list.votes({7}));
+    list.away.push_back(list.away[0]);
+    CHECK(check_configuration(list).code == errc::invalid_change);
+    configuration first = voters(1);
+    first.away.push_back(list.away[0]);
+    CHECK(check_configuration(first).code == errc::invalid_change);
+}

@@ -9,7 +9,7 @@ using namespace raftkit;
 namespace {
 
 void check_members(const configuration& of) {
-    FUZZ_PROPERTY(of.members.size() <= peers_max);
+    FUZZ_PROPERTY(of.members.size() + of.away.size() <= peers_max);
     if (of.members.empty()) return;
     FUZZ_PROPERTY(!check_configuration(of));
     bool voter = false;
@@ -80,6 +80,10 @@ std::vector<fuzz::seed> configuration_seeds() {
     fuzz::bytes list;
     encode(raised, list);
     made.push_back({"members_level_2", with_kind(0, list)});
+    raised.away.push_back({{9}, member_role::voter, {}, 0x18000, "10.0.0.9:7101"});
+    list.clear();
+    encode(raised, list);
+    made.push_back({"members_away", with_kind(0, list)});
     snapshot_meta meta;
     meta.id = {{{90}, {5}}, 77};
     meta.members = members_of(3, true);

@@ -82,7 +82,7 @@ fuzz::bytes note_frame(const core::note& body) {
 u32 check_note(byte_span rest) {
     const auto head = detail::peek_note(rest.data());
     if (!head || head->frame_bytes() > rest.size()) return 0;
-    FUZZ_PROPERTY(head->body_bytes <= detail::note_body_max);
+    FUZZ_PROPERTY(head->body_bytes <= detail::note_body_max + core::passed_bytes_max);
     const fuzz::exact_copy alone(rest.first(head->frame_bytes()));
     const auto body = detail::decode_note(*head, alone.bytes().data());
     if (!body) return 0;
@@ -186,6 +186,8 @@ std::vector<fuzz::seed> wire_seeds() {
     made.push_back({"about", note_frame(core::about{2, 1, 2, 1, 1, 3, 0, 77, true})});
     made.push_back({"read_ask", note_frame(core::read_ask{5, true})});
     made.push_back({"read_tell", note_frame(core::read_tell{5, {9}, {1}, errc::ok})});
+    made.push_back({"pass_ask", note_frame(core::pass_ask{5, 100, {view("entry")}})});
+    made.push_back({"pass_tell", note_frame(core::pass_tell{5, {9}, {}, {}, {view("reply")}})});
     return made;
 }
 

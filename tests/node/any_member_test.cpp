@@ -123,6 +123,7 @@ TEST_CASE("leases that are switched on in a running node are not used: it promis
 }
 
 TEST_CASE("one question stands for all reads before it, and two are under way at most") {
+    // raft-rs #427: the leader is asked, not a majority
     three c;
     c.at(c.lead).heard.keeps_notes = true;
     std::vector<std::unique_ptr<seeing_read>> reads;

@@ -6,6 +6,7 @@
 #include <fstream>
 #include <functional>
 
+#include <raftkit/exactly_once.hpp>
 #include <raftkit/node/witness.hpp>
 #include <raftkit/open.hpp>
 #include <raftkit/policy/observe/tee.hpp>
@@ -399,4 +400,20 @@ TEST_CASE("a snapshot is read to its end on another thread while it is removed o
         CHECK(moved);
         CHECK(seen == errc::ok);
     }
+}
+
+TEST_CASE("with exactly_once a key has one reply, also behind a snapshot and a restart") {
+    directory files;
+    once::request_key key{"client"};
+    for (u32 life = 0; life < 3; ++life) {
+        auto opened = open<exactly_once<words>>(alone(files.path));
+        REQUIRE(opened.why().code == errc::ok);
+        if (life == 0) key.until = opened->latest_until();
+        CHECK(*opened->execute_once(key, "once", seconds(20)) == "once ");
+        CHECK(opened->execute("again", seconds(20))->size() == 5 + 6 * (life + 1));
+        CHECK(opened->status().keyed);
+        if (life == 1) REQUIRE(opened->snapshot(seconds(20)));
+    }
+    const auto without = open<words>(alone(files.path));
+    CHECK(to_string(without.why()).find("exactly_once") != std::string::npos);
 }

@@ -24,6 +24,7 @@ u64 other_leader(cluster& c, u64 than) {
 }  // namespace
 
 TEST_CASE("a leader whose log hangs hands over, and follows until its disk is back") {
+    // cockroach #41691, tikv #19626, lavinmq #2151
     cluster c(3);
     c.start_all();
     const u64 hung = c.elect();

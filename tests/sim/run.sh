@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The long run of the simulator: many seeds of whole clusters, on all cores, with progress. Each of
-# its cases (nodes, chains, rot, replaced: tests/testing/cluster_test.cpp) runs as many, from N on.
+# its cases (tests/testing/cluster_test.cpp) runs as many, from N on.
 #
 #   tests/sim/run.sh [--first N] [--seeds N] [--jobs N] [--block N] [--state DIR] [--cores] [PROGRAM]
 #
@@ -16,7 +16,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit 2
 first=1 seeds=100000 jobs=$(nproc) block=250 state=build/sim program=
 name=raftkit_testing_tests
 declare -A cases=([nodes]='*real nodes*every seed*' [chains]='*whose snapshots are chains*'
-    [rot]='*whose disks rot*' [replaced]='*whose state is replaced*')
+    [rot]='*whose disks rot*' [replaced]='*whose state is replaced*' [keys]='*whose clients ask again*'
+    [heals]='*whose disks are emptied*')
 while (($#)); do
     case $1 in
         --first) first=$2; shift ;;

@@ -36,6 +36,25 @@ inline swarm replaced_now_and_then(u64 seed) {
     return drawn;
 }
 
+inline swarm asked_again(u64 seed) {
+    swarm drawn = draw_swarm(seed);
+    drawn.keyed_every = milliseconds(20);
+    drawn.raise_every = milliseconds(100);
+    drawn.old_members = false;
+    return drawn;
+}
+
+inline swarm left_to_heal(u64 seed) {
+    swarm drawn = draw_swarm(seed);
+    drawn.heals = true;
+    drawn.old_members = false;
+    drawn.voters = seed % 2 != 0 ? 3 : 5;
+    drawn.spares = drawn.dead_at_rest = 0;
+    drawn.change_every = {};
+    drawn.replace_every = seconds(2);
+    return drawn;
+}
+
 inline void add(run_outcome& total, const run_outcome& ended) {
     total.writes += ended.writes;
     total.reads += ended.reads;

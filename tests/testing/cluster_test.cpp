@@ -53,8 +53,8 @@ void check_enough_happened(const run_outcome& total, u64 seeds) {
         CHECK(std::count(never.begin(), never.end(), ' ') < 12);
         return;
     }
-    // These need luck even so: images are small and installs short.
-    for (const char* rare : {"sim_install_busy", "sim_reply_lost"}) {
+    // These need luck even so: images are small and installs short. Healing has its own case.
+    for (const char* rare : {"sim_install_busy", "sim_reply_lost", "sim_healed"}) {
         const std::size_t place = never.find(rare);
         if (place == std::string::npos) continue;
         never.erase(place, std::strlen(rare));
@@ -185,6 +185,21 @@ TEST_CASE("a cluster whose state is replaced now and then keeps its promises as 
     const u64 replaced = hits<marks::sim_state_replaced>();
     if (!run_seeds(seeds, replaced_now_and_then) || seeds.count < few) return;
     CHECK(hits<marks::sim_state_replaced>() > replaced + seeds.count / 2);
+}
+
+// Most seeds agree on keys late, or never.
+TEST_CASE("a cluster whose clients ask again executes each request once") {  // I-18
+    const seed_range seeds = seeds_from(4'000'001, seeds_default, 8);
+    const u64 passed = hits<marks::sim_passed_on>();
+    if (!run_seeds(seeds, asked_again) || seeds.count < few) return;
+    CHECK(hits<marks::sim_passed_on>() > passed + seeds.count);
+}
+
+TEST_CASE("a cluster whose disks are emptied heals without an operator") {  // I-19, I-20
+    const seed_range seeds = seeds_from(5'000'001, seeds_default, 8);
+    const u64 healed = hits<marks::sim_healed>();
+    if (!run_seeds(seeds, left_to_heal) || seeds.count < few) return;
+    CHECK(hits<marks::sim_healed>() > healed);
 }
 
 TEST_CASE("the same seed gives the same run of real nodes") {  // I-15

@@ -89,3 +89,19 @@ TEST_CASE("a log that waits for room is not asked again and again by a node with
     // 5015613: its node's clock was ahead, so that the next attempt was always due.
     CHECK(run_or_tell(draw_swarm(5015613)).ok);
 }
+
+TEST_CASE(
+    "a snapshot is not offered on to a member that has been exchanged for the first release") {
+    CHECK(run_or_tell(draw_swarm(3616)).ok);
+}
+
+TEST_CASE("an emptied node that has heard a term from a repaired one still asks to return") {
+    for (const u64 seed : {10418u, 10506u}) CHECK(run_or_tell(left_to_heal(seed)).ok);
+}
+
+TEST_CASE("what the checks themselves had wrong") {
+    // 3078: a log keeps more spares for a while after an election at rest. 3359: the first release
+    // was added at level 2, and never exchanged. 20780: a message holds its leader's whole block.
+    for (const swarm& each : {draw_swarm(3078), draw_swarm(3359), asked_again(20780)})
+        CHECK(run_or_tell(each).ok);
+}

@@ -163,12 +163,17 @@ TEST_CASE("a peer that came back with another data directory is refused, whoever
     tcp_node& a = net.add(who(1));
     tcp_node& wiped = net.add(who(2, 1, 777));
     a.transport.know({2}, who(2).incarnation);
+    u64 at_its_address = 0;
     SUBCASE("it dials") { net.connect(wiped, 1, a); }
-    SUBCASE("it is dialled") { net.connect(a, 2, wiped); }
+    SUBCASE("it is dialled") {
+        net.connect(a, 2, wiped);
+        at_its_address = who(2, 1, 777).incarnation;
+    }
     REQUIRE(net.until([&] { return !a.refusals.empty() && !wiped.refusals.empty(); }));
     CHECK(a.refusals[0].reason == refusal_reason::other_incarnation);
     CHECK(wiped.refusals[0].reason == refusal_reason::other_incarnation);
     CHECK(wiped.refusals[0].by_peer);
+    CHECK(a.refusals[0].answered_as == at_its_address);  // talos #3715
     CHECK(a.states.empty());
     a.transport.know({2}, 0);  // its removal committed
     REQUIRE(net.until([&] { return a.states == "2+"; }));

@@ -100,7 +100,7 @@ public:
     // Needs no snapshot: the host vouches that the machine has synced all below `keep_from`.
     void compact_behind_machine(index_t keep_from) noexcept;
     void fence(const fence_mark& mark) noexcept;  // lifted by the core itself
-    // Of a node that has promised nothing; else false. From now on it is one that waits to be added.
+    // Of a node that has promised nothing; else false. From now on it waits to be added.
     bool forget_first_list() noexcept;
     void is_incarnation(u64 stored) noexcept {
         who_.incarnation = stored;

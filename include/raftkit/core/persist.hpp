@@ -41,7 +41,7 @@ struct persist_batch {
     const peer_book* peers = nullptr;
     const log_base* reset = nullptr;   // the whole log goes; the next entry is at.index + 1
     std::span<const run_view> append;  // entries at or above the first index on disk are superseded
-    // With `peers`, for a storage that says `stores_incarnation`: its own from now on; 0: as it was.
+    // With `peers`, for a storage with `stores_incarnation`: its own from now on; 0: as it was.
     u64 incarnation = 0;
 };
 

@@ -1,6 +1,7 @@
 #pragma once
 // node::replace_member(): one member takes the place of another. Where it stands is read off the
-// list, so the same request goes on where an earlier one ended, under any leader. Raft context only.
+// list, so the same request goes on where an earlier one ended, under any leader. Raft context
+// only.
 //
 //   `fresh` is no member ─▶ it is a learner, and catches up ─▶ one change: in and out ─▶ applied
 

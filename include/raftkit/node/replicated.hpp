@@ -173,8 +173,8 @@ public:
     {
         return static_cast<const Machine*>(calls_->machine(host_))->latest_until();
     }
-    // As execute(), without a wait: done(result<reply>) runs once, on the loop, or on this thread if the
-    // node has stopped. Commands of one thread enter the log in the order of their calls.
+    // As execute(), without a wait: done(result<reply>) runs once, on the loop, or on this thread
+    // if the node has stopped. Commands of one thread enter the log in the order of their calls.
     template <class Done>
     void execute(std::string_view command, detail::any_duration patience, Done done);
     // The same for co_await: see <raftkit/coroutine.hpp>.

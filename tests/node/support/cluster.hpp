@@ -18,6 +18,7 @@
 #include <raftkit/testing/switched_repair.hpp>
 #include <raftkit/testing/trace/tracer_checker.hpp>
 #include <raftkit/transport/inproc.hpp>
+#include <raftkit/transport/tcp_options.hpp>
 
 #include <node/support/plain_storage.hpp>
 
@@ -52,6 +53,11 @@ struct witness {
     std::vector<error> rejections;  // of named peers
     std::vector<core::note_envelope> notes;
     std::vector<std::pair<node_id, u64>> ended;  // processes, for its next turn
+    std::vector<core::member_cared> cared;
+    identity self;
+    // If set, who has another directory than is known is told so. It gives null where nobody is.
+    std::function<witness*(node_id)> at_address_of;
+    std::vector<peer_refused> refusals;  // for its next turn
 };
 struct listener {
     witness* to = nullptr;
@@ -83,6 +89,7 @@ struct listener {
     void on(const damage_found&) noexcept { ++to->damaged; }
     void on(const divergence_found& what) noexcept { to->diverged.push_back(what); }
     void on(const core::level_changed& what) noexcept { to->levels.push_back(what); }
+    void on(const core::member_cared& what) noexcept { to->cared.push_back(what); }
     void on(const rejected& what) noexcept {
         if (what.peer) to->rejections.push_back(what.why);
     }
@@ -119,8 +126,25 @@ struct doorman {
 // Hears what leaves, and lets a peer in from the directory alone that it was told, as TCP does.
 struct heard_transport : inproc_transport {
     heard_transport(inproc_hub& hub, witness& by) : inproc_transport(hub), to(&by) {}
+    result<void> open(const identity& who, completion_port port) {
+        to->self = who;
+        return inproc_transport::open(who, port);
+    }
+    void begin_again(u64 incarnation) noexcept { to->self.incarnation = incarnation; }
+    bool greets(node_id peer) {
+        witness* other = to->at_address_of ? to->at_address_of(peer) : nullptr;
+        const auto bound = known.find(peer.value);
+        if (other == nullptr || bound == known.end()) return true;
+        const u64 answered_as = other->self.incarnation;
+        if (same_directory(bound->second, answered_as)) return true;
+        to->refusals.push_back(
+            {peer, refusal_reason::other_incarnation, false, {}, 0, answered_as});
+        other->refusals.push_back({to->self.self, refusal_reason::other_incarnation, true});
+        return false;
+    }
     void send(const envelope& mail) noexcept {
         ++to->sent;
+        if (!greets(mail.peer)) return;
         if (to->keeps_orders && std::holds_alternative<timeout_now>(mail.body)) return;
         if (const auto* offer = std::get_if<snapshot_offer>(&mail.body))
             to->offered_first = offer->first;
@@ -158,6 +182,7 @@ struct heard_transport : inproc_transport {
         inproc_transport::drain(judge);
         for (const auto& [peer, process] : std::exchange(to->ended, {}))
             sink.process_ended(peer, process);
+        for (const peer_refused& each : std::exchange(to->refusals, {})) sink(each);
     }
     void distrust(node_id peer) noexcept { distrusted.push_back(peer); }
     witness* to;
@@ -236,11 +261,11 @@ struct gated_policies : test_policies {
     gated_executor apply_on{};
 };
 
-template <class Policies>
+template <class Policies, class Machine = testing::register_map>
 class basic_cluster {
 public:
-    using node_type = raftkit::node<plain_storage, heard_transport, testing::register_map,
-                                    memory_snapshots, Policies>;
+    using node_type =
+        raftkit::node<plain_storage, heard_transport, Machine, memory_snapshots, Policies>;
     struct seat {
         apply_gate gate;
         plain_disk disk;
@@ -298,7 +323,9 @@ public:
     seat& at(u64 id) { return seats_[id - 1]; }
     node_type& node(u64 id) { return *at(id).up; }
     node_status status(u64 id) { return node(id).status(); }
-    const std::map<u32, u64>& values(u64 id) { return node(id).machine().state().values; }
+    const std::map<u32, u64>& values(u64 id) {
+        return static_cast<const testing::register_map&>(node(id).machine()).state().values;
+    }
 
     result<void> start(u64 id) {
         seat& one = at(id);
@@ -307,8 +334,8 @@ public:
         rules.observer.lines = {.self = {.group = 1, .self = {id}}, .take = &note, .who = this};
         if constexpr (requires { rules.apply_on.gate; }) rules.apply_on.gate = &one.gate;
         one.up = std::make_unique<node_type>(one.options, plain_storage(one.disk),
-                                             heard_transport(hub, one.heard),
-                                             testing::register_map{}, one.shelf, std::move(rules));
+                                             heard_transport(hub, one.heard), Machine{}, one.shelf,
+                                             std::move(rules));
         one.drive = std::make_unique<drive::manual<node_type>>(*one.up);
         if (prepare) prepare(*one.up);
         const result<void> opened = one.drive->open();

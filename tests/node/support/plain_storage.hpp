@@ -37,6 +37,8 @@ struct plain_disk {
 
 class plain_storage {
 public:
+    static constexpr bool stores_incarnation = true;
+
     explicit plain_storage(plain_disk& disk) : disk_(&disk) {}
 
     result<recovered_log> open(const identity& who, completion_port port) {
@@ -68,6 +70,7 @@ public:
         if (disk_->broken) return {{}, disk_->broken, 0, {}, {}};
         if (batch.hard != nullptr) disk_->hard = *batch.hard;
         if (batch.peers != nullptr) disk_->peers = *batch.peers;
+        if (batch.incarnation != 0) disk_->who.incarnation = batch.incarnation;
         if (batch.reset != nullptr) {
             ++disk_->resets;
             disk_->entries.clear();

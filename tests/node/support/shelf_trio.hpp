@@ -44,6 +44,16 @@ struct slow_policies : test_policies {
     brake throttle{};
 };
 
+struct counted_pieces : inproc_transport {
+    counted_pieces(inproc_hub& hub, witness& by) : inproc_transport(hub), to(&by) {}
+    using inproc_transport::send;
+    void send(const bulk_envelope& mail) noexcept {
+        to->pieces += std::holds_alternative<snapshot_piece>(mail.body);
+        inproc_transport::send(mail);
+    }
+    witness* to;
+};
+
 struct plain_shelf {
     using machine_t = testing::register_map;
     using store_t = basic_file_snapshots<testing::sim_files>;
@@ -54,7 +64,7 @@ template <class Shelf>
 struct trio_with {
     using store_t = typename Shelf::store_t;
     using machine_t = typename Shelf::machine_t;
-    using node_t = node<plain_storage, inproc_transport, machine_t, store_t, slow_policies>;
+    using node_t = node<plain_storage, counted_pieces, machine_t, store_t, slow_policies>;
     struct seat {
         explicit seat(u64 seed) : shelf(seed) {}
         plain_disk disk;
@@ -84,8 +94,9 @@ struct trio_with {
         rules.work_on.gate = &one.work;
         rules.throttle.wait = &one.wait;
         rules.corruption.on = repairs;
-        one.up = std::make_unique<node_t>(options, plain_storage(one.disk), inproc_transport(hub),
-                                          machine_t{}, Shelf::on(one.shelf), std::move(rules));
+        one.up = std::make_unique<node_t>(options, plain_storage(one.disk),
+                                          counted_pieces(hub, one.heard), machine_t{},
+                                          Shelf::on(one.shelf), std::move(rules));
         return one.up->open();
     }
     void start(u64 id) { REQUIRE(try_start(id).why().code == errc::ok); }

@@ -395,3 +395,33 @@ TEST_CASE("a new directory needs to be told whose it is") {
     REQUIRE(found);
     CHECK(found->self.cluster == who.cluster);
 }
+
+TEST_CASE("what was superseded leaves the files when it is shed, by two compactions") {
+    sim_disk disk(1);
+    const auto is_in_a_segment = [&](const std::string& wanted) {
+        return std::ranges::any_of(disk.paths(), [&](const std::string& path) {
+            return path.find("/wal-") != std::string::npos &&
+                   as_text(disk.content(path)).find(wanted) != std::string::npos;
+        });
+    };
+    process one(disk);
+    REQUIRE(one.open());
+    one.settle();
+    one.run(append(1, 1, 2));
+    one.run(append(3, 1, 1, 200));
+    const std::string superseded(200, char(one.next_ticket));
+    one.run(append(3, 2, 2));
+    one.run(compact(1, 1));
+    CHECK(!one.wal().holds_superseded());
+    one.wal().shed_superseded();
+    one.run(compact(2, 1));
+    one.settle();
+    CHECK(one.wal().holds_superseded());
+    CHECK(is_in_a_segment(superseded));
+    one.run(append(5, 2));
+    one.run(compact(4, 2));
+    one.settle();
+    CHECK(!one.wal().holds_superseded());
+    CHECK(!is_in_a_segment(superseded));
+    CHECK(one.load(5, 5).entries.size() == 1);
+}

@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include <raftkit/exactly_once.hpp>
 #include <raftkit/node/simple_machine.hpp>
 #include <raftkit/snapshot/capture/copy.hpp>
 #include <raftkit/snapshot/capture/fork.hpp>
@@ -180,6 +181,13 @@ constexpr conform_support::defect_case<defect> crooked_cases[] = {
 
 TEST_CASE("the machine of the simulator conforms") {
     conform::check_state_machine(register_places{}, each_check);
+}
+// Before its cluster has agreed; session/exactly_once_test.cpp has what comes after.
+TEST_CASE("a machine inside exactly_once conforms") {
+    struct places : register_places {
+        exactly_once<testing::register_map> fresh() { return {}; }
+    };
+    conform::check_state_machine(places{}, each_check);
 }
 TEST_CASE("machines on plain values conform") {
     conform::check_state_machine(simple_places<words>{}, each_check);

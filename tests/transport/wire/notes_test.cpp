@@ -43,15 +43,22 @@ bytes with_more(bytes frame, std::size_t fixed_more, const bytes& records_before
     frame.insert(tail_at(), records_before.begin(), records_before.end());
     store_le(frame.data() + 4, u32(frame.size() - frame_header_bytes));
     store_le(frame.data() + 10, u16(fixed));
-    if (frame[9] == std::byte{13})
+    if (detail::has_tail(detail::note_kind(frame[9])))
         store_le(frame.data() + 12, mask_crc(crc32c(byte_span(frame).subspan(16 + fixed))));
     store_le(frame.data(), mask_crc(crc32c({frame.data() + 4, 12 + fixed})));
     return frame;
 }
 
 const core::about program{2, 1, 3, 2, 5, 7, 6, 0x1122, true};
-const core::note all_kinds[] = {program, core::about{2, 1}, core::read_ask{9, true},
-                                core::read_tell{9, {8}, {7}, errc::not_leader}};
+core::passed_bytes passed(std::string_view text) { return {bytes_view::of(as_bytes(text))}; }
+const core::note all_kinds[] = {
+    program,
+    core::about{2, 1},
+    core::read_ask{9, true},
+    core::read_tell{9, {8}, {7}, errc::not_leader},
+    core::pass_ask{9, 500, passed("abc")},
+    core::pass_tell{9, {8}, {}, errc::ok, passed("ok")},
+    core::about{.speaks_max = 2, .wants_vote = true, .wants_traits = true}};
 
 }  // namespace
 
@@ -83,6 +90,12 @@ TEST_CASE("notes are these bytes, and nothing to who speaks wire 1") {
     CHECK(hex(frame_of(all_kinds[3]), 4) ==
           "20000000 020f200000000000 0900000000000000 0800000000000000 0700000000000000 "
           "0200000000000000");
+    CHECK(hex(frame_of(all_kinds[4]), 4).starts_with("13000000 02101000"));
+    CHECK(hex(frame_of(all_kinds[4]), 16) == "0900000000000000 f401000000000000 616263");
+    CHECK(hex(frame_of(all_kinds[5]), 4).starts_with("22000000 02112000"));
+    CHECK(hex(frame_of(all_kinds[5]), 16) ==
+          "0900000000000000 0800000000000000 0000000000000000 0000000000000000 6f6b");
+    CHECK(hex(frame_of(all_kinds[6]), 40) == "0200010001000000 0500010001000000");
     for (const core::note& each : all_kinds) {
         CHECK(*read(frame_of(each)) == each);
         CHECK(peek_frame(frame_of(each).data(), 1000).why().code == errc::incompatible);
@@ -114,4 +127,12 @@ TEST_CASE("a note with any bit flipped, or with numbers that can't be, is refuse
     CHECK_FALSE(read(frame_of(core::about{2, 3})));
     CHECK_FALSE(read(frame_of(core::about{2, 1, 1, 2})));
     CHECK_FALSE(read(frame_of(core::read_tell{1, index_max, {}})));
+}
+
+TEST_CASE("what is passed on has 64 KiB, and a head that claims much more is refused at once") {
+    const std::string most(core::passed_bytes_max, 'p');
+    bytes frame = frame_of(core::pass_ask{1, 0, passed(most)});
+    CHECK(read(frame));
+    store_le(frame.data() + 4, 2 * core::passed_bytes_max);
+    CHECK(detail::peek_note(frame.data()).why().code == errc::too_large);
 }

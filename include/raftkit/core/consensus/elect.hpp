@@ -384,7 +384,8 @@ inline void basic_consensus<Unused>::on(node_id from, const introduce& who) noex
 // The reset is one batch, and the book a later one.
 template <class Unused>
 inline bool basic_consensus<Unused>::forget_first_list() noexcept {
-    const bool promised = hard_.term || log_.last_index() || may_vote() || fence_.up();
+    // A term is no promise: it may come from a member that has lost its list of directories.
+    const bool promised = hard_.voted_for || log_.last_index() || may_vote() || fence_.up();
     if (!running() || promised) return false;
     if (!members_.latest().members.empty()) {
         reset_log_to({});

@@ -166,6 +166,12 @@ template <class Unused>
 inline void basic_consensus<Unused>::flush_peer(leader_state& office, progress& each,
                                                 bool now) noexcept {
     if (!can_read(each)) [[unlikely]] {
+        // Exchanged in the middle of a shipment. One that is only disconnected may go on with it.
+        snapshotting* begun = each.shipment();
+        if (begun != nullptr && begun->shipping && programs_->running_at(each.id) != nullptr) {
+            snapshot_effects(cancel_ship{each.id});
+            begun->shipping = false;
+        }
         if (now || office.heartbeat_due) send_heartbeat(office, each);
         return;
     }

@@ -155,7 +155,8 @@ inline void safety::limit(const core::options& numbers) noexcept {
         std::max<u64>(numbers.message_bytes_max, numbers.command_bytes_max) + record_header_bytes;
     inflight_bytes_max_ = numbers.inflight_bytes_max + message;  // one may cross the limit
     // A follower takes what is not committed beyond its own limit: those of its leader bound that.
-    tail_bytes_max_ = numbers.tail_bytes_max + message + block_bytes +
+    // In one process a message keeps the whole block into which its leader has loaded a window.
+    tail_bytes_max_ = numbers.tail_bytes_max + inflight_bytes_max_ + block_bytes +
                       std::min(numbers.uncommitted_bytes_max, numbers.tail_bytes_max);
     // Barriers, changes and headers are not held back. They are small.
     uncommitted_bytes_max_ = numbers.uncommitted_bytes_max + 4096;

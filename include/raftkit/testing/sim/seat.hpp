@@ -220,7 +220,7 @@ inline void sim_seat::make_witness() {
     witness_->disk = &disk_;
     witness_->seat = this;
     // Its own dice: a life is the same whichever program it has.
-    const bool upgraded = !in_->faults && in_->plan.raise_every.ns != 0;
+    const bool upgraded = !in_->faults && in_->needs_newest_program();
     const bool old =
         in_->plan.old_members && !upgraded && prng(in_->plan.seed * 977 ^ group()).below(2) == 0;
     if (old && stored_level_2_) RAFTKIT_MARK(sim_old_program_refuses);

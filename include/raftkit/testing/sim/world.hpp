@@ -38,6 +38,10 @@ struct world {
         if (!failure.empty()) return failure;
         return check.ok() ? clients.violation() : check.violation();
     }
+    // The first release may have been added to a cluster that had raised its level by itself.
+    bool needs_newest_program() const noexcept {
+        return plan.raise_every.ns != 0 || check.members_now().level > 1;
+    }
     void fail(node_id who, const std::string& why) {
         if (failure.empty()) failure = "node " + std::to_string(who.value) + ": " + why;
     }

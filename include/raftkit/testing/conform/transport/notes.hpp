@@ -1,6 +1,8 @@
 #pragma once
 // What a transport that carries notes (wire 2) must do with them.
 
+#include <string>
+
 #include <raftkit/base/few.hpp>
 #include <raftkit/testing/conform/report.hpp>
 #include <raftkit/testing/conform/transport/cluster.hpp>
@@ -51,17 +53,34 @@ private:
         }
         return heard(by, of, at(of).program);
     }
+    // Its bytes are lent for the call alone.
+    void send_and_overwrite(core::note what) {
+        bytes_view* tail = nullptr;
+        if (auto* ask = std::get_if<core::pass_ask>(&what)) tail = &ask->entry;
+        if (auto* tell = std::get_if<core::pass_tell>(&what)) tail = &tell->reply;
+        if (tail != nullptr) {
+            lent_.assign(as_text(tail->bytes()));
+            *tail = bytes_view::of(as_bytes(lent_));
+        }
+        at(a).wire().send_note({b, at(a).who().incarnation, what});
+        lent_.assign(lent_.size(), '?');
+    }
     bool note_arrives(const core::note& what) {
         for (int i = 0; i < turns_max && !heard(b, a, what); ++i) {
-            if (i % 10 == 0) at(a).wire().send_note({b, at(a).who().incarnation, what});
+            if (i % 10 == 0) send_and_overwrite(what);
             at(a).flush();
             turn();
         }
         return heard(b, a, what) && !heard(c, a, what);
     }
     void with_programs_known() {
+        const std::string most(core::passed_bytes_max, 'p');
+        const core::passed_bytes large{bytes_view::of(as_bytes(most))};
+        const core::passed_bytes small{bytes_view::of(as_bytes("reply"))};
         const bool arrive = note_arrives(core::read_ask{u64{1} << 63, true}) &&
-                            note_arrives(core::read_tell{7, {8}, {9}, errc::not_leader});
+                            note_arrives(core::read_tell{7, {8}, {9}, errc::not_leader}) &&
+                            note_arrives(core::pass_ask{7, 500, large}) &&
+                            note_arrives(core::pass_tell{7, {8}, {}, errc::ok, small});
         say("a note arrives as it was, at its peer alone, under its sender's name", arrive,
             "one did not");
         core::about changed = at(a).program;
@@ -78,6 +97,7 @@ private:
     }
 
     Report& report_;
+    std::string lent_;
 };
 
 }  // namespace conform::detail

@@ -260,7 +260,10 @@ public:
         if (piece != nullptr && piece->bytes.owner != nullptr) one.held = piece->bytes.keep();
     }
     void operator()(peer_state state) noexcept { told_of.push_back(state.peer); }
-    void take_note(const core::note_envelope& came) noexcept { notes.push_back(came); }
+    void take_note(const core::note_envelope& came) noexcept {
+        notes.push_back(came);
+        kept_of_notes.push_back(core::keep_bytes(notes.back().body));
+    }
     void process_ended(node_id, u64 process) noexcept { ended.push_back(process); }
 
     // How often these words came.
@@ -279,6 +282,7 @@ public:
     std::vector<node_id> told_of;
     core::about program;
     std::vector<core::note_envelope> notes;
+    std::vector<buffer> kept_of_notes;
     std::vector<u64> ended;  // processes
     u64 piece_bytes = 0;
     bool keeps = false, deaf = false;

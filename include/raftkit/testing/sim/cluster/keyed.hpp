@@ -1,6 +1,7 @@
 #pragma once
 // Bodies of testing/sim/cluster.hpp: clients whose requests have keys (I-18). They ask any member,
-// ask again whatever they were told, give up, settle, and leave copies that come late. Included by it.
+// ask again whatever they were told, give up, settle, and leave copies that come late. Included by
+// it.
 
 #include <raftkit/testing/sim/cluster.hpp>
 

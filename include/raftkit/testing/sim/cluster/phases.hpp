@@ -31,7 +31,7 @@ inline void cluster::heal() {
         each->pause({});
         // Who stood still does not know yet that it died in a call.
         if (each->up() && each->disk().crashed()) each->kill(death::process, sim_seat::for_good);
-        const bool upgraded = each->up() && each->speaks_1() && world_.plan.raise_every.ns != 0;
+        const bool upgraded = each->up() && each->speaks_1() && world_.needs_newest_program();
         if (upgraded) each->kill(death::process, sim_seat::for_good);
         if (!each->up() && !each->lost() && world_.ok()) each->start();
         if (each->up()) {

@@ -1,6 +1,7 @@
 #pragma once
-// The machine of a simulated node: registers inside exactly_once, with bounds so small that sessions
-// expire and the table fills within a run. Until its cluster agrees on keys it is the registers alone.
+// The machine of a simulated node: registers inside exactly_once, with bounds so small that
+// sessions expire and the table fills within a run. Until its cluster agrees on keys it is the
+// registers alone.
 
 #include <raftkit/exactly_once.hpp>
 #include <raftkit/testing/sim/observed.hpp>

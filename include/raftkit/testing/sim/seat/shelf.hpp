@@ -91,7 +91,8 @@ inline std::string sim_seat::log_surplus(index_t first) const {
         const bool begins_later = header->base.index.next() < first;  // the record is not before it
         if (begins_later) return "it keeps what is in front of " + path + " for nothing";
     }
-    if (others > wal_options().spare_segments + 1)
+    const bool recycles = in_->time.now() - witness_->wrote_at < wal_disk::recycling_lasts;
+    if (others > wal_options().spare_segments + 1 + (recycles ? wal_disk::recycled_extra_max : 0))
         return "it keeps " + std::to_string(others) + " spare files";
     return {};
 }

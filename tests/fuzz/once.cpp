@@ -1,0 +1,72 @@
+// Requests with a key: a table as it stands in a snapshot, and framed commands that are fed to one.
+#include "fuzz.hpp"
+
+#include <raftkit/session/table.hpp>
+
+using namespace raftkit;
+
+namespace {
+
+constexpr once::bounds small{.table_bytes = 8192, .replies_a_session = 4, .window = seconds(3)};
+
+// u8 bytes | a framed command, a second of log time each
+void feed(once::table& table, byte_reader entries) {
+    for (i64 stamp = 0; entries.ok() && !entries.at_end();) {
+        const fuzz::exact_copy held(entries.take_bytes(entries.take_u8()));
+        once::request_key key;
+        if (!detail::read_command_frame(held.bytes(), key)) continue;
+        const byte_span command = detail::behind_frame(held.bytes());
+        FUZZ_PROPERTY(detail::command_frame(key).bytes().size() + command.size() ==
+                      held.bytes().size());
+        stamp += seconds(1).ns;
+        const bool forecast = once::table::forecast(table).executes(key, stamp);
+        table.pass_time(stamp);
+        if (key.session.empty()) continue;
+        const bool executes = table.judge(key).what == once::verdict::execute;
+        FUZZ_PROPERTY(executes || !forecast);
+        if (executes) table.executed(key, command);
+        FUZZ_PROPERTY(!executes || table.judge(key).what != once::verdict::execute);
+        FUZZ_PROPERTY(table.bytes() <= small.table_bytes);
+    }
+}
+
+// u16 bytes | a table, or none | entries
+void run_once(byte_span input) {
+    byte_reader from(input);
+    const fuzz::exact_copy held(from.take_bytes(from.take_u16()));
+    result<once::table> table =
+        held.bytes().empty() ? once::table(small) : once::table::decode(held.bytes(), small);
+    if (!table) return;
+    FUZZ_PROPERTY(held.bytes().empty() || table->encode().size() == held.bytes().size());
+    feed(*table, from);
+    const fuzz::bytes encoded = table->encode();
+    const result<once::table> again = once::table::decode(encoded, small);
+    FUZZ_PROPERTY(again && again->encode() == encoded && again->bytes() == table->bytes());
+}
+
+std::vector<fuzz::seed> once_seeds() {
+    fuzz::bytes entries;
+    for (u64 step = 0; step < 12; ++step) {
+        const detail::command_frame frame({std::string_view("ab").substr(step % 3), 1 + step / 4,
+                                           step / 8, instant{seconds(i64(step) + 2).ns},
+                                           step % 5 == 0, step == 7});
+        entries.push_back(std::byte(frame.bytes().size() + step));
+        fuzz::append(entries, frame.bytes());
+        entries.resize(entries.size() + step, std::byte{'x'});
+    }
+    once::table table(small);
+    feed(table, byte_reader(byte_span(entries).first(entries.size() / 2)));
+    std::vector<fuzz::seed> made;
+    for (const fuzz::bytes& stored : {fuzz::bytes(), table.encode()}) {
+        fuzz::bytes input{std::byte(stored.size()), std::byte(stored.size() >> 8)};
+        fuzz::append(input, stored);
+        fuzz::append(input, entries);
+        made.push_back({stored.empty() ? "entries" : "table", input});
+    }
+    return made;
+}
+
+}  // namespace
+
+extern const fuzz::target once_target;
+const fuzz::target once_target{"once", run_once, nullptr, once_seeds};

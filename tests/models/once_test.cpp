@@ -1,0 +1,147 @@
+// Requests with a key: two clients, three copies each, in a table with room for one. The rules run
+// in the kit's own table, which is rebuilt from the state for each step; the variants reach into
+// it.
+
+#include "verdicts.hpp"
+
+#include <doctest/doctest.h>
+
+#include <string>
+#include <vector>
+
+#include <raftkit/session/table.hpp>
+
+using namespace models;
+using namespace raftkit;
+
+namespace {
+
+constexpr const char* twice = "a request is executed at most once";
+constexpr const char* after_all = "what never will be is not executed";
+constexpr const char* denied = "what was executed is not said never to be";
+
+enum class wrong { nothing, evicts_when_full, renews_until, raw_stamps };
+
+struct once_model {
+    static constexpr i64 window = 2, time_max = 7;  // seconds
+    static constexpr once::bounds one_session{.table_bytes = 1024, .window = seconds(window)};
+
+    struct client {
+        u8 until = 0, copies = 0, settles = 0;  // until 0: it has not begun
+        u8 executed = 0, told_never = 0, executed_late = 0, denied = 0;
+        u8 record = 0, record_until = 0;  // 1: executed, 2: settled
+    };
+    struct state {
+        client clients[2];
+        u8 time = 0, went_back = 0;
+    };
+
+    wrong variant = wrong::nothing;
+
+    std::vector<state> starts() const { return {state{}}; }
+    const char* broken(const state& now) const {
+        for (const client& each : now.clients) {
+            if (each.executed > 1) return twice;
+            if (each.executed_late != 0) return after_all;
+            if (each.denied != 0) return denied;
+        }
+        return nullptr;
+    }
+    template <class Visit>
+    void steps(const state& now, Visit&& visit) const {
+        if (now.time < time_max) visit(later(now), [] { return std::string("a second passes"); });
+        // With a record the table could not be rebuilt: the kit's time never falls.
+        const bool empty = now.clients[0].record == 0 && now.clients[1].record == 0;
+        if (variant == wrong::raw_stamps && empty && now.went_back == 0) {
+            state next = now;
+            next.time = 0;
+            next.went_back = 1;
+            visit(next, [] { return std::string("a leader's clock is behind"); });
+        }
+        for (u8 who = 0; who < 2; ++who) {
+            const auto says = [who](const char* what) {
+                return [who, what] { return "client " + std::to_string(who) + " " + what; };
+            };
+            const client& one = now.clients[who];
+            state next = now;
+            next.clients[who].until = static_cast<u8>(now.time + window);
+            if (one.until == 0) visit(next, says("begins"));
+            if (one.until == 0) continue;
+            if (one.copies < 3) visit(arrives(now, who, false), says("has a copy in the log"));
+            if (one.settles < 1) visit(arrives(now, who, true), says("settles"));
+            if (variant == wrong::renews_until) visit(next, says("renews its `until`"));
+        }
+    }
+
+    static once::request_key key_of(u8 who, u8 until, bool settles) {
+        return {who == 0 ? "a" : "b", 1, 0, instant{seconds(until).ns}, false, settles};
+    }
+    // Each record is made when its `until` allows it, in a table that has room for both.
+    static once::table table_of(const state& now) {
+        once::table made({.window = one_session.window});
+        made.pass_time(-1);
+        for (u8 second = 0; second <= time_max + window; ++second) {
+            if (second != 0 && second <= now.time) made.pass_time(seconds(second).ns - 1);
+            for (u8 who = 0; who < 2; ++who) {
+                const client& one = now.clients[who];
+                if (one.record == 0 || one.record_until - window != second) continue;
+                const once::request_key key = key_of(who, one.record_until, one.record == 2);
+                if (made.judge(key).what == once::verdict::execute) made.executed(key, {});
+            }
+        }
+        auto tight = once::table::decode(made.encode(), one_session);
+        return std::move(*tight);
+    }
+    static state later(state now) {
+        ++now.time;
+        const u64 kept = table_of(now).sessions();
+        for (client& each : now.clients) each.record = kept != 0 ? each.record : u8{0};
+        for (client& each : now.clients) each.record_until = kept != 0 ? each.record_until : u8{0};
+        return now;
+    }
+    state arrives(state now, u8 who, bool settles) const {
+        client& one = now.clients[who];
+        ++(settles ? one.settles : one.copies);
+        const once::request_key key = key_of(who, one.until, settles);
+        once::table table = table_of(now);
+        once::verdict what = table.judge(key).what;
+        if (what == once::verdict::full && variant == wrong::evicts_when_full) {
+            now.clients[1 - who].record = now.clients[1 - who].record_until = 0;
+            table = table_of(now);
+            what = table.judge(key).what;
+        }
+        if (what == once::verdict::execute) table.executed(key, {});
+        const bool has_record = table.sessions() != (now.clients[1 - who].record != 0 ? 1u : 0u);
+        if (has_record && one.record == 0) {
+            one.record = settles ? 2 : 1;
+            one.record_until = one.until;
+        }
+        if (what == once::verdict::execute) {
+            ++one.executed;
+            one.executed_late = one.told_never;
+        }
+        if (what == once::verdict::never) {
+            one.told_never = 1;
+            one.denied = one.executed;
+        }
+        return now;
+    }
+};
+
+}  // namespace
+
+TEST_CASE("copies that come at any time are executed once, and not after `never`") {
+    must_hold(once_model{}, 50'000);
+}
+
+TEST_CASE("a table that evicts when it is full executes a request again") {
+    must_break(once_model{wrong::evicts_when_full}, twice);
+}
+
+TEST_CASE("a retry that renews its `until` is executed after it was refused for good") {
+    must_break(once_model{wrong::renews_until}, after_all);
+}
+
+TEST_CASE("log time that falls with a leader's clock lets a late copy in") {
+    must_break(once_model{wrong::raw_stamps}, after_all);
+}

@@ -1,0 +1,294 @@
+// Members that are promoted, replaced and taken back by their leader.
+
+#include <doctest/doctest.h>
+
+#include <raftkit/base/error_text.hpp>
+
+#include <node/support/cluster.hpp>
+
+using namespace node_tests;
+using core::care_step;
+using waits = member_care::wait;
+
+namespace {
+
+// 1 to 3 vote, and the others wait to be added.
+struct cared_for : cluster {
+    explicit cared_for(member_care::options care, u64 count = 3) : cluster(count) {
+        care.steady = seconds(2);
+        care.return_after = seconds(5);
+        for (u64 id = 1; id <= count; ++id) {
+            node_options& each = at(id).options;
+            each.bootstrap = voters({1, 2, 3});
+            each.care = care;
+            each.first_start = start_rule::returns;
+            if (id > 3) each.who.cluster = cluster_id_of("", *std::exchange(each.bootstrap, {}));
+            at(id).heard.at_address_of = [this](node_id peer) {
+                seat& other = at(peer.value);
+                return other.up != nullptr && peer != elsewhere ? &other.heard : nullptr;
+            };
+        }
+        start_all();
+        elect();
+        run(seconds(1));
+        REQUIRE(set(1, 1).code == errc::ok);
+    }
+    void empty(u64 id) {
+        crash(id);
+        const u64 drawn = at(id).disk.drawn + 100;
+        at(id).disk = {};
+        at(id).disk.drawn = drawn;
+        at(id).shelf = {};
+        REQUIRE(start(id));
+    }
+    const configuration& list() { return *node(elect()).members(); }
+    error change(const std::function<void(configuration&)>& edit) {
+        REQUIRE(
+            run_until([&] { return !list().joint && list().index <= status(leader()).commit; }));
+        asked<membership_change> wish;
+        wish.next = list();
+        edit(wish.next);
+        node(leader()).change_members(wish);
+        REQUIRE(run_until([&] { return wish.done(); }));
+        return wish.how;
+    }
+    void add_learner(u64 id, bool to_vote = false) {
+        const auto edit = [&](configuration& next) {
+            next.members.push_back({{id}, member_role::learner, {}, 0, {}});
+            if (to_vote) next.away.push_back({{id}, member_role::voter, {}, 0, {}});
+        };
+        REQUIRE(change(edit).code == errc::ok);
+    }
+    error replace(u64 gone, u64 fresh, duration patience = seconds(10)) {
+        asked<member_care::replacement> wish;
+        wish.gone = {gone};
+        wish.fresh = {fresh};
+        wish.deadline = now + patience;
+        node(elect()).replace_member(wish);
+        REQUIRE(run_until([&] { return wish.done(); }));
+        return wish.how;
+    }
+    // Of all leaders, by id.
+    std::vector<care_step> steps(u64 count = 3) {
+        std::vector<care_step> all;
+        for (u64 id = 1; id <= count; ++id) {
+            for (const core::member_cared& each : at(id).heard.cared) {
+                if (each.step != care_step::asks_to_return) all.push_back(each.step);
+            }
+        }
+        return all;
+    }
+    u64 count_of_voters() {
+        u64 count = 0;
+        for (const member& each : list().members) count += each.role == member_role::voter;
+        return count;
+    }
+    bool is_back(u64 id) {
+        return run_until(
+            [&] {
+                const member* place = leader() != 0 ? list().find({id}) : nullptr;
+                return place != nullptr && place->role == member_role::voter && !list().joint &&
+                       same_directory(place->incarnation, at(id).disk.who.incarnation);
+            },
+            seconds(60));
+    }
+    waits waits_for() { return status(elect()).care.waits_for; }
+
+    node_id elsewhere;  // its process is not at the address that the list has
+};
+
+constexpr member_care::options heals{.takes_back = true};
+constexpr member_care::options replaces{.replaces_after = seconds(10), .stands_by = true};
+
+}  // namespace
+
+TEST_CASE("an emptied voter is removed, added and promoted, and all wait in the operator's words") {
+    cared_for c(heals);
+    const u64 emptied = c.follower();
+    c.empty(emptied);
+    c.run(seconds(2));
+    CHECK(c.waits_for() == waits::silence);
+    CHECK(c.status(c.leader()).care.id == node_id{emptied});
+    CHECK(c.status(emptied).care.waits_for == waits::taken_back);
+    CHECK(core::asks_to_return(c.at(emptied).disk.who.incarnation));
+    CHECK(c.steps().empty());
+    REQUIRE(c.run_until([&] { return c.waits_for() == waits::catching_up; }));
+    CHECK(c.status(c.leader()).voters_away == 1);
+    CHECK(c.count_of_voters() == 2);
+    CHECK(c.set(2, 2).code == errc::ok);
+    REQUIRE(c.is_back(emptied));
+    CHECK(c.steps() == std::vector{care_step::removed, care_step::added, care_step::promoted});
+    c.run(seconds(1));
+    CHECK(c.list().away.empty());
+    CHECK(c.waits_for() == waits::nothing);
+    CHECK(c.values(emptied).size() == 2);
+    // Its vote counts.
+    c.crash(6 - emptied - c.leader());
+    CHECK(c.set(3, 3).code == errc::ok);
+}
+
+TEST_CASE("the next leader goes on with a return, and so does the node after a restart") {
+    cared_for c(heals);
+    const u64 emptied = c.follower();
+    c.empty(emptied);
+    for (const std::size_t step : {0u, 1u, 2u}) {
+        REQUIRE(c.run_until([&] { return c.steps().size() >= step; }));
+        c.run(milliseconds(500));
+        for (const u64 id : {c.elect(), emptied}) {
+            c.crash(id);
+            REQUIRE(c.start(id));
+        }
+    }
+    CHECK(c.is_back(emptied));
+}
+
+TEST_CASE("a term that an emptied node has heard of keeps it from nothing") {
+    cared_for c(heals);
+    const u64 emptied = c.follower();
+    c.empty(emptied);
+    c.crash(emptied);
+    c.at(emptied).disk.hard.term = {1};
+    REQUIRE(c.start(emptied));
+    CHECK(c.is_back(emptied));
+}
+
+TEST_CASE("nobody is taken back unless the leader's operator and its own have allowed it") {
+    for (const bool asks : {true, false}) {
+        cared_for c(asks ? member_care::options{} : heals);
+        const u64 emptied = c.follower();
+        if (!asks) c.at(emptied).options.first_start = start_rule::all;
+        c.empty(emptied);
+        c.run(seconds(20));
+        CHECK(c.steps().empty());
+        CHECK(c.waits_for() == (asks ? waits::option : waits::nothing));
+        CHECK(c.values(emptied).empty());
+    }
+}
+
+TEST_CASE("talos #3715: a second process under a member's id, somewhere else, removes nobody") {
+    cared_for c(heals);
+    const u64 emptied = c.follower();
+    c.empty(emptied);
+    c.run(seconds(1));
+    REQUIRE(core::asks_to_return(c.at(emptied).disk.who.incarnation));
+    c.elsewhere = {emptied};
+    c.cut_off(emptied);
+    const u64 lead = c.leader();
+    c.crash(lead);
+    REQUIRE(c.start(lead));
+    c.elect();
+    // All that a hello at our own port tells.
+    for (int second = 0; second < 30; ++second, c.run(seconds(1))) {
+        c.at(c.leader())
+            .heard.refusals.push_back({{emptied}, refusal_reason::other_incarnation, false});
+    }
+    CHECK(c.steps().empty());
+}
+
+TEST_CASE("whom a person has removed does not come back, and with most emptied nobody acts") {
+    cared_for c(heals);
+    const u64 emptied = c.follower();
+    SUBCASE("removed") {
+        c.empty(emptied);
+        REQUIRE(c.run_until([&] { return !c.steps().empty(); }));
+        REQUIRE(c.change([](configuration& next) { next.away.clear(); }).code == errc::ok);
+        c.run(seconds(30));
+        CHECK(c.list().find({emptied}) == nullptr);
+    }
+    SUBCASE("two of three") {
+        c.empty(6 - emptied - c.leader());
+        c.empty(emptied);
+        c.run(seconds(30));
+        CHECK(c.steps().empty());
+        CHECK(c.leader() == 0);
+    }
+}
+
+TEST_CASE("k3s #2329: a learner that is stuck keeps no other from its promotion") {
+    cared_for c(heals, 6);
+    c.crash(4);
+    c.add_learner(4, true);
+    c.add_learner(5, true);
+    c.add_learner(6);
+    CHECK(c.is_back(5));
+    c.run(seconds(10));
+    CHECK(c.waits_for() == waits::catching_up);
+    CHECK(c.status(c.leader()).care.id == node_id{4});
+    CHECK(!c.list().votes({4}));
+    REQUIRE(c.start(4));
+    CHECK(c.is_back(4));
+    CHECK(!c.list().votes({6}));
+}
+
+TEST_CASE("consul #5922: a dead voter stays one until somebody stands by for it") {
+    cared_for c(replaces, 4);
+    c.at(4).options.care.stands_by = false;
+    c.crash(4);
+    REQUIRE(c.start(4));
+    c.add_learner(4);
+    c.crash(c.follower());
+    c.run(seconds(60));
+    CHECK(c.steps().empty());
+    CHECK(c.count_of_voters() == 3);
+    CHECK(c.waits_for() == waits::stand_by);
+}
+
+TEST_CASE("vault #18004: who stands by comes in as the dead one goes, and not before its time") {
+    cared_for c(replaces, 5);
+    c.add_learner(4);
+    c.add_learner(5);
+    const u64 dead = c.follower();
+    c.crash(dead);
+    const instant died = c.now;
+    REQUIRE(c.run_until([&] {
+        CHECK(c.count_of_voters() == 3);
+        return c.list().find({dead}) == nullptr;
+    }));
+    CHECK(c.now - died >= replaces.replaces_after);
+    c.run(seconds(30));
+    CHECK(c.steps(5) == std::vector{care_step::replaced});
+    CHECK(c.list().votes({4}) != c.list().votes({5}));
+    CHECK(c.count_of_voters() == 3);
+}
+
+TEST_CASE("who stands by takes an emptied voter's place, if that one does not keep up") {
+    cared_for c({.promotes = true, .takes_back = true, .stands_by = true}, 4);
+    c.add_learner(4);
+    const u64 emptied = c.follower();
+    c.empty(emptied);
+    REQUIRE(c.run_until([&] { return !c.steps().empty(); }));
+    c.crash(emptied);
+    CHECK(c.is_back(4));
+    CHECK(c.list().away.empty());
+    CHECK(c.count_of_voters() == 3);
+}
+
+TEST_CASE("etcd #10114, #10738: a member is replaced while it is down, and a leader by itself") {
+    cared_for c({}, 5);
+    const u64 dead = c.follower();
+    c.crash(dead);
+    CHECK(c.replace(dead, 4).code == errc::ok);
+    CHECK(c.list().find({dead}) == nullptr);
+    CHECK(c.list().votes({4}));
+    CHECK(c.replace(dead, 4).code == errc::ok);  // nothing is left to do
+    const u64 lead = c.leader();
+    CHECK(c.replace(lead, 5).code == errc::ok);
+    REQUIRE(c.run_until([&] { return c.leader() != 0 && c.leader() != lead; }));
+    CHECK(c.count_of_voters() == 3);
+    CHECK(c.set(2, 2).code == errc::ok);
+}
+
+TEST_CASE(
+    "a replacement whose newcomer is not there removes nobody, and goes on when asked again") {
+    cared_for c({}, 4);
+    const u64 gone = c.follower();
+    c.crash(4);
+    CHECK(c.replace(gone, 4, seconds(3)).code == errc::outcome_unknown);
+    CHECK(c.list().votes({gone}));
+    CHECK(c.list().find({4})->role == member_role::learner);
+    REQUIRE(c.start(4));
+    CHECK(c.replace(gone, 4).code == errc::ok);
+    CHECK(to_string(c.replace(9, 8)).find("9") != std::string::npos);
+    CHECK(c.replace(4, 4).code == errc::invalid_change);
+    CHECK(c.replace(4, c.leader() != 4 ? c.leader() : 6 - gone - 1).code == errc::invalid_change);
+}

@@ -1,0 +1,94 @@
+// Whom a client asks, how soon, and what it says in the end.
+
+#include <doctest/doctest.h>
+
+#include <set>
+
+#include <raftkit/session/caller.hpp>
+
+using namespace raftkit;
+using client::caller;
+
+namespace {
+
+constexpr instant start{};
+
+caller of_three(bool keyed, u64 seed = 1) {
+    return caller({{1}, {2}, {3}}, start + seconds(30), keyed, seed);
+}
+error leader_is(u64 id) { return {errc::not_leader, 0, "test", id}; }
+// It is told the same until it gives up.
+outcome told_for_ever(caller& asks, error always) {
+    client::next step = asks.begin(start);
+    while (!step.ended) {
+        REQUIRE(step.at < start + seconds(30));
+        step = asks.answered(always, step.at);
+    }
+    return *step.ended;
+}
+
+}  // namespace
+
+TEST_CASE("a named leader is asked at once, also one that the client did not know") {
+    caller asks = of_three(false);
+    CHECK(asks.begin(start).member == node_id{1});
+    for (const u64 id : {u64{3}, u64{7}}) {
+        const client::next step = asks.answered(leader_is(id), start);
+        CHECK(step.member == node_id{id});
+        CHECK(step.at == start);
+    }
+    CHECK(asks.answered({}, start).ended == outcome::done);
+}
+
+TEST_CASE("hints that go round in a circle are followed by a pause") {
+    caller asks = of_three(true);
+    client::next step = asks.begin(start);
+    u32 at_once = 0;
+    for (; step.at == start && at_once < 100; ++at_once)
+        step = asks.answered(leader_is(step.member.value == 1 ? 2 : 1), start);
+    CHECK(at_once == 4);
+}
+
+TEST_CASE("pauses double from 10 ms to a second, and clients do not come back in step") {
+    caller asks = of_three(true);
+    client::next step = asks.begin(start);
+    for (duration most = milliseconds(10); step.at < start + seconds(10);
+         most = std::min(most * 2, seconds(1))) {
+        const client::next before = step;
+        step = asks.answered(leader_is(0), step.at);
+        CHECK(step.member.value == before.member.value % 3 + 1);
+        CHECK(step.at - before.at >= most / 2);
+        CHECK(step.at - before.at <= most);
+    }
+    std::set<i64> first_pauses;
+    for (u64 seed = 1; seed <= 20; ++seed) {
+        step = of_three(true, seed).answered({errc::busy, 0, "test"}, start);
+        CHECK(step.member == node_id{1});
+        first_pauses.insert(step.at.ns);
+    }
+    CHECK(first_pauses.size() == 20);
+}
+
+TEST_CASE("what is lost is asked again under a key alone") {
+    CHECK(of_three(false).lost(start).ended == outcome::unknown);
+    caller asks = of_three(true);
+    const client::next again = asks.lost(start);
+    CHECK(!again.ended);
+    CHECK(again.member == node_id{2});
+    CHECK(asks.answered({errc::reply_lost, 0, "test"}, again.at).ended == outcome::done);
+}
+
+TEST_CASE("a later refusal does not turn a doubt into `not done`; the table's word does") {
+    for (const errc refusal : {errc::busy, errc::not_leader, errc::too_large, errc::not_started}) {
+        CAPTURE(int(refusal));
+        caller sure = of_three(true), in_doubt = of_three(true);
+        in_doubt.lost(start);
+        CHECK(told_for_ever(sure, {refusal, 0, "test"}) == outcome::not_done);
+        CHECK(told_for_ever(in_doubt, {refusal, 0, "test"}) == outcome::unknown);
+    }
+    caller asks = of_three(true);
+    asks.lost(start);
+    CHECK(asks.answered({errc::stale_session, 0, "test"}, start).ended == outcome::not_done);
+    const error forgotten{errc::outcome_unknown, 0, "test", u64(errc::stale_session)};
+    CHECK(of_three(true).answered(forgotten, start).ended == outcome::unknown);
+}

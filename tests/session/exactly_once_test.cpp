@@ -1,0 +1,247 @@
+// The wrapper without a node: what the machine inside sees of a log, and its snapshots.
+
+#include <doctest/doctest.h>
+
+#include <string>
+#include <vector>
+
+#include <raftkit/exactly_once.hpp>
+#include <raftkit/snapshot/capture/copy.hpp>
+#include <raftkit/testing/conform/state_machine/user.hpp>
+#include <raftkit/testing/machine/register_map.hpp>
+
+using namespace raftkit;
+using once::request_key;
+
+namespace {
+
+struct words {
+    std::string all;
+    std::string apply(std::string_view word) { return all += word; }
+    std::string snapshot() const { return all; }
+    void restore(std::string&& copy) { all = std::move(copy); }
+};
+struct batched_words {
+    std::string all;
+    u64 batches = 0;
+    void apply(command_range batch, reply_sink& replies) {
+        ++batches;
+        for (const command each : batch)
+            replies.reply(each.at.index, as_bytes(all += as_text(each.body)));
+    }
+    result<copy_image<std::string>> capture() { return copy_image(all); }
+    result<copy_restore<std::string>> restore(const snapshot_meta&) { return copy_restore(all); }
+};
+
+configuration keyed_list() {
+    configuration made;
+    made.level = 2;
+    made.traits = core::trait_keyed;
+    return made;
+}
+
+// A machine, and the log that it is given.
+template <class Machine>
+struct logged {
+    void agree() { machine.on_membership({{++last}, {1}}, keyed_list()); }
+    request_key key(u64 number) const { return {"client", number, 0, machine.latest_until()}; }
+    void add(const request_key& of, std::string_view text) {
+        const detail::command_frame frame(of);
+        const run_view one =
+            log.append({{++last}, {1}}, entry_kind::command, as_bytes(text), stamp += 1000,
+                       machine.takes_keys_now() ? frame.bytes() : byte_span());
+        if (open.empty()) return void(open = one);
+        REQUIRE(one.offset == open.offset + open.bytes);
+        open.bytes += one.bytes;
+        ++open.count;
+    }
+    // Of each entry since the last call: its reply, or the place of its error.
+    std::vector<std::string> apply() {
+        const command_range batch(std::exchange(open, {}));
+        reply_sink replies;
+        if constexpr (batch_machine<Machine>) {
+            REQUIRE(machine.apply(batch, replies));
+        } else {
+            for (const command each : batch) REQUIRE(machine.apply(each, replies));
+        }
+        std::vector<std::string> ends;
+        for (const command each : batch) {
+            const error why = replies.refusal_of(each.at.index);
+            ends.emplace_back(why ? why.where : as_text(replies.reply_of(each.at.index)));
+        }
+        return ends;
+    }
+    std::string ask(const request_key& of, std::string_view text) {
+        return add(of, text), apply().back();
+    }
+    conform::image_bytes save() {
+        auto image = machine.capture();
+        return *conform::read_image(*image, 4096);
+    }
+    error restore(const conform::image_bytes& from, const configuration& members, u64 piece = 4096,
+                  snapshot_origin origin = {}) {
+        snapshot_meta of;
+        of.members = members;
+        of.sections = static_cast<u32>(from.size());
+        of.origin = origin;
+        auto writer = machine.restore(of);
+        const result<void> filled = conform::fill_writer(*writer, from, piece);
+        if (filled) writer->commit();
+        return filled.why();
+    }
+
+    Machine machine;
+    block_pool pool;
+    run_builder log{pool};
+    run_view open;
+    u64 last = 0;
+    i64 stamp = 0;
+};
+using once_words = logged<exactly_once<words>>;
+
+}  // namespace
+
+TEST_CASE("the position decides: before the list a command is plain, whatever it looks like") {
+    once_words one;
+    const detail::command_frame frame(one.key(1));
+    const std::string alike(as_text(frame.bytes()));
+    CHECK(one.ask({}, alike) == alike);
+    CHECK(one.save().size() == 1);
+    one.agree();
+    CHECK(one.ask({}, "a") == alike + "a");
+    CHECK(one.ask({}, "a") == alike + "aa");
+    CHECK(one.ask(one.key(1), "b") == alike + "aab");
+    CHECK(one.ask(one.key(1), "b") == alike + "aab");
+    CHECK(one.machine->all == alike + "aab");
+}
+
+TEST_CASE("camunda #34690: a command in a frame that it does not know stops the machine") {
+    once_words one;
+    one.agree();
+    reply_sink replies;
+    CHECK(one.machine.apply({{{2}, {1}}, as_bytes("once\x02...text")}, replies).why().code ==
+          errc::incompatible);
+    CHECK(one.machine->all.empty());
+}
+
+TEST_CASE("a batch stays a batch, and is cut only where an entry is not executed") {
+    logged<exactly_once<batched_words>> many;
+    many.agree();
+    for (u64 number = 1; number <= 3; ++number) many.add(many.key(number), "x");
+    many.add({}, "y");
+    CHECK(many.apply() == std::vector<std::string>{"x", "xx", "xxx", "xxxy"});
+    CHECK(many.machine->batches == 1);
+    request_key settles = many.key(6);
+    settles.settles = true;
+    many.add(many.key(4), "a");
+    many.add(many.key(4), "a");
+    many.add(settles, "");
+    many.add(many.key(6), "c");
+    many.add(many.key(7), "d");
+    many.add(many.key(8), "e");
+    CHECK(many.apply() == std::vector<std::string>{"xxxya", "xxxya", "once: never", "once: never",
+                                                   "xxxyad", "xxxyade"});
+    CHECK(many.machine->batches == 3);
+}
+
+TEST_CASE("however a log is cut into batches, replies and tables are the same") {
+    constexpr once::bounds tight{.table_bytes = 32'768,
+                                 .reply_bytes = 100,
+                                 .replies_a_session = 3,
+                                 .window = duration{40'000}};
+    for (u64 seed = 1; seed <= 30; ++seed) {
+        CAPTURE(seed);
+        prng dice(seed);
+        logged<exactly_once<words, tight>> single;
+        logged<exactly_once<batched_words, tight>> many;
+        single.agree();
+        many.agree();
+        std::vector<std::string> expected;
+        for (u64 step = 0; step < 400; ++step) {
+            const std::string session(dice.below(5), 's');
+            const request_key key{session,
+                                  1 + step / 4 + dice.below(3),
+                                  dice.below(9) == 0 ? step / 4 : 0,
+                                  {single.stamp + 1000 * i64(dice.below(44))},
+                                  dice.below(5) == 0,
+                                  !session.empty() && dice.below(20) == 0};
+            expected.push_back(single.ask(session.empty() ? request_key{} : key, "w"));
+            many.add(session.empty() ? request_key{} : key, "w");
+            if (dice.below(12) != 0) continue;
+            REQUIRE(many.apply() == std::exchange(expected, {}));
+            REQUIRE(many.machine.requests().encode() == single.machine.requests().encode());
+        }
+    }
+}
+
+TEST_CASE("a snapshot has the table and log time, also without a record, in pieces of any size") {
+    once_words one;
+    one.agree();
+    one.ask({}, "a");
+    for (const bool with_record : {false, true}) {
+        const request_key key = one.key(1);
+        if (with_record) one.ask(key, "b");
+        const conform::image_bytes saved = one.save();
+        REQUIRE(saved.size() == 2);
+        CHECK(as_text(saved[1]) == one.machine->all);
+        for (const u64 piece : {u64{1}, u64{7}, u64{4096}}) {
+            once_words other;
+            REQUIRE(other.restore(saved, keyed_list(), piece).code == errc::ok);
+            CHECK(other.machine.latest_until() == one.machine.latest_until());
+            CHECK(other.ask(key, "b") == "ab");
+            CHECK(other.machine->all == "ab");
+        }
+    }
+}
+
+TEST_CASE("a snapshot from before the list restores, and one behind it needs its table") {
+    once_words plain, keyed;
+    plain.ask({}, "old");
+    keyed.agree();
+    keyed.ask(keyed.key(1), "new");
+    CHECK(keyed.restore(plain.save(), keyed_list()).code == errc::corrupt);
+    CHECK(keyed.restore({keyed.save()[0], {}}, keyed_list()).code == errc::ok);
+    REQUIRE(keyed.restore(plain.save(), {}).code == errc::ok);
+    CHECK(keyed.machine->all == "old");
+    CHECK(!keyed.machine.takes_keys_now());
+    CHECK(keyed.machine.requests().sessions() == 0);
+}
+
+TEST_CASE("a state of another cluster replaces the machine's, and leaves table and log time") {
+    once_words ours, theirs;
+    ours.agree();
+    theirs.agree();
+    const request_key key = ours.key(1);
+    ours.ask(key, "ours");
+    theirs.stamp = seconds(5).ns;
+    theirs.ask({"stranger", 1, 0, theirs.machine.latest_until()}, "theirs");
+    const std::vector<std::byte> table = ours.machine.requests().encode();
+    REQUIRE(ours.restore(theirs.save(), keyed_list(), 5, snapshot_origin::imported).code ==
+            errc::ok);
+    CHECK(ours.machine.requests().encode() == table);
+    CHECK(ours.ask(key, "ours") == "ours");
+    CHECK(ours.machine->all == "theirs");
+}
+
+TEST_CASE("of a chain the newest table counts, and the digest covers it") {
+    using registers = logged<exactly_once<testing::register_map>>;
+    const auto set = [](registers& in, u32 number) {
+        const auto bytes = testing::register_command(testing::register_op::add, number, 1);
+        return in.ask(in.key(number), as_text(bytes));
+    };
+    registers one, other;
+    one.agree();
+    set(one, 1);
+    auto base = one.machine.capture();
+    conform::image_bytes chain = one.save();
+    set(one, 2);
+    auto delta = one.machine.capture_delta(*base);
+    CHECK(delta->section().origin == section_origin::delta);
+    const conform::image_bytes changes = *conform::read_image(*delta, 16);
+    chain.insert(chain.end(), changes.begin(), changes.end());
+    REQUIRE(other.restore(chain, keyed_list(), 9).code == errc::ok);
+    CHECK(other.machine.digest() == one.machine.digest());
+    set(one, 2);  // only its stamp counts
+    CHECK(other.machine->state() == one.machine->state());
+    CHECK(other.machine.digest() != one.machine.digest());
+}
