@@ -28,12 +28,14 @@ constexpr cluster::body cowsql_member = cowsql::member;
 #else
 constexpr cluster::body cowsql_member = nullptr;
 #endif
-constexpr std::array<system_kind, 6> known_systems{{
+constexpr std::array<system_kind, 7> known_systems{{
     {"probe", probe::member, write_mode::buffered, 0},
     {"probe-direct", probe::member, write_mode::direct, 0},
-    {"raftkit", kit::member, write_mode::automatic, spare_segments},
-    {"raftkit-direct", kit::member, write_mode::direct, spare_segments},
-    {"raftkit-buffered", kit::member, write_mode::buffered, spare_segments},
+    {"raftkit", kit::member<kit::counter>, write_mode::automatic, spare_segments},
+    {"raftkit-direct", kit::member<kit::counter>, write_mode::direct, spare_segments},
+    {"raftkit-buffered", kit::member<kit::counter>, write_mode::buffered, spare_segments},
+    {"keyed", kit::member<raftkit::exactly_once<kit::counter>>, write_mode::automatic,
+     spare_segments},
     {"cowsql", cowsql_member, write_mode::automatic, 0},
 }};
 

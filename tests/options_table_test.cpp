@@ -24,6 +24,7 @@ struct place {
 };
 constexpr place places[] = {
     {"`node_options`: a node", "node/options.hpp", "node_options", ""},
+    {"", "node/options.hpp", "options", "care."},
     {"`node_options`: consensus", "core/options.hpp", "options", ""},
     {"`node_options`: snapshots", "snapshot/options.hpp", "snapshot_options", ""},
     {"`wal_options`", "storage/wal/options.hpp", "wal_options", ""},
@@ -97,6 +98,8 @@ void take_fields(std::string_view said, std::vector<field>& into) {
         if (said.starts_with(other)) return;
     }
     const std::size_t equals = said.find(" = ");
+    if (said.starts_with("duration ") && said.ends_with("{}") && equals == said.npos)
+        return into.push_back({std::string(said.substr(9, said.size() - 11)), "0 s"});
     if (said.ends_with("{}") || said.find('(') < equals) return;
     std::size_t from = said.substr(0, equals).rfind(' ') + 1;
     if (equals == std::string_view::npos)

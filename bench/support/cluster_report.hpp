@@ -46,7 +46,8 @@ public:
             if (!each.system.starts_with("raftkit")) continue;
             if (probe != nullptr) compare_with_probe(each, *probe);
             for (const system_rounds& peer : systems_) {
-                if (peer.system == "cowsql") compare_with_peer(each, peer);
+                if (peer.system == "cowsql") compare_rates(each, peer, 8);
+                if (peer.system == "keyed") compare_rates(peer, each, 0.9);
             }
         }
     }
@@ -134,13 +135,13 @@ private:
                           {limit, probe.cpu_us},
                           wanted_at(1024, 1.3)});
     }
-    void compare_with_peer(const system_rounds& kit, const system_rounds& peer) const {
+    void compare_rates(const system_rounds& kit, const system_rounds& peer, double wanted) const {
         print_and_record({case_.name(),
                           rate_metric,
                           better::higher,
                           {kit.system, kit.a_second},
                           {peer.system, peer.a_second},
-                          wanted_at(1024, 8)});
+                          wanted_at(1024, wanted)});
     }
 
     cluster_case case_;

@@ -3,6 +3,7 @@
 // parts, and a machine that counts. The log is saved and compacted as it grows, so that segments
 // are recycled as they are in a node that runs for long.
 
+#include <raftkit/exactly_once.hpp>
 #include <raftkit/node/drive/loop.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/storage/wal/wal.hpp>
@@ -49,8 +50,9 @@ struct rules : raftkit::default_policies {
     raftkit::compaction::to_snapshot compaction{};
     raftkit::retention::newest retention{1};
 };
-using node =
-    raftkit::node<raftkit::wal, raftkit::tcp_transport, counter, raftkit::file_snapshots, rules>;
+template <class Machine>
+using node_of =
+    raftkit::node<raftkit::wal, raftkit::tcp_transport, Machine, raftkit::file_snapshots, rules>;
 
 inline raftkit::node_options numbers(const seat& mine) {
     raftkit::node_options made;
@@ -92,12 +94,15 @@ inline raftkit::tcp_options wire_numbers(const seat& mine) {
     return made;
 }
 
+template <class Machine>
 class member_loop {
+    using node = node_of<Machine>;
+
 public:
     explicit member_loop(seat& mine)
         : mine_(mine),
           node_(numbers(mine), raftkit::wal(log_numbers(mine)),
-                raftkit::tcp_transport(wire_numbers(mine)), counter(),
+                raftkit::tcp_transport(wire_numbers(mine)), Machine(),
                 raftkit::file_snapshots(mine.directory + "/snap"), rules_for(mine)),
           loop_(node_) {
         slots_.reserve(in_flight_max);
@@ -119,9 +124,12 @@ public:
     }
 
 private:
-    struct slot : raftkit::operation {
-        slot(member_loop* home, std::uint32_t at) : operation(&slot::end), of(home), number(at) {}
-        static void end(operation& self, raftkit::error how, raftkit::byte_span) noexcept {
+    static constexpr bool keyed = !std::is_same_v<Machine, counter>;
+    using request = std::conditional_t<keyed, raftkit::proposal, raftkit::operation>;
+
+    struct slot : request {
+        slot(member_loop* home, std::uint32_t at) : request(&slot::end), of(home), number(at) {}
+        static void end(raftkit::operation& self, raftkit::error how, raftkit::byte_span) noexcept {
             slot& mine = static_cast<slot&>(self);
             mine.of->ended(mine, !how);
         }
@@ -146,7 +154,12 @@ private:
     void propose(slot& one) {
         std::memcpy(command_.data(), &one.number, sizeof one.number);
         client_.proposed(one.number, stamp_);
-        node_.propose(command_, one);
+        if constexpr (keyed) {
+            one.command = command_;
+            node_.propose_once(one);
+        } else {
+            node_.propose(command_, one);
+        }
     }
     void ended(slot& one, bool good) {
         if (!stamped_) stamp_ = now_ns();
@@ -175,8 +188,9 @@ private:
     bool stamped_ = false;
 };
 
-inline void member(seat& mine) {
-    const auto here = std::make_unique<member_loop>(mine);
+template <class Machine>
+void member(seat& mine) {
+    const auto here = std::make_unique<member_loop<Machine>>(mine);
     here->run();
 }
 

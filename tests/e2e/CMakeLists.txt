@@ -24,7 +24,7 @@ else()
     target_link_libraries(kvd_judge PRIVATE raftkit::raftkit)
 endif()
 
-set(names command_line resp beside_redis garbage failover discovery many_clients snapshots exports tools clients operating)
+set(names command_line resp beside_redis garbage failover discovery many_clients snapshots exports tools clients operating once)
 if(TARGET kvd_judge)
     list(APPEND names judged nemesis reads)
 endif()

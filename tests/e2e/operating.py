@@ -1,4 +1,4 @@
-"""The guide examples/kvd/operating.md: its commands, run from top to bottom in one shell.
+"""The guides operating.md and one-to-five.md of examples/kvd: the commands of each, run from top to bottom in one shell.
 
 "Disk full" meets a node whose files can't grow (faults.cpp). "Upgrade" restarts the same program one node at a time:
 that tests the commands; upgrade.py has two versions in one cluster."""
@@ -19,19 +19,21 @@ from support import FAULTS, HERE, KVD, SLOW, folder, free_port, run, spawn, test
 SECTIONS = {"A cluster to practise on": "1 2 3", "Add a member": "1 2 3 4", "Remove a member": "1 2 3",
             "Replace a member": "1 2 3", "Upgrade": "1 2 3", "Disk full": "1 2 3", "Back up": "1 2 3",
             "Lost majority": "1 2 3", "Restore": "1 2 3"}
+GROWING = {"One node": "1", "Three nodes": "1 2 3", "Five nodes": "1 2 3 4 5", "A node crashes": "1 2 3 4 5",
+           "A disk is emptied": "1 2 3 4 5", "A machine is gone": "1 2 3 4 6", "Nobody is on call": "1 2 3 6 7"}
 
 # Only time-outs and the size of files differ from what a reader gets.
 BEFORE = r"""
 set -e
 kvd() {  # as start() calls it: $4 is the id. A directory that was moved to the larger disk is a link.
     [ -L data$4 ] || export LD_PRELOAD=$KVD_FAULTS_LIBRARY KVD_FAULTS=$PWD/full$4
-    exec "$KVD" --election-ms %d-%d --segment-bytes 65536 "$@"
+    exec "$KVD" --election-ms %d-%d --segment-bytes 65536 --replace-after %d "$@"
 }
 inspect() { "$KVD_INSPECT" "$@"; }
 has_voters() { [ "$(ask $1 RAFT MEMBERS | grep -v learner | cut -d' ' -f1 | xargs)" = "$2" ]; }
 has_value() { [ "$(printf 'READONLY\nGET done\n' | ask $1 | tail -1)" = "$2" ]; }
 check() { for member in $1; do retry has_voters $member "$1"; retry has_value $member "$2"; done; }
-""" % (300 * SLOW, 600 * SLOW)
+""" % (300 * SLOW, 600 * SLOW, 3 * SLOW)
 
 # Node 2 leads when its disk fills up, and hands over, as the guide says.
 FILL = r"""
@@ -58,22 +60,22 @@ def port_prefix():
     """With a node's id as its last digit it is a free port."""
     while True:
         first = free_port()
-        if first % 10 == 1 and [free_port() for _ in range(3)][-1] == first + 3:
+        if first % 10 == 1 and [free_port() for _ in range(6)][-1] == first + 6:
             return str(first // 10)
 
 
-def script():
-    with open(os.path.join(HERE, "../../examples/kvd/operating.md")) as guide:
+def sections_of(page, titles):
+    with open(os.path.join(HERE, "../../examples/kvd", page)) as guide:
         sections = {text.split("\n")[0]: "".join(re.findall("```sh\n(.*?)```", text, re.S))
                     for text in guide.read().split("\n## ")}
-    assert [title for title in sections if sections[title]] == list(SECTIONS)
-    if FAULTS:
-        sections["Disk full"] = on_a_full_disk(sections["Disk full"])
-    else:
-        print("no library of faults in this build: the commands of 'Disk full' run on a disk that has room")
+    assert [title for title in sections if sections[title]] == list(titles)
+    return sections
+
+
+def script(sections, voters_after):
     ports = {"610": port_prefix(), "710": port_prefix()}
     lines, written, backed_up = [BEFORE], "", None
-    for title, voters in SECTIONS.items():
+    for title, voters in voters_after.items():
         if title == "Back up":
             backed_up = written
         lines += ["echo '## %s'" % title, re.sub("[67]10", lambda found: ports[found[0]], sections[title]),
@@ -81,14 +83,13 @@ def script():
                   "for member in %s; do retry healthy $member; done" % voters,
                   shlex.join(["retry", "ask", "1", "SET", "done", title]), shlex.join(["check", voters, title])]
         written = title
-    return "\n".join(lines + ["stop 1; stop 2; stop 3"])
+    return "\n".join(lines + ["for member in %s; do stop $member; done" % voters])
 
 
-def test_guide():
-    """after each section of the guide every member has the right voters and data, and the cluster takes writes"""
+def follow(commands):
     place = folder()
     with open(os.path.join(place, "output"), "w+") as output:
-        shell = spawn(["bash", "-c", script()], cwd=place, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+        shell = spawn(["bash", "-c", commands], cwd=place, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
                       env=dict(os.environ, KVD=os.path.abspath(KVD), KVD_FAULTS_LIBRARY=FAULTS and os.path.abspath(FAULTS),
                                no_proxy="127.0.0.1"), start_new_session=True)
         try:
@@ -101,6 +102,21 @@ def test_guide():
                 with contextlib.suppress(ProcessLookupError):
                     os.killpg(shell.pid, signal.SIGKILL)  # with the nodes that it started
     assert shell.returncode == 0
+
+
+def test_guide():
+    """after each section of the guide every member has the right voters and data, and the cluster takes writes"""
+    sections = sections_of("operating.md", SECTIONS)
+    if FAULTS:
+        sections["Disk full"] = on_a_full_disk(sections["Disk full"])
+    else:
+        print("no library of faults in this build: the commands of 'Disk full' run on a disk that has room")
+    follow(script(sections, SECTIONS))
+
+
+def test_one_to_five():
+    """the same from one node to five, through a crash, an emptied disk and machines that are gone"""
+    follow(script(sections_of("one-to-five.md", GROWING), GROWING))
 
 
 if __name__ == "__main__":

@@ -636,12 +636,15 @@ def test_refused_changes_of_members():
                 ("transfer", '{"id": 2}', 400, "takes id="), ("transfer", "id=", 400, "takes id="),
                 ("transfer", "id=%ff", 400, "id: give"), ("transfer", "&" * 40000, 400, "at most"),
                 ("transfer", "id=9", 409, "no voter"), ("transfer", "id=%d" % leader.id, 409, "leads already"),
+                ("replace", "id=1", 400, "by: give"), ("replace", "id=1&by=4", 400, "HOST:PORT"),
+                ("replace", "id=9&by=4&address=127.0.0.1:%d" % dead.peer, 409, "9"), ("level", "level=1", 400, "level: give"),
+                ("add", "id=4&voter=true&address=127.0.0.1:%d" % dead.peer, 409, "level 2"),
                 ("client-peers", "list=1=nowhere", 400, "HOST:PORT")):
             status, said = leader.order("/nodes/" + path, form)
             assert status == wanted and words in said, (path, form[:50], status, said)
         with open(os.path.join(HERE, "../../examples/kvd/operating.md")) as guide:
             paths = set(re.findall("/nodes/[a-z-]+", guide.read()))
-        assert len(paths) == 5, paths
+        assert len(paths) == 7, paths
         for path in paths:
             assert leader.http("POST", path, "id=%d" % alive.id, headers={"Origin": "http://other.example"})[0] == 403
             assert leader.http("GET", path + "?id=%d" % alive.id)[0] == 405
@@ -655,6 +658,24 @@ def test_refused_changes_of_members():
         status, said = leader.order("/nodes/remove", "id=%d" % alive.id)
         assert status == 409 and "force=true" in said, (status, said)
         assert leader.order("/nodes/remove", "id=%d&force=true" % alive.id)[0] == 504  # it needs the dead one
+
+
+def test_replaced_and_promoted():
+    """a dead member is replaced by one request, and at level 2 a learner is promoted without another"""
+    with SqlCluster(election="200-400") as cluster:
+        leader, (dead, _) = cluster.leader(), cluster.followers()
+        leader.execute("CREATE TABLE t (n)", "INSERT INTO t VALUES (7)")
+        assert leader.order("/nodes/level", "level=2")[0] == 200
+        assert leader.raft()["level"] == 2
+        dead.kill()
+        cluster.nodes += [SqlNode(cluster, 4), SqlNode(cluster, 5)]
+        for node, path, form in ((cluster.nodes[3], "replace", "id=%d&by=4" % dead.id), (cluster.nodes[4], "add", "id=5&voter=true")):
+            node.start("--join", str(leader.raft()["cluster_id"]))
+            wait_until(lambda: cluster.nodes[leader.raft()["leader"] - 1].http(
+                "POST", "/nodes/" + path, form + "&address=127.0.0.1:%d" % node.peer)[0] == 200, what=path)
+        wanted = [(node.id, True) for node in cluster.alive()]
+        wait_until(lambda: [(one["id"], one["voter"]) for one in json.loads(leader.http("GET", "/nodes")[2])] == wanted)
+        assert cluster.same_everywhere("SELECT n FROM t") == [[7]]
 
 
 def test_lost_majority():

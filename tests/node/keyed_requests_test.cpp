@@ -134,6 +134,7 @@ TEST_CASE("requests outlast their leader, once each and in their order, whenever
 }
 
 TEST_CASE("a client's key has one reply at every member, also after snapshots and restarts") {
+    // scenarios D70, G107
     keyed c;
     c.agree();
     clients_key first;

@@ -27,7 +27,7 @@ struct leader_of_three {
             alone.node.advance(now);
             alone.turn();
             for (const u64 peer : {2U, 3U}) alone.hear_stored(peer, alone.node.status().last.value);
-            keeper.advance();
+            keeper.advance(false);
         }
         node_status shown;
         keeper.describe(shown);

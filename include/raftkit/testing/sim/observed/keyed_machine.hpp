@@ -22,8 +22,8 @@ public:
         void (*after)(void* who, index_t at, u64 table);
     };
 
-    explicit sim_keyed_machine(sim_machine inner, frame_watch watch = {})
-        : exactly_once(std::move(inner)), watch_(watch) {}
+    explicit sim_keyed_machine(sim_machine registers, frame_watch watch = {})
+        : exactly_once(std::move(registers)), watch_(watch) {}
 
     result<void> apply(const command& entry, reply_sink& replies) {
         if (!takes_keys_now()) return exactly_once::apply(entry, replies);

@@ -1,0 +1,106 @@
+"""ONCE: writes that are executed at most once, to whichever node and however often they are sent."""
+
+import contextlib
+import subprocess
+import time
+
+from support import KVLOAD, Cluster, Error, encode, run, tests_of, wait_until
+
+
+def ask_all(cluster, *words):
+    return [node.ask(*words) for node in cluster.alive()]
+
+
+def test_same_line():
+    """the same line has the same reply at every node, after a snapshot and a restart of all, too"""
+    with Cluster() as cluster:
+        follower = cluster.followers()[0]
+        assert follower.raft()["level"] == 1
+        session = follower.ask("ONCE", "BEGIN")
+        assert follower.ask("ONCE", session, 1, "INCR", "n") == 1
+        assert (follower.raft()["once_agreed"], follower.raft()["once_sessions"]) == (1, 1)
+        assert follower.ask("INCR", "n").startswith("MOVED")
+        assert ask_all(cluster, "ONCE", session, 1, "INCR", "n") == [1, 1, 1]
+        assert follower.ask("ONCE", session, 2, "SETTLE").startswith("NEVER")
+        with follower.connect() as one:
+            for _ in range(2):
+                assert [one.ask("MULTI"), one.ask("INCR", "n"), one.ask("SET", "k", "v")] == ["OK", "QUEUED", "QUEUED"]
+                assert one.ask("ONCE", session, 3, "EXEC") == [2, "OK"]
+        assert not isinstance(follower.ask("SNAPSHOT"), Error)
+        for node in cluster.nodes:
+            node.kill()
+        cluster.start()
+        assert ask_all(cluster, "ONCE", session, 3, "SETTLE") == [[2, "OK"]] * 3
+        assert all(said.startswith("NEVER") for said in ask_all(cluster, "ONCE", session, 2, "INCR", "n"))
+        assert follower.ask("ONCE", session, 4, "DONE", 3, "INCR", "n") == 3
+        assert follower.ask("ONCE", session, 1, "INCR", "n").startswith("FORGOTTEN")
+        assert cluster.leader().ask("GET", "n") == b"3"
+
+
+def test_pipeline():
+    """a pipeline through a follower keeps its order when the leader is killed in the middle of it"""
+    with Cluster(options=("--request-ms", 20000)) as cluster:
+        leader, follower = cluster.leader(), cluster.followers()[0]
+        session = follower.ask("ONCE", "BEGIN")
+        lines = [("ONCE", session, number, "INCR", "n") for number in range(1, 3001)]
+        with follower.connect(30) as one:
+            one.send(b"".join(encode(*line) for line in lines))
+            replies = [one.read() for _ in range(100)]
+            leader.kill()
+            replies += [one.read() for _ in lines[100:]]
+            for at, line in enumerate(lines):  # plain retries
+                if isinstance(replies[at], Error):
+                    replies[at] = wait_until(lambda: (said := one.ask(*line)) and isinstance(said, int) and said)
+        assert replies == list(range(1, 3001))
+
+
+def test_mistakes():
+    """what is no such line is refused with what to send instead, and executes nothing"""
+    with Cluster(1) as cluster, Cluster(1) as other:
+        node = cluster.leader()
+        session = node.ask("ONCE", "BEGIN")
+        for words, said in (
+                (("nonsense",), "ONCE HELP"), (("mine", 1, "INCR", "n"), "ONCE BEGIN"),
+                ((session.replace(b"-", b"\r"), 1, "INCR", "n"), "is no session"),
+                ((other.leader().ask("ONCE", "BEGIN"), 1, "INCR", "n"), "another cluster"),
+                ((session, 0, "INCR", "n"), "from 1 on"), ((session, 2 ** 63, "INCR", "n"), "from 1 on"),
+                ((session, 2, "DONE", 2, "INCR", "n"), "below"), ((session, 1), "wrong number"),
+                ((session, 1, "GET", "n"), "without it"), ((session, 1, "INCR"), "wrong number"),
+                ((session, 1, "ONCE", session, 1, "INCR", "n"), "without it"),
+                ((session, 1, "NOSUCH"), "unknown command"), ((session, 1, "EXEC"), "without MULTI")):
+            reply = node.ask("ONCE", *words)
+            assert isinstance(reply, Error) and said in reply, (words, reply)
+        assert node.ask("GET", "n") is None
+        with node.connect() as one:
+            assert one.ask("MULTI") == "OK"
+            assert "EXEC alone" in one.ask("ONCE", session, 1, "INCR", "n")
+            assert one.ask("ONCE", session, 1, "EXEC").startswith("EXECABORT")
+        assert node.ask("ONCE", session, 1, "INCR", "n").startswith("NEVER")
+        assert node.ask("SET", "large", "x" * 5000) == "OK"
+        assert node.ask("ONCE", session, 2, "SET", "large", "y", "GET") == b"x" * 5000
+        assert node.ask("ONCE", session, 2, "SET", "large", "y", "GET").startswith("EXECUTED")
+
+
+def test_incr_is_exact():
+    """INCR is exact under repeated kills of the leader, with plain retries"""
+    with Cluster(options=("--snapshot-entries", 2000)) as cluster:
+        cluster.leader()
+        load = subprocess.Popen([KVLOAD, "--nodes", cluster.addresses(), "--seconds", "8", "--clients", "8", "--once", "yes",
+                                 "--incr", "n"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        with contextlib.ExitStack() as held:
+            held.callback(load.kill)
+            wait_until(lambda: cluster.leader().raft()["once_agreed"], what="the first request")
+            kills, end = 0, time.monotonic() + 7
+            while time.monotonic() < end:
+                time.sleep(0.4)
+                leader = cluster.leader()
+                leader.kill()
+                leader.start()
+                kills += 1
+            said = load.communicate(timeout=60)[0]
+        assert load.returncode == 0 and ": exact" in said and kills >= 2, (kills, said)
+        assert int(cluster.leader().ask("GET", "n")) > 100
+
+
+if __name__ == "__main__":
+    run(tests_of(globals()))
