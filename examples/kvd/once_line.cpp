@@ -12,6 +12,9 @@ using raftkit::u64;
 constexpr std::size_t name_bytes = 8 + 1 + 10 + 1 + 32;
 constexpr raftkit::i64 millisecond = 1'000'000;
 
+// One half of a cluster's id is of its name, the other of its first members.
+constexpr u64 short_id(u64 cluster) { return (cluster ^ cluster >> 32) & 0xffff'ffff; }
+
 bool read_hexadecimal(std::string_view text, u64& into) {
     const char* const end = text.data() + text.size();
     const auto [read, why] = std::from_chars(text.data(), end, into, 16);
@@ -29,7 +32,7 @@ std::string read_session(std::string_view name, u64 cluster, once_key& into) {
                        read_hexadecimal(name.substr(20, 16), parts[1]) &&
                        read_hexadecimal(name.substr(36), parts[2]);
     if (!sound) return "ERR " + quoted(name) + " is no session: use what ONCE BEGIN answers";
-    if (of_cluster != (cluster & 0xffff'ffff)) {
+    if (of_cluster != short_id(cluster)) {
         return "ERR that session is of another cluster, or from before a restore: nobody here "
                "knows what became of its requests. Send ONCE BEGIN";
     }
@@ -42,7 +45,7 @@ std::string read_session(std::string_view name, u64 cluster, once_key& into) {
 std::string once_session_name(u64 cluster, raftkit::instant until, u64 random, u64 more_random) {
     using number = unsigned long long;
     char name[64];
-    std::snprintf(name, sizeof name, "%08llx-%010llx-%016llx%016llx", number{cluster & 0xffff'ffff},
+    std::snprintf(name, sizeof name, "%08llx-%010llx-%016llx%016llx", number{short_id(cluster)},
                   static_cast<number>(until.ns / millisecond), number{random}, number{more_random});
     return name;
 }

@@ -56,7 +56,7 @@ def test_pipeline():
 
 def test_mistakes():
     """what is no such line is refused with what to send instead, and executes nothing"""
-    with Cluster(1) as cluster, Cluster(1) as other:
+    with Cluster(1) as cluster, Cluster(1, ("--cluster-name", "other")) as other:
         node = cluster.leader()
         session = node.ask("ONCE", "BEGIN")
         for words, said in (

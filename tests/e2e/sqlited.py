@@ -638,7 +638,7 @@ def test_refused_changes_of_members():
                 ("transfer", "id=9", 409, "no voter"), ("transfer", "id=%d" % leader.id, 409, "leads already"),
                 ("replace", "id=1", 400, "by: give"), ("replace", "id=1&by=4", 400, "HOST:PORT"),
                 ("replace", "id=9&by=4&address=127.0.0.1:%d" % dead.peer, 409, "9"), ("level", "level=1", 400, "level: give"),
-                ("add", "id=4&voter=true&address=127.0.0.1:%d" % dead.peer, 409, "level 2"),
+                ("add", "id=4&voter=true&address=127.0.0.1:%d" % dead.peer, 409, "Raise the level"),
                 ("client-peers", "list=1=nowhere", 400, "HOST:PORT")):
             status, said = leader.order("/nodes/" + path, form)
             assert status == wanted and words in said, (path, form[:50], status, said)

@@ -43,7 +43,8 @@ inline void reseal_frames(mutable_byte_span input) {
         const mutable_byte_span tail = input.subspan(frame_header_bytes + fixed, now - fixed);
         if (kind == frame_kind::append_request) reseal_records(tail);
         const bool summed = kind == frame_kind::snapshot_offer ||
-                            kind == frame_kind::snapshot_piece || number == about_kind;
+                            kind == frame_kind::snapshot_piece || number == about_kind ||
+                            number >= static_cast<u8>(raftkit::detail::note_kind::pass_ask);
         store_le(at + 12, summed ? mask_crc(crc32c(tail)) : u32{0});
         store_le(at, mask_crc(crc32c({at + 4, std::size_t{frame_header_bytes} + fixed - 4})));
         input = input.subspan(frame_header_bytes + now);
