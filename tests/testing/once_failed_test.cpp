@@ -100,8 +100,9 @@ TEST_CASE("an emptied node that has heard a term from a repaired one still asks 
 }
 
 TEST_CASE("what the checks themselves had wrong") {
-    // 3078: a log keeps more spares for a while after an election at rest. 3359: the first release
-    // was added at level 2, and never exchanged. 20780: a message holds its leader's whole block.
-    for (const swarm& each : {draw_swarm(3078), draw_swarm(3359), asked_again(20780)})
-        CHECK(run_or_tell(each).ok);
+    // 3078, 7006489: a log keeps more spares for a while. 3359, 7004034: the first release was a
+    // member at level 2, and never exchanged. 20780: a message holds its leader's whole block.
+    for (const u64 seed : {3078u, 7006489u, 3359u, 7004034u})
+        CHECK(run_or_tell(draw_swarm(seed)).ok);
+    CHECK(run_or_tell(asked_again(20780)).ok);
 }

@@ -63,7 +63,6 @@ public:
     persisted persist(const persist_batch& batch) noexcept {
         by_->look(by_->seat);
         mark(batch);
-        by_->wrote_at = by_->in->time.now();
         if (by_->in->log.in_words()) by_->in->say(by_->id, words(batch));
         by_->in->check.persisting(by_->id, batch);
         persisted done = log_.persist(batch);

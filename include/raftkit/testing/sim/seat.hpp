@@ -62,6 +62,7 @@ public:
     sim_disk& disk() noexcept { return disk_; }
     u64 incarnation() const noexcept { return witness_ ? witness_->incarnation : 0; }
     u64 installs() const noexcept { return installs_; }
+    std::size_t spares_too_many() const;
     bool speaks_1() const noexcept { return witness_ && witness_->speaks_1; }
     u64 life() const noexcept { return life_; }
     u64 rotted() const noexcept { return rotted_; }

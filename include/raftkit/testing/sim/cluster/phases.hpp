@@ -47,6 +47,14 @@ inline void cluster::heal() {
     const bool strong = world_.plan.numbers.prevote && world_.plan.numbers.check_quorum;
     // Each emptied voter is silent for a time-out, and then it takes three changes.
     come_to_rest(timeout * (world_.plan.heals ? 12 : 6));
+    // A raise that was on its way when the faults ended.
+    for (auto& each : seats_) {
+        if (!world_.ok() || !each->up() || !each->speaks_1() || !world_.needs_newest_program())
+            continue;
+        each->kill(death::process, sim_seat::for_good);
+        each->start();
+        come_to_rest(timeout * 6);
+    }
     // Whoever is no member may disturb for ever where nothing protects the leader; a host stops it.
     for (auto& each : seats_) {
         const bool member_of_it = world_.check.members_now().find(each->id()) != nullptr;
@@ -86,6 +94,12 @@ inline void cluster::heal() {
     }
     look_at_requests([this](const char* what, const auto& all) { check_answered(what, all); });
     for (auto& each : seats_) {
+        // A log that was busy keeps some for a while, and removes hundreds one by one.
+        for (std::size_t left = ~std::size_t{0}; world_.ok() && each->up();) {
+            const std::size_t before = std::exchange(left, each->spares_too_many());
+            if (left == 0 || left >= before) break;
+            run_until(world_.time.now() + wal_disk::recycling_lasts + seconds(1));
+        }
         if (world_.ok()) each->check_shelf();
     }
 }

@@ -3,7 +3,7 @@
 // sessions expire and the table fills within a run. Until its cluster agrees on keys it is the
 // registers alone.
 
-#include <raftkit/exactly_once.hpp>
+#include <raftkit/node/exactly_once.hpp>
 #include <raftkit/testing/sim/observed.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

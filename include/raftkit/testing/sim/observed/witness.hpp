@@ -24,7 +24,6 @@ struct sim_witness {
     bool failed = false;     // its log; it knows at the end of the poll, and may end what it began
     bool published = false;  // a snapshot, in this life
     bool compacted = false;  // its log, in this life
-    instant wrote_at;        // to its log
     void* seat = nullptr;
     void (*look)(void* seat) = nullptr;       // tells the checker the status of the core
     void (*wake)(void* seat) = nullptr;       // something arrived

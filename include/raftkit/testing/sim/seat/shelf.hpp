@@ -79,9 +79,8 @@ inline void sim_seat::check_shelf() {
 // record of where the log begins on: votes alone may fill the next one. And there are no more
 // spares than are wanted. What a crash has kept from becoming one does so with the next compaction.
 inline std::string sim_seat::log_surplus(index_t first) const {
-    std::size_t segments = 0, others = 0;
+    std::size_t segments = 0;
     for (const std::string& path : disk_.paths()) {
-        if (path.find("/spare-") != std::string::npos) ++others;
         if (path.find("/wal-") == std::string::npos || ++segments == 1) continue;
         const std::vector<std::byte> bytes = disk_.content(path);
         const auto header = wal_disk::load_segment_header(
@@ -91,10 +90,14 @@ inline std::string sim_seat::log_surplus(index_t first) const {
         const bool begins_later = header->base.index.next() < first;  // the record is not before it
         if (begins_later) return "it keeps what is in front of " + path + " for nothing";
     }
-    const bool recycles = in_->time.now() - witness_->wrote_at < wal_disk::recycling_lasts;
-    if (others > wal_options().spare_segments + 1 + (recycles ? wal_disk::recycled_extra_max : 0))
-        return "it keeps " + std::to_string(others) + " spare files";
-    return {};
+    const std::size_t more = spares_too_many();
+    return more == 0 ? "" : "it keeps " + std::to_string(more) + " spare files too many";
+}
+
+inline std::size_t sim_seat::spares_too_many() const {
+    std::size_t count = 0;
+    for (const std::string& path : disk_.paths()) count += path.find("/spare-") != path.npos;
+    return count - std::min<std::size_t>(count, wal_options().spare_segments + 1);
 }
 
 }  // namespace testing

@@ -1,0 +1,244 @@
+#pragma once
+// The machine around yours that takes the frame off each command, and asks its table what to do.
+//
+//   entry ─▶ frame ─▶ table: new? ─▶ the machine inside ─▶ its reply, kept in the table
+
+#include <atomic>
+#include <optional>
+#include <type_traits>
+#include <utility>
+
+#include <raftkit/node/simple_machine.hpp>
+#include <raftkit/session/image.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+// Set in the apply context, read by any thread.
+class shared_instant {
+public:
+    explicit shared_instant(instant at) noexcept : ns_(at.ns) {}
+    shared_instant(shared_instant&& other) noexcept : ns_(other.get().ns) {}
+    shared_instant& operator=(shared_instant&& other) noexcept { return set(other.get()), *this; }
+
+    instant get() const noexcept { return {ns_.load(std::memory_order_relaxed)}; }
+    void set(instant at) noexcept { ns_.store(at.ns, std::memory_order_relaxed); }
+
+private:
+    std::atomic<i64> ns_;
+};
+
+}  // namespace detail
+
+template <class Machine, once::bounds Bounds = once::bounds{}>
+class exactly_once : public detail::schema_of<Machine> {
+    using inner = std::conditional_t<state_machine<Machine>, Machine, simple_adapter<Machine>>;
+    static_assert(detail::diagnose_state_machine<inner>::said);
+    static_assert(!durable_machine<Machine> && !positioned_image<image_of<inner>>,
+                  "raftkit: exactly_once can't be around a machine that is durable by itself, or "
+                  "whose images have `at`: keep a once::table in its own transactions; see "
+                  "session/README.md");
+    static_assert(!stateless_machine<Machine>,
+                  "raftkit: a witness needs no exactly_once: it is a member of any cluster");
+    static_assert(Bounds.window.ns > 0 && Bounds.window <= minutes(365 * 24 * 60) &&
+                      Bounds.replies_a_session > 0,
+                  "raftkit: once::bounds needs a window of up to a year, and a reply a session");
+
+public:
+    using machine_type = Machine;
+    using image = detail::once_image<image_of<inner>>;
+    class restore_writer;
+    static constexpr bool takes_request_keys = true;
+    static constexpr bool needs_time = detail::timed_machine<inner>;
+    static constexpr bool restores_in_place = in_place_machine<inner>;
+    static constexpr u32 commands = detail::commands_of<inner>;
+
+    exactly_once() = default;
+    // Not explicit: open() is given the machine itself.
+    exactly_once(Machine machine) : inner_(std::move(machine)) {}
+
+    // Any thread: the `until` of a request that begins now. A late member's is as safe.
+    instant latest_until() const noexcept { return until_.get(); }
+
+    // The rest: where apply runs.
+    const Machine& machine() const noexcept {
+        if constexpr (state_machine<Machine>) {
+            return inner_;
+        } else {
+            return inner_.machine();
+        }
+    }
+    operator const Machine&() const noexcept { return machine(); }
+    const Machine* operator->() const noexcept { return &machine(); }
+    bool takes_keys_now() const noexcept { return framed_; }
+    const once::table& requests() const noexcept { return table_; }
+
+    result<void> apply(const command& entry, reply_sink& replies)
+        requires(!batch_machine<inner>)
+    {
+        return framed_ ? apply_one(entry, replies,
+                                   [&](const command& plain) { return call(plain, replies); })
+                       : call(entry, replies);
+    }
+    result<void> apply(command_range batch, reply_sink& replies)
+        requires batch_machine<inner>
+    {
+        return framed_ ? apply_batch(batch.entries(), replies) : call(batch, replies);
+    }
+    void on_membership(log_id at, const configuration& now) {
+        // It never ends: the list that comes with a replaced state may be an older one.
+        framed_ |= (now.traits & core::trait_keyed) != 0;
+        if constexpr (membership_machine<inner>) inner_.on_membership(at, now);
+    }
+
+    result<image> capture() { return with_table(inner_.capture()); }
+    result<image> capture_delta(const image& since)
+        requires incremental_machine<inner>
+    {
+        return since.keyed() == framed_ ? with_table(inner_.capture_delta(since.inner()))
+                                        : capture();
+    }
+    result<restore_writer> restore(const snapshot_meta& of);
+
+    // Before the cluster has agreed, members may be without a table.
+    u64 digest() const noexcept
+        requires digesting_machine<inner>
+    {
+        digest128_builder sum;
+        if (framed_) sum.update(table_.encode());
+        return inner_.digest() ^ (framed_ ? sum.finish()[0] : 0);
+    }
+
+private:
+    template <class Commands>
+    error call(const Commands& plain, reply_sink& replies) {
+        if constexpr (std::is_void_v<decltype(inner_.apply(plain, replies))>) {
+            inner_.apply(plain, replies);
+            return {};
+        } else {
+            return inner_.apply(plain, replies).why();
+        }
+    }
+    template <class Execute>
+    error apply_one(const command& entry, reply_sink& replies, Execute&& execute);
+    error apply_batch(run_view rest, reply_sink& replies);
+    run_view surely_executed(const run_view& entries) const;
+    result<image> with_table(result<image_of<inner>> own) {
+        if (!own) return own.why();
+        return image(framed_ ? std::optional(table_.freeze()) : std::nullopt, std::move(*own));
+    }
+
+    inner inner_;
+    once::table table_{Bounds};
+    bool framed_ = false;
+    detail::shared_instant until_{table_.latest_until()};
+};
+
+template <class Machine, once::bounds Bounds>
+class exactly_once<Machine, Bounds>::restore_writer {
+public:
+    // A snapshot of another cluster brings the machine's state alone: its log time is not ours.
+    restore_writer(exactly_once& into, const snapshot_meta& of, restore_writer_of<inner> own)
+        : into_(&into),
+          own_(std::move(own)),
+          foreign_(of.origin == snapshot_origin::imported),
+          framed_((of.members.traits & core::trait_keyed) != 0),
+          split_(Bounds, of.sections != 1) {}
+
+    result<void> write(const chunk& piece) {
+        if (result<void> done =
+                split_.write(piece, [this](const chunk& own) { return own_.write(own); });
+            !done)
+            return done;
+        if (!piece.end || foreign_) return {};
+        if (!framed_) split_.table().emplace(Bounds);
+        if (split_.table()) return {};
+        return error{errc::corrupt, 0, "once: the snapshot lacks its table of requests"};
+    }
+    // The old table dies with this writer.
+    void commit() noexcept {
+        own_.commit();
+        if (foreign_) return;
+        std::swap(into_->table_, *split_.table());
+        into_->framed_ = framed_;
+        into_->until_.set(into_->table_.latest_until());
+    }
+
+private:
+    exactly_once* into_;
+    restore_writer_of<inner> own_;
+    bool foreign_, framed_;
+    detail::once_splitter split_;
+};
+
+template <class Machine, once::bounds Bounds>
+auto exactly_once<Machine, Bounds>::restore(const snapshot_meta& of) -> result<restore_writer> {
+    result<restore_writer_of<inner>> own = inner_.restore(of);
+    if (!own) return own.why();
+    return restore_writer(*this, of, std::move(*own));
+}
+
+// execute(const command&) -> error; its reply is in `replies` afterwards.
+template <class Machine, once::bounds Bounds>
+template <class Execute>
+error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink& replies,
+                                               Execute&& execute) {
+    once::request_key key;
+    // To skip it would leave this member with another state than those who know it.
+    if (!detail::read_command_frame(entry.body, key))
+        return {errc::incompatible, 0, "once: a command in an unknown frame", entry.at.index.value};
+    table_.pass_time(entry.unix_ns);
+    until_.set(table_.latest_until());
+    const command plain{entry.at, detail::behind_frame(entry.body), entry.unix_ns};
+    if (key.session.empty()) return execute(plain);
+    const once::decision made = table_.judge(key);
+    if (made.what == once::verdict::execute) {
+        if (const error why = execute(plain)) return why;
+        table_.executed(key, replies.given_for(entry.at.index));
+    } else if (made.what == once::verdict::same_reply) {
+        replies.reply(entry.at.index, made.reply);
+    } else {
+        replies.refuse(entry.at.index, once::error_of(made.what));
+    }
+    return {};
+}
+
+template <class Machine, once::bounds Bounds>
+run_view exactly_once<Machine, Bounds>::surely_executed(const run_view& entries) const {
+    once::table::forecast next(table_);
+    for (const command each : command_range(entries)) {
+        once::request_key key;
+        if (!detail::read_command_frame(each.body, key) || !next.executes(key, each.unix_ns))
+            return entries.slice(entries.first, each.at.index.previous());
+    }
+    return entries;
+}
+
+// A batch is cut only where an entry may not be executed.
+template <class Machine, once::bounds Bounds>
+error exactly_once<Machine, Bounds>::apply_batch(run_view rest, reply_sink& replies) {
+    const auto give = [&](run_view some) {
+        some.framed = true;
+        return call(command_range(some), replies);
+    };
+    while (!rest.empty()) {
+        run_view next = surely_executed(rest);
+        const bool given = !next.empty();
+        if (!given) next = rest.slice(rest.first, rest.first);
+        if (const error why = given ? give(next) : error{}) return why;
+        for (const command each : command_range(next)) {
+            bool executed = false;
+            const error why = apply_one(each, replies, [&](const command&) {
+                executed = true;
+                return given ? error{} : give(next);
+            });
+            if (why) return why;
+            RAFTKIT_ASSERT(executed || !given);
+        }
+        rest = rest.slice(next.end_index(), rest.last());
+    }
+    return {};
+}
+
+RAFTKIT_NAMESPACE_END
