@@ -98,8 +98,6 @@ void take_fields(std::string_view said, std::vector<field>& into) {
         if (said.starts_with(other)) return;
     }
     const std::size_t equals = said.find(" = ");
-    if (said.starts_with("duration ") && said.ends_with("{}") && equals == said.npos)
-        return into.push_back({std::string(said.substr(9, said.size() - 11)), "0 s"});
     if (said.ends_with("{}") || said.find('(') < equals) return;
     std::size_t from = said.substr(0, equals).rfind(' ') + 1;
     if (equals == std::string_view::npos)

@@ -1,11 +1,13 @@
 // The examples in comments and READMEs, each where the names are known that it takes for granted.
 // check.py puts them into <example/...>, and sees to it that none is left out.
 
+#include <chrono>
 #include <cstdio>
 #include <iostream>
 #include <string>
 
 #include <raftkit/concepts/archetypes.hpp>
+#include <raftkit/exactly_once.hpp>
 #include <raftkit/io/child.hpp>
 #include <raftkit/node/witness.hpp>
 #include <raftkit/open.hpp>
@@ -153,6 +155,14 @@ void traces_a_run(testing::trace_writer& writer, u64 seed) {
 
 void waits(kv_node& node) {
 #include <example/include/raftkit/node/waited.hpp>
+}
+
+void asks_again(const open_options& options) {
+    using namespace std::chrono_literals;
+    {
+#include <example/include/raftkit/exactly_once.hpp>
+    }
+#include <example/include/raftkit/session/README.md>
 }
 
 void witnesses(const open_options& options) {

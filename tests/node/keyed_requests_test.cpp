@@ -156,6 +156,25 @@ TEST_CASE("a client's key has one reply at every member, also after snapshots an
     }
 }
 
+TEST_CASE("a state that replaces the cluster's leaves it its table") {
+    keyed c, elsewhere;
+    c.agree();
+    elsewhere.agree();
+    clients_key first, again;
+    again.key = first.key = c.key(1);
+    REQUIRE(c.ask(c.lead, first).code == errc::ok);
+    asked<snapshot_ticket> saved;
+    elsewhere.node(1).snapshot_now(saved);
+    REQUIRE(elsewhere.end_of(saved).code == errc::ok);
+    auto state = elsewhere.at(1).shelf.open(saved.id);
+    asked<operation> replaced;
+    c.node(c.lead).replace_state(*state, replaced);
+    REQUIRE(c.end_of(replaced).code == errc::ok);
+    CHECK(c.ask(c.other, again).code == errc::ok);
+    CHECK(again.reply == first.reply);
+    CHECK(c.count(c.other) == 1);
+}
+
 TEST_CASE("what was passed on and is not answered in time is unknown, until it is settled") {
     for (const bool arrives : {true, false}) {
         keyed c;
@@ -256,9 +275,8 @@ TEST_CASE("a key that is none is refused, and a node that closes ends what it ha
     own_key wish;
     c.node(c.other).propose_once(wish);
     c.run(milliseconds(10));
-    c.crash(c.other);
-    CHECK(wish.ends == 1);
-    CHECK(wish.how.code == errc::outcome_unknown);
+    c.node(c.other).close(c.now + seconds(1));
+    CHECK(c.end_of(wish).code == errc::outcome_unknown);
 }
 
 TEST_CASE("without a clock log time would stand still: such a node does not open") {

@@ -415,5 +415,5 @@ TEST_CASE("with exactly_once a key has one reply, also behind a snapshot and a r
         if (life == 1) REQUIRE(opened->snapshot(seconds(20)));
     }
     const auto without = open<words>(alone(files.path));
-    CHECK(to_string(without.why()).find("exactly_once") != std::string::npos);
+    CHECK(to_string(without.why()).find("requests with keys") != std::string::npos);
 }

@@ -79,11 +79,12 @@ struct logged {
         return *conform::read_image(*image, 4096);
     }
     error restore(const conform::image_bytes& from, const configuration& members, u64 piece = 4096,
-                  snapshot_origin origin = {}) {
+                  snapshot_origin origin = {}, bool through_log = false) {
         snapshot_meta of;
         of.members = members;
         of.sections = static_cast<u32>(from.size());
         of.origin = origin;
+        of.through_log = through_log;
         auto writer = machine.restore(of);
         const result<void> filled = conform::fill_writer(*writer, from, piece);
         if (filled) writer->commit();
@@ -216,11 +217,22 @@ TEST_CASE("a state of another cluster replaces the machine's, and leaves table a
     theirs.stamp = seconds(5).ns;
     theirs.ask({"stranger", 1, 0, theirs.machine.latest_until()}, "theirs");
     const std::vector<std::byte> table = ours.machine.requests().encode();
-    REQUIRE(ours.restore(theirs.save(), keyed_list(), 5, snapshot_origin::imported).code ==
+    REQUIRE(ours.restore(theirs.save(), keyed_list(), 5, snapshot_origin::imported, true).code ==
             errc::ok);
     CHECK(ours.machine.requests().encode() == table);
     CHECK(ours.ask(key, "ours") == "ours");
     CHECK(ours.machine->all == "theirs");
+}
+
+TEST_CASE("a snapshot that was copied, by a recovery or into an archive, brings table and frames") {
+    once_words before, after;
+    before.agree();
+    const request_key key = before.key(1);
+    before.ask(key, "a");
+    REQUIRE(after.restore(before.save(), keyed_list(), 4096, snapshot_origin::imported).code ==
+            errc::ok);
+    CHECK(after.machine.takes_keys_now());
+    CHECK(after.ask(key, "a") == "a");
 }
 
 TEST_CASE("of a chain the newest table counts, and the digest covers it") {

@@ -60,6 +60,9 @@ TEST_CASE("an install that is not wanted any more leaves nothing staged") {
         CAPTURE(replaced);
         testing::sim_disk disk(1);
         node one(4, 0, opened(disk));
+        one.options.snapshot_reuse =
+            false;  // this leader tells no digests; node/leftover_test does
+        one.it.reconfigure(one.options);
         one.leader_has(20, {snapshot_jobs::text_of(64 * 40)});
         one.offer();
         one.work_off();

@@ -287,6 +287,11 @@ TEST_CASE("I-4, I-5, I-8: what machines and clients are told out of turn is seen
              now.persist(2, batch);
              now.check.observe({1}, now.seen[1]);
          }},
+        {"tables differ",
+         [](play& now) {
+             now.check.remembers({1}, {1}, 7);
+             now.check.remembers({2}, {1}, 8);
+         }},
         {"answers a command with another's reply",
          [](play& now) {
              now.one_committed();

@@ -268,7 +268,7 @@ TEST_CASE("I-12: more in the memory of a core than its limits allow is seen") {
     core::options numbers;
     numbers.tail_bytes_max = 1u << 20;
     numbers.uncommitted_bytes_max = 100'000;
-    numbers.message_bytes_max = numbers.command_bytes_max = 5'000;
+    numbers.inflight_bytes_max = numbers.message_bytes_max = numbers.command_bytes_max = 5'000;
     const auto seen = [&](u64 at_first, u64 later, u64 tail) {
         play now;
         now.check.limit(numbers);

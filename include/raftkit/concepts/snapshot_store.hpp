@@ -148,10 +148,14 @@ concept reusing_store =
     snapshot_store<S> && digesting_reader<typename S::reader> && knowing_writer<typename S::writer>;
 // What an install of another snapshot has staged, as a source for `wanted`; `not_found`: nothing
 // that could help. Its reader fails for a chunk that never came, and its end gives it up.
+namespace need {
 template <class S>
-concept leftover_store = reusing_store<S> && requires(S& s, const snapshot_manifest& wanted) {
-    { s.leftover(wanted) } -> need::gives<typename S::reader>;
+concept store_leftover = requires(S& s, const snapshot_manifest& wanted) {
+    { s.leftover(wanted) } -> gives<typename S::reader>;
 };
+template <class S>
+concept leftover_store = reusing_store<S> && store_leftover<S>;
+}  // namespace need
 // What came out of order is read back before publish(), which checks the digests, and a little at a
 // time, as every job's step is bounded: recheck() is called until it says 0.
 template <class W>

@@ -63,6 +63,12 @@ concept storage_flush_waits = requires(S& s) {
     { s.flush_waits() } -> std::convertible_to<bool>;
 };
 template <class S>
+concept storage_shed_superseded = requires(S& s) { s.shed_superseded(); };
+template <class S>
+concept storage_holds_superseded = requires(const S& s) {
+    { s.holds_superseded() } -> std::convertible_to<bool>;
+};
+template <class S>
 concept storage_tick = requires(S& s, instant now) {
     { s.tick(now) } -> std::convertible_to<instant>;
 };

@@ -84,6 +84,8 @@ template <class T>
 concept transport_know = requires(T& t, node_id peer) { t.know(peer, u64{}); };
 template <class T>
 concept transport_distrust = requires(T& t, const node_id peer) { t.distrust(peer); };
+template <class T>
+concept transport_begin_again = requires(T& t) { t.begin_again(u64{}); };
 // Wire 2: notes, which arrive through drain().
 template <class T>
 concept transport_announce_program = requires(T& t, const core::about& self) {

@@ -125,6 +125,8 @@ struct snapshot_meta {  // what the core needs of a snapshot
     u16 format = 1;
     snapshot_origin origin = snapshot_origin::captured;
     bool installing = false;  // until settle()
+    // Only in Machine::restore(), never stored: it replaces the state at one place of this log.
+    bool through_log = false;
     friend bool operator==(const snapshot_meta&, const snapshot_meta&) = default;
 };
 

@@ -138,11 +138,11 @@ private:
 template <class Machine, once::bounds Bounds>
 class exactly_once<Machine, Bounds>::restore_writer {
 public:
-    // A snapshot of another cluster brings the machine's state alone: its log time is not ours.
+    // What comes through the log brings the machine's state alone: its log time is not ours.
     restore_writer(exactly_once& into, const snapshot_meta& of, restore_writer_of<inner> own)
         : into_(&into),
           own_(std::move(own)),
-          foreign_(of.origin == snapshot_origin::imported),
+          foreign_(of.through_log),
           framed_((of.members.traits & core::trait_keyed) != 0),
           split_(Bounds, of.sections != 1) {}
 

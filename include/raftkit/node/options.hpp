@@ -25,9 +25,9 @@ namespace member_care {
 struct options {
     bool promotes = false;    // a learner that stands by, for a voter whose disk was emptied
     bool takes_back = false;  // a voter whose disk was emptied, and which asks for it
-    duration
-        replaces_after{};    // a voter that is silent for so long, by one who stands by; 0: never
-    bool stands_by = false;  // this node, while it is a learner
+    // A voter that is silent for so long gives way to one who stands by; 0: never.
+    duration replaces_after = seconds(0);
+    bool stands_by = false;               // this node, while it is a learner
     duration steady = seconds(10);        // between two changes; a learner keeps up for so long
     duration return_after = seconds(30);  // the old directory is silent for so long
 };

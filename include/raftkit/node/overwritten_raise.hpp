@@ -35,9 +35,9 @@ public:
     }
 
 private:
-    static constexpr bool possible =
-        keeping_store<typename Parts::store_type> &&
-        requires(typename Parts::storage_type& log) { log.shed_superseded(); };
+    static constexpr bool possible = keeping_store<typename Parts::store_type> &&
+                                     need::storage_shed_superseded<typename Parts::storage_type> &&
+                                     need::storage_holds_superseded<typename Parts::storage_type>;
 
     struct save_request : snapshot_ticket {
         std::atomic<bool> under_way{false};

@@ -139,7 +139,7 @@ private:
 
     install_stage stage() const noexcept;
     bool uses_leftovers() const noexcept {
-        return leftover_store<Store> && options_.snapshot_reuse;
+        return need::leftover_store<Store> && options_.snapshot_reuse;
     }
     duration gap_max() const noexcept { return options_.snapshot_lease / 8; }
     [[gnu::cold]] void begin(const accept_snapshot& effect, offered_snapshot offered,

@@ -167,7 +167,9 @@ error replacement<Machine>::begin(Machine& machine, log_id at, const replacement
         return {errc::incompatible, 0, "replacement: the machine can't read its schema",
                 part.section};
     of->id.at = at;
-    result<writer> made = machine.restore(*of);
+    snapshot_meta told = *of;
+    told.through_log = true;
+    result<writer> made = machine.restore(told);
     if (!made) return made.why();
     writer_.emplace(std::move(*made));
     begun_ = at;

@@ -25,7 +25,7 @@ TEST_CASE("what is written again under a name that waits to be removed is not re
     testing::sim_disk disk(1);
     store made = opened(disk);
     half_staged(made);
-    disk.fail(testing::disk_call::remove, 1, EIO, 1);
+    disk.fail(testing::disk_call::remove, 1, EIO, 2);  // it tries twice
     CHECK(made.forget_staged());
     CHECK(staged(disk) == 1);  // the disk did not let it go: it waits among the trash
     disk.fail(testing::disk_call::remove, 1, EIO, 1);

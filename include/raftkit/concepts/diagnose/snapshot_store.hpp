@@ -35,7 +35,11 @@ RAFTKIT_OPTIONAL("SnapshotStore", file_of, locating_store,
                  "std::string file_of(snapshot_id, u32 section)", fileOf, fileof, file_for);
 RAFTKIT_OPTIONAL("SnapshotStore", forget_staged, forgetting_store, "result<void> forget_staged()",
                  forgetStaged, forget_stage, forget_staging);
-using all = optional_members<quarantine, free_bytes, stored_bytes, file_of, forget_staged>;
+RAFTKIT_OPTIONAL("SnapshotStore", leftover, need::store_leftover,
+                 "result<reader> leftover(const snapshot_manifest&)", Leftover, leftOver,
+                 left_over);
+using all =
+    optional_members<quarantine, free_bytes, stored_bytes, file_of, forget_staged, leftover>;
 }  // namespace optional_in_store
 
 namespace optional_in_writer {

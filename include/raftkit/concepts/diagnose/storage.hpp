@@ -67,8 +67,15 @@ RAFTKIT_OPTIONAL("Storage", repair, need::storage_repair,
                  Repair, repairs, repair_log);
 RAFTKIT_OPTIONAL("Storage", scrub, need::storage_scrub, "Scrubber scrub()", Scrub, scrubber,
                  scrub_log);
-using all = optional_members<flush, flush_waits, tick, ready_for, batches_max, prepare_failures,
-                             stored_identity, locate, repair, scrub>;
+RAFTKIT_OPTIONAL("Storage", shed_superseded, need::storage_shed_superseded,
+                 "void shed_superseded() noexcept", shedSuperseded, shed_superceded,
+                 shed_supersede);
+RAFTKIT_OPTIONAL("Storage", holds_superseded, need::storage_holds_superseded,
+                 "bool holds_superseded() const noexcept", holdsSuperseded, holds_superceded,
+                 hold_superseded);
+using all =
+    optional_members<flush, flush_waits, tick, ready_for, batches_max, prepare_failures,
+                     stored_identity, locate, repair, scrub, shed_superseded, holds_superseded>;
 }  // namespace optional_in_storage
 
 template <class S>

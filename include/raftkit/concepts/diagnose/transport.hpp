@@ -53,8 +53,11 @@ RAFTKIT_OPTIONAL("Transport", announce_program, need::transport_announce_program
 RAFTKIT_OPTIONAL("Transport", send_note, need::transport_send_note,
                  "void send_note(const core::note_envelope&) noexcept", sendNote, SendNote,
                  send_notes);
+RAFTKIT_OPTIONAL("Transport", begin_again, need::transport_begin_again,
+                 "void begin_again(u64 incarnation) noexcept", beginAgain, BeginAgain,
+                 begins_again);
 using all = optional_members<attach, drain, flush, expect_frames, know, distrust, announce_program,
-                             send_note>;
+                             send_note, begin_again>;
 }  // namespace optional_in_transport
 
 template <class T>

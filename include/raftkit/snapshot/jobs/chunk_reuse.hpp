@@ -47,7 +47,7 @@ public:
     }
     // Before the writer of `wanted` is made, which would drop it.
     void take_leftover(Store& from, const snapshot_manifest& wanted) noexcept {
-        if constexpr (leftover_store<Store>) {
+        if constexpr (need::leftover_store<Store>) {
             result<typename Store::reader> staged = from.leftover(wanted);
             if (staged) leftover_.emplace(std::move(*staged));
         }

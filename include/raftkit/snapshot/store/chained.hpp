@@ -74,7 +74,7 @@ public:
     // Also one that is not listed any more, because a delta was made from it.
     result<reader> open(snapshot_id id);
     result<reader> leftover(const snapshot_manifest& wanted)
-        requires leftover_store<Store>
+        requires need::leftover_store<Store>
     {
         result<typename Store::reader> staged = home_->store.leftover(wanted);
         if (!staged) return staged.why();

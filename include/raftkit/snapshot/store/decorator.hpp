@@ -206,7 +206,7 @@ public:
         return through(store_call::quarantine, [&] { return inner().quarantine(id); });
     }
     result<reader> leftover(const snapshot_manifest& wanted)
-        requires leftover_store<Store>
+        requires need::leftover_store<Store>
     {
         auto made = inner().leftover(wanted);  // mostly there is none, and that is no failure
         if (!made) return made.why();
