@@ -99,6 +99,10 @@ TEST_CASE("an emptied node that has heard a term from a repaired one still asks 
     for (const u64 seed : {10418u, 10506u}) CHECK(run_or_tell(left_to_heal(seed)).ok);
 }
 
+TEST_CASE("a leader whom an operator has replaced hands over for a member that missed that") {
+    CHECK(run_or_tell(left_to_heal(7102966)).ok);
+}
+
 TEST_CASE("what the checks themselves had wrong") {
     // 3078, 7006489: a log keeps more spares for a while. 3359, 7004034: the first release was a
     // member at level 2, and never exchanged. 20780: a message holds its leader's whole block.

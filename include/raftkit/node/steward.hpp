@@ -95,9 +95,10 @@ void steward<Parts>::look() noexcept {
     const bool majority = watch(status);
     if (now.joint || now.index > status.commit || !status.serving_reads) return;
     if (!majority) return void(waits(wait::majority, {}));
-    // It slept through our return, and can learn of that from another leader alone.
-    const bool returned = core::asks_to_return(parts_.self.incarnation);
-    if (returned && now.find(refuser) != nullptr &&
+    // It slept through our return, or replacement, and can learn of that from another leader alone.
+    const bool cares =
+        parts_.options.care.takes_back || core::asks_to_return(parts_.self.incarnation);
+    if (cares && now.find(refuser) != nullptr &&
         for_at_least(acted_at_, parts_.options.care.steady)) {
         acted_at_ = parts_.now;
         return void(parts_.core->transfer_to({}));
