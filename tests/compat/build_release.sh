@@ -6,8 +6,8 @@ shift 2
 kit=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 [[ -x $into/kvd ]] && exit 0
 if ! git -C "$kit" cat-file -e "$commit^{commit}" 2>/dev/null; then
-    echo "raftkit: not run: this checkout has no commit $commit (git fetch --unshallow)"
-    exit 77
+    echo "this checkout lacks commit $commit, whose kvd the test builds. Fetch it: git fetch --unshallow"
+    exit 1
 fi
 mkdir -p "$into"
 cd "$into"
