@@ -90,3 +90,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a command took the state machine of node {{ $labels.node }} of group {{ $labels.group }} more than a second"
+
+      # What the leader can't mend alone: an emptied node that it may not take back (2, 3), or a voter
+      # that is gone while nobody stands by (7).
+      - alert: RaftMemberNeedsOperator
+        expr: raftkit_care_waits_for == 2 or raftkit_care_waits_for == 3 or raftkit_care_waits_for == 7
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "group {{ $labels.group }} lacks a voter; the status page of node {{ $labels.node }} says what to do"

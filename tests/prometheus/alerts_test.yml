@@ -165,3 +165,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, group: "1", node: "1"}
             exp_annotations: {summary: "a command took the state machine of node 1 of group 1 more than a second"}
+
+  # The leader of group 1 waits for a learner that catches up, that of group 2 for one that stands by.
+  - name: care that waits for a person alerts, care that goes on does not
+    interval: 1m
+    input_series:
+      - {series: 'raftkit_care_waits_for{group="1",node="1"}', values: '6x30'}
+      - {series: 'raftkit_care_waits_for{group="2",node="1"}', values: '7x30'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RaftMemberNeedsOperator
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "2", node: "1"}
+            exp_annotations: {summary: "group 2 lacks a voter; the status page of node 1 says what to do"}
