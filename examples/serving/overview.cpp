@@ -199,7 +199,7 @@ verdict judge(const overview& of) {
     std::string waiting;
     bool installs = false;
     for (const overview::member& each : of.members) {
-        if (each.silent) silent.push_back(each.id.value);
+        if (each.silent && each.id != now.care.id) silent.push_back(each.id.value);
     }
     for (const overview::transfer& each : of.transfers) {
         const std::string_view what = each.what;

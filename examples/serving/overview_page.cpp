@@ -194,7 +194,8 @@ std::string node_part(const overview& of) {
            fact("Applied up to", number(now.applied.value)) +
            fact("Log", number(now.first.value) + " to " + number(now.last.value)) +
            fact("Running for", time_text(static_cast<u64>(of.uptime.ns) / 1'000'000'000)) +
-           fact("Level", number(now.level) + (now.level == 1 ? ": the first release fits" : "")) +
+           fact("Level", number(now.level) +
+                             (now.level == 1 && now.last ? ": the first release fits" : "")) +
            fact("Cluster id", cluster_id_text(now.cluster)) + "</dl>\n";
 }
 

@@ -104,6 +104,18 @@ TEST_CASE("the worst that is known comes as a word, with what it means") {
     CHECK(has(overview_page(now, "n"), "<title>PROBLEM: kvd node 1</title>"));
 }
 
+TEST_CASE("of a member that the leader cares for the page says that, and not that it is silent") {
+    using enum raftkit::member_care::wait;
+    overview now = healthy();
+    now.members[2].silent = true;
+    for (const auto what : {option, level, silence, removal, catching_up, stand_by}) {
+        now.now.care = {what, {3}};
+        CHECK(judge(now).how == health::warning);
+        CHECK(judge(now).text.starts_with("Node 3 "));
+        CHECK(!has(judge(now).text, "look whether it runs"));
+    }
+}
+
 TEST_CASE("a snapshot on its way says to whom, and how far it is") {
     overview now = healthy();
     now.now.peers[1].mode = raftkit::core::peer_mode::snapshotting;
