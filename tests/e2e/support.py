@@ -2,6 +2,7 @@
 protocol byte by byte, and a runner. Only processes that were begun here are ever ended."""
 
 import atexit
+import contextlib
 import itertools
 import os
 import random
@@ -52,7 +53,19 @@ def folder():
 
 # Suites run side by side: each process takes its ports one after the other from a block of its own,
 # below the range from which the system takes ports for outgoing connections. None is given twice.
-_ports = itertools.count(12000 + os.getpid() % 40 * 500 + random.SystemRandom().randrange(300))
+def _claim_block():
+    """The name of a socket keeps it ours until this process ends: a killed node's port stays free for it."""
+    claim = socket.socket(socket.AF_UNIX)
+    for step in range(40):
+        block = (os.getpid() + step) % 40
+        with contextlib.suppress(OSError):
+            claim.bind("\0kvd-e2e-ports-%d" % block)
+            break
+    return claim, block
+
+
+_claim, _block = _claim_block()
+_ports = itertools.count(12000 + _block * 500 + random.SystemRandom().randrange(100))
 
 
 def free_port():

@@ -103,6 +103,10 @@ TEST_CASE("a leader whom an operator has replaced hands over for a member that m
     CHECK(run_or_tell(left_to_heal(7102966)).ok);
 }
 
+TEST_CASE("a leader whose raise most can't read gives way to one that can be elected") {
+    CHECK(run_or_tell(draw_swarm(8000531)).ok);
+}
+
 TEST_CASE("what the checks themselves had wrong") {
     // 3078, 7006489: a log keeps more spares for a while. 3359, 7004034: the first release was a
     // member at level 2, and never exchanged. 20780: a message holds its leader's whole block.

@@ -303,7 +303,7 @@ private:
     void flush_leader() noexcept;
     void flush_peer(leader_state& office, progress& peer, bool round_begins) noexcept;
     void send_append(leader_state& office, progress& peer, const run_view& entries) noexcept;
-    void send_heartbeat(leader_state& office, progress& peer) noexcept;
+    void send_heartbeat(leader_state& office, progress& peer, index_t asked_for = {}) noexcept;
     void request_load(progress& peer) noexcept;
     void try_commit() noexcept;
     void flush_persist() noexcept;

@@ -167,12 +167,15 @@ inline void basic_consensus<Unused>::flush_peer(leader_state& office, progress& 
                                                 bool now) noexcept {
     if (!can_read(each)) [[unlikely]] {
         // Exchanged in the middle of a shipment. One that is only disconnected may go on with it.
+        const bool connected = programs_->running_at(each.id) != nullptr;
         snapshotting* begun = each.shipment();
-        if (begun != nullptr && begun->shipping && programs_->running_at(each.id) != nullptr) {
+        if (begun != nullptr && begun->shipping && connected) {
             snapshot_effects(cancel_ship{each.id});
             begun->shipping = false;
         }
-        if (now || office.heartbeat_due) send_heartbeat(office, each);
+        // give_way() must know who has all that is committed, and no entry can find that out.
+        const bool raises = connected && members_.latest().index > commit_;
+        if (now || office.heartbeat_due) send_heartbeat(office, each, raises ? commit_ : index_t{});
         return;
     }
     bool sent = false;
@@ -227,8 +230,10 @@ inline void basic_consensus<Unused>::send_append(leader_state& office, progress&
 // An empty append: keeps followers, carries commit index and read round, and shows a lost message
 // by its refusal. To a peer of which nothing is known it claims nothing.
 template <class Unused>
-inline void basic_consensus<Unused>::send_heartbeat(leader_state& office, progress& each) noexcept {
-    const index_t last = each.is_replicating() ? each.next().previous() : each.match();
+inline void basic_consensus<Unused>::send_heartbeat(leader_state& office, progress& each,
+                                                    index_t asked_for) noexcept {
+    const index_t known = each.is_replicating() ? each.next().previous() : each.match();
+    const index_t last = std::max(known, asked_for);
     log_id previous;
     if (last >= log_.base().index) previous = {last, log_.term_at(last)};
     send_now<append_request>(each.id, hard_.term, previous, commit_, log_.last_index(),
