@@ -249,7 +249,7 @@ find_clang() { command -v clang++-16 >/dev/null && clang=(-D CMAKE_CXX_COMPILER=
 # object files or builds projects of its own gains nothing from sanitizers, which add types of their
 # own; thousands of bare cores less than whole nodes do. Of the end-to-end tests those run that send a
 # server garbage and every command; the others would take minutes more.
-parts=(base core io policy storage snapshot transport paper fuzz kvd)
+parts=(base core io policy storage snapshot transport session paper fuzz kvd)
 under_asan() { # step, arguments of ctest... -- build arguments...
     find_clang
     local step=$1 filter=()

@@ -65,8 +65,7 @@ void do_once(session& self, words args) {
     if (same_text(args[1], "help")) {
         const char* const lines[] = {
             "ONCE BEGIN",
-            "    The name of a new session. It is good for ten minutes in which something is "
-            "written.",
+            "    The name of a new session, good for ten minutes in which something is written.",
             "ONCE <session> <number> [DONE <number>] <command> [<arg> ...]",
             "    Execute a write, or EXEC, at most once. The same line again gets the same reply.",
             "    DONE: up to which number you have all answers.",
