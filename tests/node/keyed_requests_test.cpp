@@ -75,13 +75,14 @@ TEST_CASE("a follower passes a request on, and ends it when it has applied it it
     keyed c;
     CHECK(c.status(c.lead).level == 1);
     c.agree();
-    c.at(c.other).gate.closed = true;
+    c.at(c.other).disk.late = true;
     own_key wish;
     c.node(c.other).propose_once(wish);
     c.run(milliseconds(500));
     CHECK(c.count(c.lead) == 2);
     CHECK(!wish.done());
-    c.at(c.other).gate.open();
+    c.at(c.other).disk.late = false;
+    c.node(c.other).storage().release();
     CHECK(c.end_of(wish).code == errc::ok);
     CHECK(c.count(c.other) == 2);
     CHECK(load_le<u64>(as_bytes(wish.reply).data()) == c.status(c.lead).last.value);
