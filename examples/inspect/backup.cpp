@@ -161,7 +161,7 @@ public:
         manifest_.sections.clear();
         for (u32 at = 0; at < from.manifest().sections.size(); ++at) {
             const section_meta& each = from.manifest().sections[at];
-            if (each.name == once::section_name && (keyed || holds_table(at))) continue;
+            if (each.name == any_member::once::section_name && (keyed || holds_table(at))) continue;
             manifest_.sections.push_back(each);
             kept_.push_back(at);
         }
@@ -180,8 +180,8 @@ public:
 private:
     // A cluster that began with a backup has that one's table in its first snapshot.
     bool holds_table(u32 section) {
-        const result<chunk> head = from_->read(section, 0, once::table_magic.size());
-        return head && as_text(head->bytes.bytes()) == once::table_magic;
+        const result<chunk> head = from_->read(section, 0, any_member::once::table_magic.size());
+        return head && as_text(head->bytes.bytes()) == any_member::once::table_magic;
     }
 
     snapshot_reader_t* from_;

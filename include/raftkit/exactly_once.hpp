@@ -6,3 +6,11 @@
 //   node->execute("add hello", 5s);
 
 #include <raftkit/node/exactly_once.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+// In this header alone: a program that says `using namespace raftkit` may have such names itself.
+namespace once = any_member::once;
+using any_member::exactly_once;
+
+RAFTKIT_NAMESPACE_END

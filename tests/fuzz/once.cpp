@@ -4,6 +4,7 @@
 #include <raftkit/session/table.hpp>
 
 using namespace raftkit;
+namespace once = any_member::once;
 
 namespace {
 

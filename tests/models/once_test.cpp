@@ -13,6 +13,7 @@
 
 using namespace models;
 using namespace raftkit;
+namespace once = any_member::once;
 
 namespace {
 

@@ -153,8 +153,7 @@ TEST_CASE("a million entries through three nodes allocate nothing") {
         static const std::byte command[128]{};
         leader->propose(byte_span(command), each);
     }
-    // What a leader does once a heartbeat has been done, too.
-    for (const instant until = now + milliseconds(250); done < 100'000 || now < until;) poll();
+    while (done < 100'000) poll();
     const u64 warm = done;
     const unsigned long before = heap::allocations.load();
     while (done < warm + 1'000'000) poll();

@@ -154,6 +154,17 @@ TEST_CASE(
     CHECK(c.set(1, 1).code == errc::ok);
     CHECK(c.node(lead).members()->level == 1);
     CHECK(c.at(lead).heard.levels.empty());
+    // Its files still have the entry, also if it restarts before that is gone.
+    for (const bool restarts : {false, true}) {
+        c.at(lead).disk.highest_level = 2;
+        if (restarts) exchange(c, lead, false);
+        CHECK(c.run_until([&] { return c.status(lead).holds_overwritten_raise; }, seconds(1)));
+        for (u32 left = 20; left > 0 && c.status(lead).holds_overwritten_raise; --left) {
+            REQUIRE(c.set(2, left).code == errc::ok);
+            c.run(seconds(1));
+        }
+        CHECK(!c.status(lead).holds_overwritten_raise);
+    }
 }
 
 TEST_CASE("the highest priority leads first, and again when it is back and has kept up") {

@@ -9,6 +9,7 @@
 #include <raftkit/session/table.hpp>
 
 using namespace raftkit;
+namespace once = any_member::once;
 using once::request_key;
 using once::verdict;
 

@@ -32,46 +32,6 @@ std::string varied(std::size_t bytes, u64 seed) {
     for (char& each : made) each = static_cast<char>(random.next());
     return made;
 }
-// Answers of a leader whose store may know digests; what crossed the wire is counted.
-struct shipped {
-    u64 pieces = 0, bytes = 0, digests = 0;
-};
-template <class Follower>
-shipped fetch(Follower& of, bool knows = true) {
-    shipped all;
-    of.work_off();
-    auto reader = of.leader.open(of.it.id());
-    REQUIRE(reader);
-    for (u32 round = 0; round < 100'000 && !of.out.bulk.empty(); ++round) {
-        const auto wants = std::exchange(of.out.bulk, {});
-        for (const outgoing_bulk& each : wants) {
-            const auto want = std::get<snapshot_want>(each.mail.body);
-            buffer held;
-            if (want.digests && knows) {
-                std::vector<digest128> told(want.bytes / of.offered.chunk_bytes);
-                REQUIRE(reader->digests(want.section, want.offset / of.offered.chunk_bytes, told));
-                held = buffer::allocate(static_cast<u32>(told.size() * 16));
-                for (std::size_t at = 0; at < told.size(); ++at)
-                    store_digest(held.data() + at * 16, told[at]);
-                all.digests += held.size();
-            } else if (!want.digests) {
-                auto read = reader->read(want.section, want.offset, static_cast<u32>(want.bytes));
-                REQUIRE(read);
-                held = std::move(read->bytes);
-                ++all.pieces;
-            }
-            const bytes_view view = held.valid() ? bytes_view::of(held) : bytes_view{};
-            all.bytes += view.size;
-            of.it.piece(
-                each.mail.peer,
-                {want.term, want.id, want.section, want.offset, view, errc::ok, want.digests},
-                of.now, of.out);
-            of.obey();
-        }
-        of.work_off();
-    }
-    return all;
-}
 // A follower that has a snapshot of such sections at index 10, and is offered others at 20.
 template <class Follower>
 void has_and_is_offered(Follower& of, const std::vector<std::string>& has,

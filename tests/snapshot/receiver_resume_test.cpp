@@ -60,9 +60,6 @@ TEST_CASE("an install that is not wanted any more leaves nothing staged") {
         CAPTURE(replaced);
         testing::sim_disk disk(1);
         node one(4, 0, opened(disk));
-        one.options.snapshot_reuse =
-            false;  // this leader tells no digests; node/leftover_test does
-        one.it.reconfigure(one.options);
         one.leader_has(20, {snapshot_jobs::text_of(64 * 40)});
         one.offer();
         one.work_off();
@@ -73,7 +70,7 @@ TEST_CASE("an install that is not wanted any more leaves nothing staged") {
             CHECK(staged(disk) == 1);
             one.out.bulk.clear();  // what it wanted of the first
             one.advance(receiver_part::retry);
-            one.fetch();
+            receiver_part::fetch(one);
         } else {
             one.it.cancel(one.it.id(), {20}, one.out);  // the log came after all
             one.work_off();

@@ -102,9 +102,8 @@ public:
     void fence(const fence_mark& mark) noexcept;  // lifted by the core itself
     // Of a node that has promised nothing; else false. From now on it waits to be added.
     bool forget_first_list() noexcept;
-    void is_incarnation(u64 stored) noexcept {
-        who_.incarnation = stored;
-    }  // of the same directory
+    // Requires: it is durable, and of the same directory.
+    void set_incarnation(u64 stored) noexcept { who_.incarnation = stored; }
     void stop(error why) noexcept;
     result<void> reconfigure(const options& numbers) noexcept;  // effective at the next decision
 

@@ -106,10 +106,9 @@ private:
 
     static constexpr bool has_notes = need::transport_notes<typename Parts::transport_type>;
     static constexpr bool maybe_keyed = detail::maybe_keyed<typename Parts::machine_type>;
-    static constexpr bool may_return = requires(Parts& parts) {
-        requires Parts::storage_type::stores_incarnation;
-        parts.transport.begin_again(u64{});
-    };
+    static constexpr bool may_return =
+        need::transport_begin_again<typename Parts::transport_type> &&
+        requires { requires Parts::storage_type::stores_incarnation; };
     static constexpr u64 asked_bit = u64{1} << 63;  // of the rounds for questions
     static constexpr u32 asked_by_one_max = 32;     // that wait for a majority
 
@@ -123,7 +122,7 @@ private:
     [[gnu::cold]] error import(Reader& snapshot);
     void begin_behind_import(detail::on_disk& found);
     void begin_anew();
-    void known_otherwise_by(node_id peer) noexcept;
+    void on_directory_refused(node_id peer) noexcept;
     void announce_return() noexcept;
 
     // open_close
@@ -268,7 +267,7 @@ private:
             }
             if constexpr (requires { seen.reason == refusal_reason{} && seen.answered_as; }) {
                 const bool directory = seen.reason == refusal_reason::other_incarnation;
-                if (directory && seen.by_peer) to->known_otherwise_by(seen.peer);
+                if (directory && seen.by_peer) to->on_directory_refused(seen.peer);
                 if (directory && !seen.by_peer)
                     to->steward_.met_stranger(seen.peer, seen.answered_as);
             }

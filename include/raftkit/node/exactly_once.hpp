@@ -31,6 +31,8 @@ private:
 
 }  // namespace detail
 
+namespace any_member {
+
 template <class Machine, once::bounds Bounds = once::bounds{}>
 class exactly_once : public detail::schema_of<Machine> {
     using inner = std::conditional_t<state_machine<Machine>, Machine, simple_adapter<Machine>>;
@@ -240,5 +242,7 @@ error exactly_once<Machine, Bounds>::apply_batch(run_view rest, reply_sink& repl
     }
     return {};
 }
+
+}  // namespace any_member
 
 RAFTKIT_NAMESPACE_END

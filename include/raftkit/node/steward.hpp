@@ -84,6 +84,7 @@ template <class Parts>
 void steward<Parts>::look() noexcept {
     look_at_ = parts_.now + parts_.options.heartbeat_interval;
     waits_ = {};
+    watched_.reserve(parts_.core->members().members.size());  // not later, between two entries
     const node_id refuser = std::exchange(unknown_to_, {});
     if (!parts_.core->leads() || parts_.closing) return watched_.clear();
     const core::status& status = parts_.core->status();

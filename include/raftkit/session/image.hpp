@@ -21,7 +21,7 @@ template <class Image>
 class once_image {
 public:
     // Without a table it is the machine's own image, byte for byte.
-    once_image(std::optional<once::table::frozen> table, Image inner)
+    once_image(std::optional<any_member::once::table::frozen> table, Image inner)
         : keyed_(table.has_value()), table_(std::move(table)), inner_(std::move(inner)) {}
 
     bool keyed() const noexcept { return keyed_; }
@@ -33,7 +33,7 @@ public:
         if constexpr (sectioned_image<Image>) own = inner_.section();
         if (!table_) return own;
         section_meta made;
-        made.name = once::section_name;
+        made.name = any_member::once::section_name;
         if (own.origin == section_origin::delta) made.origin = own.origin;
         return made;
     }
@@ -58,7 +58,7 @@ private:
     }
 
     bool keyed_;
-    std::optional<once::table::frozen> table_;  // until all of it is given
+    std::optional<any_member::once::table::frozen> table_;  // until all of it is given
     std::vector<std::byte> bytes_;
     std::size_t given_ = 0;
     Image inner_;
@@ -70,19 +70,19 @@ private:
 class once_splitter {
 public:
     // `may_begin`: with a table.
-    once_splitter(const once::bounds& of, bool may_begin) noexcept
+    once_splitter(const any_member::once::bounds& of, bool may_begin) noexcept
         : bounds_(of), undecided_(may_begin), looks_(may_begin) {}
 
     // pass(const chunk&) -> result<void>, for those of the machine.
     template <class Pass>
     result<void> write(const chunk& piece, Pass&& pass);
-    std::optional<once::table>& table() noexcept { return table_; }
+    std::optional<any_member::once::table>& table() noexcept { return table_; }
 
 private:
     result<void> end_table(bool last);
 
-    once::bounds bounds_;
-    std::optional<once::table> table_;
+    any_member::once::bounds bounds_;
+    std::optional<any_member::once::table> table_;
     std::vector<std::byte> held_;  // of a table, or too little to tell
     bool undecided_, in_table_ = false, looks_;
     u32 tables_ = 0;
@@ -99,9 +99,9 @@ result<void> once_splitter::write(const chunk& piece, Pass&& pass) {
             return error{errc::incompatible, 0, "once: a table of wider bounds",
                          bounds_.table_bytes};
         held_.insert(held_.end(), more.begin(), more.end());
-        if (undecided_ && held_.size() < once::table_magic.size() && !ends) return {};
+        if (undecided_ && held_.size() < any_member::once::table_magic.size() && !ends) return {};
         undecided_ = false;
-        in_table_ = as_text(held_).starts_with(once::table_magic);
+        in_table_ = as_text(held_).starts_with(any_member::once::table_magic);
         if (in_table_) return ends ? end_table(piece.end) : result<void>();
         if (piece.offset != 0) {
             own.offset = 0;
@@ -117,7 +117,7 @@ result<void> once_splitter::write(const chunk& piece, Pass&& pass) {
 
 inline result<void> once_splitter::end_table(bool last) {
     if (last) return error{errc::corrupt, 0, "once: a table without a state"};
-    result<once::table> read = once::table::decode(held_, bounds_);
+    result<any_member::once::table> read = any_member::once::table::decode(held_, bounds_);
     if (!read) return read.why();
     table_ = std::move(*read);
     held_ = std::vector<std::byte>();

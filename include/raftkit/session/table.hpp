@@ -22,7 +22,7 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-namespace once {
+namespace any_member::once {
 
 using any_member::request_key;
 
@@ -319,7 +319,7 @@ inline bool table::forecast::executes(const request_key& key, i64 stamp) {
            mine.runs++ < of_->runs_max();
 }
 
-}  // namespace once
+}  // namespace any_member::once
 
 RAFTKIT_NAMESPACE_END
 

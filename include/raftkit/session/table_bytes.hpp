@@ -10,7 +10,7 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-namespace once {
+namespace any_member::once {
 
 inline constexpr std::string_view section_name = "once";
 inline constexpr std::string_view table_magic = "\x89raftkit once\r\n\x1a";
@@ -101,6 +101,6 @@ inline result<table> table::decode(byte_span bytes, const bounds& of) {
     return made;
 }
 
-}  // namespace once
+}  // namespace any_member::once
 
 RAFTKIT_NAMESPACE_END

@@ -85,6 +85,8 @@ inline detail::lean_vector<section_plan> plan_copies(const snapshot_manifest& of
     return plan;
 }
 
+namespace detail {
+
 // Snapshots of one machine have their sections in one order, so only those at the same place from
 // the beginning or from the end are looked at.
 inline void plan_leftover(detail::lean_vector<section_plan>& plan, const snapshot_manifest& offered,
@@ -101,5 +103,7 @@ inline void plan_leftover(detail::lean_vector<section_plan>& plan, const snapsho
         }
     }
 }
+
+}  // namespace detail
 
 RAFTKIT_NAMESPACE_END

@@ -32,7 +32,9 @@ struct plain_disk {
     error broken;
     std::vector<ticket> waiting;
     u64 persists = 0, resets = 0, loads = 0, room_questions = 0;
-    u32 batches_max = 0;  // as it was told
+    u32 batches_max = 0;    // as it was told
+    u32 highest_level = 1;  // that it reports at a start
+    u32 compactions_to_shed = 0;
 };
 
 class plain_storage {
@@ -54,6 +56,7 @@ public:
         found.peers = disk_->peers;
         found.base = disk_->base;
         found.last = disk_->base.at;
+        found.highest_level = disk_->highest_level;
         term_t before;
         for (auto& [index, one] : disk_->entries) {
             if (std::exchange(before, one.view().term) != one.view().term)
@@ -138,7 +141,10 @@ public:
         disk_->entries.erase(disk_->entries.begin(),
                              disk_->entries.upper_bound(upto.at.index.value));
         disk_->base = upto;
+        disk_->compactions_to_shed -= holds_superseded();
     }
+    void shed_superseded() noexcept { disk_->compactions_to_shed = 2; }  // as the real log
+    bool holds_superseded() const noexcept { return disk_->compactions_to_shed != 0; }
     void close() noexcept {}
 
 private:

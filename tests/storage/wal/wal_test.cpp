@@ -425,3 +425,30 @@ TEST_CASE("what was superseded leaves the files when it is shed, by two compacti
     CHECK(!is_in_a_segment(superseded));
     CHECK(one.load(5, 5).entries.size() == 1);
 }
+
+TEST_CASE("a start tells the level of a list that was superseded") {
+    sim_disk disk(1);
+    {
+        process one(disk);
+        CHECK(one.open()->highest_level == 1);
+        configuration raised = members_of({1, 2, 3}, {1});
+        raised.level = 2;
+        std::vector<std::byte> body;
+        encode(raised, body);
+        block_pool pool;
+        run_builder builder(pool);
+        const run_view entry = builder.append({{1}, {1}}, entry_kind::membership, body, 0);
+        const hard_state hard{{1}, {}, {}};
+        persist_batch batch;
+        batch.id = ticket{++one.next_ticket};
+        batch.hard = &hard;
+        batch.append = {&entry, 1};
+        (void)one.wal().persist(batch);
+        one.commit();
+        one.run(append(1, 2));
+    }
+    process again(disk);
+    const result<recovered_log> found = again.open();
+    CHECK(found->members.empty());
+    CHECK(found->highest_level == 2);
+}

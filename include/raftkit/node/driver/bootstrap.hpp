@@ -115,7 +115,7 @@ void driver<Parts>::begin_anew() {
 // count itself a voter as soon as the others let it in. So that goes first, durably; then it asks.
 // A crash between the two leads back to the start.
 template <class Parts>
-void driver<Parts>::known_otherwise_by(node_id peer) noexcept {
+void driver<Parts>::on_directory_refused(node_id peer) noexcept {
     steward_.refused_by(peer);
     const bool asked = returns_ || core::asks_to_return(parts_.self.incarnation);
     if (!may_return || parts_.options.first_start != start_rule::returns || asked) return;
@@ -127,7 +127,7 @@ void driver<Parts>::announce_return() noexcept {
     returns_ = false;
     returns_behind_ = {};
     parts_.self.incarnation |= core::return_mark;
-    parts_.core->is_incarnation(parts_.self.incarnation);
+    parts_.core->set_incarnation(parts_.self.incarnation);
     if constexpr (may_return) {
         if (transport_open_) parts_.transport.begin_again(parts_.self.incarnation);
     }

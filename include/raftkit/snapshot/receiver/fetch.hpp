@@ -304,7 +304,7 @@ void receiver<Store>::obeyed(instant now, snapshot_actions& out) {
         }
         case phase_t::creating:
             if (const snapshot_manifest* left = job_->reusing.leftover())
-                plan_leftover(plan_, manifest_, *left);
+                detail::plan_leftover(plan_, manifest_, *left);
             if (job_->rechecked == 0) return reuse(now, out);
             job_->bytes = job_->rechecked;  // the throttle's business as much as what is written
             return run(job_t::command_t::recheck, out);

@@ -10,10 +10,10 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
-inline constexpr once::bounds sim_bounds{
+inline constexpr any_member::once::bounds sim_bounds{
     .table_bytes = 8192, .replies_a_session = 12, .window = milliseconds(1500)};
 
-class sim_keyed_machine : public exactly_once<sim_machine, sim_bounds> {
+class sim_keyed_machine : public any_member::exactly_once<sim_machine, sim_bounds> {
 public:
     // Told of a framed entry before the registers may be, and of the table behind it.
     struct frame_watch {
@@ -29,7 +29,7 @@ public:
         if (!takes_keys_now()) return exactly_once::apply(entry, replies);
         watch_.before(watch_.who, entry);
         const result<void> done = exactly_once::apply(entry, replies);
-        const once::table& table = requests();
+        const any_member::once::table& table = requests();
         // All of it now and then: to walk it costs more than the rest of an entry.
         const u64 whole = entry.at.index.value % 8 == 0 ? hash_of(table.encode()) : 0;
         const u64 sums = chained(static_cast<u64>(table.log_time().ns), table.bytes());
