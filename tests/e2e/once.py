@@ -18,7 +18,8 @@ def test_same_line():
         assert follower.raft()["level"] == 1
         session = follower.ask("ONCE", "BEGIN")
         assert follower.ask("ONCE", session, 1, "INCR", "n") == 1
-        assert (follower.raft()["once_agreed"], follower.raft()["once_sessions"]) == (1, 1)
+        wait_until(lambda: (follower.raft()["once_agreed"], follower.raft()["once_sessions"]) == (1, 1),
+                   what="the session in the follower's own table")
         assert follower.ask("INCR", "n").startswith("MOVED")
         assert ask_all(cluster, "ONCE", session, 1, "INCR", "n") == [1, 1, 1]
         assert follower.ask("ONCE", session, 2, "SETTLE").startswith("NEVER")

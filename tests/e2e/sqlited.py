@@ -54,6 +54,9 @@ class SqlNode(Node):
     def serves(self):
         return self.http("POST", "/db/query", '["SELECT 1"]')[0] == 200
 
+    def loads(self):
+        return self.raft()["phase"] != "serving"
+
     def raft(self):
         made = json.loads(self.http("GET", "/status")[2])
         made["leader_id"] = made["leader"]

@@ -289,6 +289,9 @@ class Node:
     def serves(self):
         return not isinstance(self.ask("GET", "is it serving?"), Error)
 
+    def loads(self):
+        return info(self, "persistence")["loading"] == "1"
+
     def raft(self):
         """The # Raft section of INFO: numbers as numbers."""
         text = self.ask("INFO", "raft").decode()
@@ -384,7 +387,8 @@ class Cluster:
 
     def caught_up(self, node, seconds=20):
         goal = self.leader().raft()["commit_index"]
-        wait_until(lambda: node.raft()["applied_index"] >= goal, seconds,
+        # The index of a snapshot counts as applied while its state is still being loaded.
+        wait_until(lambda: node.raft()["applied_index"] >= goal and not node.loads(), seconds,
                    "node %d to apply %d" % (node.id, goal))
 
     def load(self, seconds, prefix="load", book="book", clients=4, more=()):

@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include <raftkit/exactly_once.hpp>
+#include <raftkit/node/exactly_once.hpp>
 #include <raftkit/node/simple_machine.hpp>
 #include <raftkit/snapshot/capture/copy.hpp>
 #include <raftkit/snapshot/capture/fork.hpp>
@@ -185,7 +185,7 @@ TEST_CASE("the machine of the simulator conforms") {
 // Before its cluster has agreed; session/exactly_once_test.cpp has what comes after.
 TEST_CASE("a machine inside exactly_once conforms") {
     struct places : register_places {
-        exactly_once<testing::register_map> fresh() { return {}; }
+        any_member::exactly_once<testing::register_map> fresh() { return {}; }
     };
     conform::check_state_machine(places{}, each_check);
 }
