@@ -25,10 +25,12 @@ struct increment : asked<Request> {
 using own_key = increment<proposal>;
 using clients_key = increment<any_member::write>;
 
+i64 wall_ns = 0;
+
 struct keyed : basic_cluster<gated_policies, exactly_once<testing::register_map>> {
-    explicit keyed(u64 first_release = 0) : basic_cluster(3) {
+    explicit keyed(u64 first_release = 0, void (*adjust)(node_options&) = nullptr)
+        : basic_cluster(3, adjust) {
         if (first_release != 0) at(first_release).heard.speaks_1 = true;
-        static i64 wall_ns;
         prepare = [](node_type& each) {
             each.use_clocks({.unix_ns = []() noexcept { return wall_ns += 1000; }});
         };
@@ -287,4 +289,37 @@ TEST_CASE("without a clock log time would stand still: such a node does not open
     const error why = c.start(1).why();
     CHECK(why.code == errc::invalid_option);
     CHECK(to_string(why).find("clock") != std::string::npos);
+}
+
+TEST_CASE("requests that fill operations_max are still tried") {
+    keyed c(0, [](node_options& each) { each.operations_max = 4; });
+    c.agree();
+    std::deque<own_key> wishes(4);
+    for (own_key& each : wishes) c.node(c.other).propose_once(each);
+    c.crash(c.lead);
+    const u64 third = 6 - c.lead - c.other;
+    std::deque<own_key> others(4);
+    for (own_key& each : others) c.node(third).propose_once(each);
+    for (own_key& each : wishes) CHECK(c.end_of(each).code == errc::ok);
+    for (own_key& each : others) CHECK(c.end_of(each).code == errc::ok);
+}
+
+TEST_CASE("a member that is two windows behind catches up before it says until when") {
+    keyed c;
+    c.agree();
+    c.at(c.other).disk.late = true;
+    for (int second = 0; second < 1300; ++second) {
+        wall_ns += seconds(1).ns;
+        own_key plain;
+        c.node(c.lead).propose(plain);
+        REQUIRE(c.end_of(plain).code == errc::ok);
+    }
+    c.run(milliseconds(200));
+    own_key wish;
+    c.node(c.other).propose_once(wish);
+    c.run(milliseconds(200));
+    c.at(c.other).disk.late = false;
+    c.node(c.other).storage().release();
+    CHECK(c.end_of(wish).code == errc::ok);
+    CHECK(c.count(c.other) == 1302);
 }

@@ -33,6 +33,27 @@ struct batched_words {
     result<copy_restore<std::string>> restore(const snapshot_meta&) { return copy_restore(all); }
 };
 
+struct stateless {
+    std::string nothing;
+    static void answer(const command& one, reply_sink& replies) {
+        if (as_text(one.body) == "no")
+            return replies.refuse(one.at.index, {errc::invalid_option, 0, "echo: no"});
+        replies.reply(one.at.index, one.body);
+    }
+    result<copy_image<std::string>> capture() { return copy_image(nothing); }
+    result<copy_restore<std::string>> restore(const snapshot_meta&) {
+        return copy_restore(nothing);
+    }
+};
+struct echo : stateless {
+    void apply(const command& one, reply_sink& replies) { answer(one, replies); }
+};
+struct batched_echo : stateless {
+    void apply(command_range batch, reply_sink& replies) {
+        for (const command each : batch) answer(each, replies);
+    }
+};
+
 configuration keyed_list() {
     configuration made;
     made.level = 2;
@@ -173,6 +194,48 @@ TEST_CASE("however a log is cut into batches, replies and tables are the same") 
             REQUIRE(many.machine.requests().encode() == single.machine.requests().encode());
         }
     }
+}
+
+// Equal replies take a short cut; sessions that are rarely heard expire in the middle of a batch.
+TEST_CASE("the same with equal replies, refusals, and sessions that pause") {
+    constexpr once::bounds brief{.replies_a_session = 2, .window = duration{20'000}};
+    for (u64 seed = 1; seed <= 60; ++seed) {
+        CAPTURE(seed);
+        prng dice(seed);
+        logged<exactly_once<echo, brief>> single;
+        logged<exactly_once<batched_echo, brief>> many;
+        single.agree();
+        many.agree();
+        std::vector<std::string> expected;
+        const std::string sessions[] = {"", "8 bytes.", "8 bytes!", "s"};
+        const char* const texts[] = {"", "OK", "a reply that is counted", "no"};
+        u64 numbers[4] = {}, who = 0, text = 0;
+        for (u64 step = 0; step < 600; ++step) {
+            if (dice.below(20) == 0) who = dice.below(4);
+            if (dice.below(20) == 0) text = dice.below(4);
+            const u64 number = numbers[who] += dice.below(60) == 0 ? 2 : 1;
+            const request_key key{sessions[who], number,
+                                  seed % 2 == 0 ? 0 : number - std::min(number, dice.below(4)),
+                                  single.machine.latest_until(), seed % 3 == 0};
+            expected.push_back(single.ask(who == 0 ? request_key{} : key, texts[text]));
+            many.add(who == 0 ? request_key{} : key, texts[text]);
+            if (dice.below(100) != 0) continue;
+            REQUIRE(many.apply() == std::exchange(expected, {}));
+            REQUIRE(many.machine.requests().encode() == single.machine.requests().encode());
+            REQUIRE(many.machine.requests().bytes() == single.machine.requests().bytes());
+            REQUIRE(many.machine.latest_until() == single.machine.latest_until());
+        }
+    }
+}
+
+TEST_CASE_TEMPLATE("what the machine inside refuses is never answered as if it had gone well",
+                   Machine, echo, batched_echo) {
+    logged<exactly_once<Machine>> one;
+    one.agree();
+    const request_key first = one.key(1), second = one.key(2);
+    CHECK(one.ask(first, "").empty());
+    CHECK(one.ask(second, "no") == "echo: no");
+    CHECK(one.ask(second, "no") == "once: its reply was not kept");
 }
 
 TEST_CASE("a snapshot has the table and log time, also without a record, in pieces of any size") {

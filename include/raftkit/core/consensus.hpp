@@ -126,6 +126,10 @@ public:
     node_id leader() const noexcept;  // 0: none is known
     index_t applied() const noexcept { return applied_; }
     index_t commit() const noexcept { return commit_; }
+    // What another member said last as its leader; this log may be far from it.
+    index_t leaders_commit() const noexcept {
+        return leads() ? std::min(leaders_commit_, commit_) : leaders_commit_;
+    }
     u64 rejected() const noexcept { return rejected_; }
     bool leads() const noexcept { return role_.template is<leader_state>(); }
     const peer_book& peers() const noexcept { return book_; }
@@ -372,7 +376,7 @@ private:
     const peer_programs* programs_ = nullptr;
     stable_watermark stable_;
 
-    index_t commit_, applied_, handed_;
+    index_t commit_, applied_, handed_, leaders_commit_;
     log_cursor apply_cursor_, persist_cursor_;
     ring<lent_range> lent_;
     u64 lent_bytes_ = 0;

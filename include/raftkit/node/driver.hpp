@@ -224,6 +224,7 @@ private:
     void on_pass_tell(node_id by, const core::pass_tell& answer) noexcept;
     void append_try(node_id by, u64 number, byte_span frame, byte_span command,
                     instant deadline) noexcept;
+    bool is_own_try(const operation& request) const noexcept;
     static void try_applied(operation& self, error how, byte_span reply) noexcept;
     void try_ended(keyed_try& one, error how, byte_span reply, bool in_apply) noexcept;
     i64 stamp_for_keys() noexcept;

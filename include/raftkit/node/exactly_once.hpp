@@ -125,6 +125,11 @@ private:
     template <class Execute>
     error apply_one(const command& entry, reply_sink& replies, Execute&& execute);
     error apply_batch(run_view rest, reply_sink& replies);
+    void keep_end(const once::request_key& key, index_t at, const reply_sink& replies) {
+        if (replies.has_refused(at)) return table_.executed_without_reply(key);
+        table_.executed(key, replies.given_for(at));
+    }
+    void keep_ends(const run_view& executed, const reply_sink& replies);
     run_view surely_executed(const run_view& entries) const;
     result<image> with_table(result<image_of<inner>> own) {
         if (!own) return own.why();
@@ -197,7 +202,7 @@ error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink&
     const once::decision made = table_.judge(key);
     if (made.what == once::verdict::execute) {
         if (const error why = execute(plain)) return why;
-        table_.executed(key, replies.given_for(entry.at.index));
+        keep_end(key, entry.at.index, replies);
     } else if (made.what == once::verdict::same_reply) {
         replies.reply(entry.at.index, made.reply);
     } else {
@@ -207,7 +212,8 @@ error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink&
 }
 
 template <class Machine, once::bounds Bounds>
-run_view exactly_once<Machine, Bounds>::surely_executed(const run_view& entries) const {
+[[gnu::flatten]] run_view exactly_once<Machine, Bounds>::surely_executed(
+    const run_view& entries) const {
     once::table::forecast next(table_);
     for (const command each : command_range(entries)) {
         once::request_key key;
@@ -215,6 +221,22 @@ run_view exactly_once<Machine, Bounds>::surely_executed(const run_view& entries)
             return entries.slice(entries.first, each.at.index.previous());
     }
     return entries;
+}
+
+// Requires: surely_executed() gave them.
+template <class Machine, once::bounds Bounds>
+void exactly_once<Machine, Bounds>::keep_ends(const run_view& executed, const reply_sink& replies) {
+    for (const command each : command_range(executed)) {
+        const once::request_key key = detail::key_in_frame(each.body);
+        table_.pass_time(each.unix_ns);
+        const index_t at = each.at.index;
+        if (key.session.empty()) continue;
+        if (!replies.has_refused(at) && table_.executed_alike(key, replies.given_for(at))) continue;
+        const once::decision made = table_.judge(key);
+        RAFTKIT_ASSERT(made.what == once::verdict::execute);
+        keep_end(key, at, replies);
+    }
+    until_.set(table_.latest_until());
 }
 
 // A batch is cut only where an entry may not be executed.
@@ -226,17 +248,14 @@ error exactly_once<Machine, Bounds>::apply_batch(run_view rest, reply_sink& repl
     };
     while (!rest.empty()) {
         run_view next = surely_executed(rest);
-        const bool given = !next.empty();
-        if (!given) next = rest.slice(rest.first, rest.first);
-        if (const error why = given ? give(next) : error{}) return why;
-        for (const command each : command_range(next)) {
-            bool executed = false;
-            const error why = apply_one(each, replies, [&](const command&) {
-                executed = true;
-                return given ? error{} : give(next);
-            });
-            if (why) return why;
-            RAFTKIT_ASSERT(executed || !given);
+        if (!next.empty()) {
+            if (const error why = give(next)) return why;
+            keep_ends(next, replies);
+        } else {
+            next = rest.slice(rest.first, rest.first);
+            const auto alone = [&](const command&) { return give(next); };
+            if (const error why = apply_one(*command_range(next).begin(), replies, alone))
+                return why;
         }
         rest = rest.slice(next.end_index(), rest.last());
     }

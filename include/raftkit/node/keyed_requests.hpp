@@ -37,7 +37,6 @@ public:
     void draw(prng& dice) noexcept {
         asked_.restart(dice.next() >> 1);
         store_le(session_, dice.next());
-        store_le(session_ + 8, dice.next());
     }
     // `request` is a propose_once or a propose_keyed that the node does not refuse.
     void begin(proposal& request);
@@ -58,6 +57,7 @@ private:
         proposal* who = nullptr;  // null: it has ended
         u64 own_number = 0;       // in our own session; of a client's request: the next one there
         instant until = never;    // of our own; `never`: not tried yet
+        index_t until_from;       // a machine that has not applied this would say one that is past
         instant again_at{};
         duration patience{};  // with a silent leader
         u32 passed_bytes = 0;
@@ -87,8 +87,8 @@ private:
 
     Parts& parts_;
     Node& node_;
-    ring<asked> asked_;  // by the number that answers name
-    std::byte session_[16]{};
+    ring<asked> asked_;       // by the number that answers name
+    std::byte session_[8]{};  // all that the seed of its dice has
     u64 own_next_ = 1, under_way_ = 0;
     node_id leader_;
     term_t term_;
@@ -108,6 +108,7 @@ void keyed_requests<Parts, Node>::begin(proposal& request) {
     asked& one = asked_.push_back({});
     one.who = &request;
     one.own_number = own ? own_next_++ : own_next_;
+    if (own) one.until_from = parts_.core->leaders_commit();
     move_on(number, one);
     pop_ended();
 }
@@ -157,10 +158,13 @@ void keyed_requests<Parts, Node>::move_on(u64 number, asked& one) {
         return give_up(one, one.last && !one.passed && one.own_tries == 0 ? one.last : late);
     }
     if (removed) return give_up(one, {errc::not_member, 0, "node: removed from the cluster"});
+    const bool agreed = (members.traits & core::trait_keyed) != 0;
     if (one.decided_at) {
         awaited_ = std::min(awaited_, one.decided_at);
+    } else if (agreed && one.until_from > parts_.core->applied()) {
+        awaited_ = std::min(awaited_, one.until_from);
+        held_back_ = true;
     } else if (one.again_at <= parts_.now) {
-        const bool agreed = (members.traits & core::trait_keyed) != 0;
         const bool ready = leader_ && parts_.phase == node_phase::serving && !held_back_;
         if (!agreed) without_keys(one);
         if (agreed && ready) ask(number, one);

@@ -111,6 +111,15 @@ public:
         if (high == 0 || replies_[low].at != at) return {};
         return {arena_.data() + replies_[low].offset, replies_[low].bytes};
     }
+    bool has_refused(index_t at) const noexcept {  // as given_for()
+        std::size_t low = 0, high = refusals_.size();
+        while (low != high) {
+            const std::size_t middle = low + (high - low) / 2;
+            if (refusals_[middle].at == at) return true;
+            refusals_[middle].at < at ? void(low = middle + 1) : void(high = middle);
+        }
+        return false;
+    }
     void clear() noexcept {
         refusals_.clear();
         next_refusal_ = 0;

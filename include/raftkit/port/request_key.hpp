@@ -71,6 +71,18 @@ inline byte_span behind_frame(byte_span entry) noexcept {
     return entry.subspan(frame_bytes_for(load_le<u8>(entry.data() + 6)));
 }
 
+// Requires: the frame is whole. The key points into `entry`.
+inline any_member::request_key key_in_frame(byte_span entry) noexcept {
+    const u8 flags = load_le<u8>(entry.data() + 5), key_bytes = load_le<u8>(entry.data() + 6);
+    if (key_bytes == 0) return {};
+    return {as_text(entry.subspan(keyed_fixed_bytes, key_bytes)),
+            load_le<u64>(entry.data() + 8),
+            load_le<u64>(entry.data() + 16),
+            {load_le<i64>(entry.data() + 24)},
+            (flags & 1) != 0,
+            (flags & 2) != 0};
+}
+
 // False: it has no frame that this program knows. `key` points into `entry`; that of a plain
 // command has no session.
 inline bool read_command_frame(byte_span entry, any_member::request_key& key) noexcept {
@@ -82,12 +94,7 @@ inline bool read_command_frame(byte_span entry, any_member::request_key& key) no
     if (!known || key_bytes == 0) return known && flags == 0;
     if (key_bytes > any_member::key_bytes_max || entry.size() < frame_bytes_for(key_bytes))
         return false;
-    key = {as_text(entry.subspan(keyed_fixed_bytes, key_bytes)),
-           load_le<u64>(entry.data() + 8),
-           load_le<u64>(entry.data() + 16),
-           {load_le<i64>(entry.data() + 24)},
-           (flags & 1) != 0,
-           (flags & 2) != 0};
+    key = key_in_frame(entry);
     return is_sound(key);
 }
 

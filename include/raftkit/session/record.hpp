@@ -18,6 +18,12 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
+// As ==, but without a call for nothing, or for the name of a node's own session.
+inline bool same_text(std::string_view a, std::string_view b) noexcept {
+    if (a.size() != b.size()) return false;
+    return a.size() == 8 ? std::memcmp(a.data(), b.data(), 8) == 0 : a.empty() || a == b;
+}
+
 enum class request_end : u8 { replied, reply_lost, settled };
 
 struct request_run {
@@ -54,6 +60,18 @@ public:
     void forget_below(u64 number) noexcept;
     // Requires: it is not below answered(), and has no run.
     void add(u64 number, request_end end, std::string_view reply);
+    // forget_below() and add() in one, where its only run just grows and bytes() stays the same.
+    bool prolong(u64 number, u64 answered, std::string_view reply) noexcept {
+        if (runs_.size() != head_ + 1 || answered > number) return false;
+        request_run& only = runs_.back();
+        if (only.last + 1 != number || only.end != request_end::replied ||
+            cost_of(reply.size()) != 0 || !same_text(only.reply, reply))
+            return false;
+        answered_ = std::max(answered_, answered);
+        only.first = std::max(only.first, answered_);
+        only.last = number;
+        return true;
+    }
     // As it is, behind all others.
     void append(request_run run) { insert(runs_.size(), std::move(run)); }
     // Requires: replies() > 0.

@@ -115,6 +115,17 @@ public:
     decision judge(const request_key& key);
     // Requires: judge() has just said `execute`.
     void executed(const request_key& key, byte_span reply);
+    // The same, when its end is nothing that could be said again.
+    void executed_without_reply(const request_key& key) {
+        remember(key, raftkit::detail::request_end::reply_lost, {});
+    }
+    // A short cut for judge() and executed(), of a request that a forecast has let pass: one that
+    // follows its session's last with the same reply. False: it is none, and nothing has changed.
+    bool executed_alike(const request_key& key, byte_span reply) noexcept {
+        return last_ != nullptr && raftkit::detail::same_text(last_session_, key.session) &&
+               last_->expires >= key.until + bounds_.window &&
+               last_->prolong(key.number, key.answered, as_text(reply));
+    }
 
     frozen freeze() noexcept;  // O(1)
     std::vector<std::byte> encode() const;
@@ -181,6 +192,7 @@ private:
 class table::forecast {
 public:
     explicit forecast(const table& of) noexcept : of_(&of), clock_(of.clock_) {}
+    forecast(forecast&&) = delete;
     // After a `false` it knows no more.
     bool executes(const request_key& key, i64 stamp);
 
@@ -191,8 +203,12 @@ private:
     struct session {
         u64 highest = 0;
         std::size_t runs = 0;
+        instant expires = never;  // no later than its record; `never`: it has none
     };
+    session& session_of(std::string_view name);
+
     std::map<std::string_view, session> sessions_;
+    std::pair<const std::string_view, session>* last_ = nullptr;
 };
 
 inline table::frozen table::freeze() noexcept {
@@ -299,6 +315,14 @@ inline void table::drop_expired() {
     }
 }
 
+[[gnu::noinline]] inline auto table::forecast::session_of(std::string_view name) -> session& {
+    const auto [place, fresh] = sessions_.try_emplace(name);
+    if (const record* known = fresh ? of_->find(name) : nullptr)
+        place->second = {known->highest(), known->runs().size(), known->expires};
+    last_ = &*place;
+    return place->second;
+}
+
 inline bool table::forecast::executes(const request_key& key, i64 stamp) {
     clock_.pass(stamp);
     if (key.session.empty()) return true;
@@ -307,12 +331,12 @@ inline bool table::forecast::executes(const request_key& key, i64 stamp) {
     const bool in_time = clock_.now <= key.until && key.until <= clock_.now + limits.window;
     if (key.settles || !in_time || of_->bytes_ + ++keyed_ * worst > of_->room_for_sessions())
         return false;
-    const auto [place, fresh] = sessions_.try_emplace(key.session);
-    session& mine = place->second;
-    if (const record* known = fresh ? of_->find(key.session) : nullptr) {
-        if (known->expires < clock_.now) return false;  // it may be gone by then
-        mine = {known->highest(), known->runs().size()};
-    }
+    const bool as_before =
+        last_ != nullptr && raftkit::detail::same_text(last_->first, key.session);
+    session& mine = as_before ? last_->second : session_of(key.session);
+    if (mine.expires < clock_.now) return false;  // it may be gone by then
+    const instant needed = key.until + limits.window;
+    mine.expires = mine.expires == never ? needed : std::max(mine.expires, needed);
     if (key.answered != 0) mine.highest = std::max(mine.highest, key.answered - 1);
     const u64 before = std::exchange(mine.highest, key.number);
     return key.number > before && (!key.in_order || key.number - 1 == before) &&

@@ -188,6 +188,7 @@ inline void basic_consensus<Unused>::on(node_id from, const append_request& requ
     }
     if (!follow(from, request.term)) return;
     stir();
+    leaders_commit_ = request.commit;
     reply_.read_round = std::max(reply_.read_round, request.read_round);
     if (request.entries.empty() || request.read_round > reply_.answered_round) reply_.due = true;
     if (flow_.past_return()) return;  // the log is about to be replaced

@@ -83,6 +83,16 @@ void driver<Parts>::append_try(node_id by, u64 number, byte_span frame, byte_spa
     appended(one, where);
 }
 
+// Its request has a place already, which nothing but a try can free.
+template <class Parts>
+bool driver<Parts>::is_own_try(const operation& request) const noexcept {
+    if constexpr (maybe_keyed) {
+        return request.finish == &try_applied &&
+               static_cast<const keyed_try&>(request).by == parts_.self.self;
+    }
+    return false;
+}
+
 // Apply context. If that is another thread, the end goes back as a job.
 template <class Parts>
 void driver<Parts>::try_applied(operation& self, error how, byte_span reply) noexcept {

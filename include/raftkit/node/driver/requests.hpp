@@ -71,7 +71,7 @@ error driver<Parts>::refuses(const operation& request, u64 bytes) const noexcept
         const node_id other = parts_.core->leads() ? node_id{} : leader();
         return {errc::not_leader, 0, "node: a witness", other.value};
     }
-    if (parts_.operations > parts_.options.operations_max)
+    if (parts_.operations > parts_.options.operations_max && !is_own_try(request))
         return {errc::busy, 0, "node: operations_max"};
     if (request.cancel_asked.load(std::memory_order_relaxed)) {
         return {appends ? errc::busy : errc::cancelled, 0, "node: cancelled before it was begun",
