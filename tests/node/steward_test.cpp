@@ -12,17 +12,20 @@ using waits = member_care::wait;
 
 namespace {
 
-// 1 to 3 vote, and the others wait to be added.
+// Those of the first list vote, and the others wait to be added.
 struct cared_for : cluster {
-    explicit cared_for(member_care::options care, u64 count = 3) : cluster(count) {
+    explicit cared_for(member_care::options care, u64 count = 3,
+                       const configuration& first = voters({1, 2, 3}))
+        : cluster(count) {
         care.steady = seconds(2);
         care.return_after = seconds(5);
         for (u64 id = 1; id <= count; ++id) {
             node_options& each = at(id).options;
-            each.bootstrap = voters({1, 2, 3});
+            each.bootstrap = first;
             each.care = care;
             each.first_start = start_rule::returns;
-            if (id > 3) each.who.cluster = cluster_id_of("", *std::exchange(each.bootstrap, {}));
+            if (!first.votes({id}))
+                each.who.cluster = cluster_id_of("", *std::exchange(each.bootstrap, {}));
             at(id).heard.at_address_of = [this](node_id peer) {
                 seat& other = at(peer.value);
                 return other.up != nullptr && peer != elsewhere ? &other.heard : nullptr;
@@ -59,8 +62,9 @@ struct cared_for : cluster {
         };
         REQUIRE(change(edit).code == errc::ok);
     }
-    error replace(u64 gone, u64 fresh, duration patience = seconds(10)) {
+    error replace(u64 gone, u64 fresh, duration patience = seconds(10), const char* address = "") {
         asked<member_care::replacement> wish;
+        wish.address = address;
         wish.gone = {gone};
         wish.fresh = {fresh};
         wish.deadline = now + patience;
@@ -291,4 +295,88 @@ TEST_CASE(
     CHECK(to_string(c.replace(9, 8)).find("9") != std::string::npos);
     CHECK(c.replace(4, 4).code == errc::invalid_change);
     CHECK(c.replace(4, c.leader() != 4 ? c.leader() : 6 - gone - 1).code == errc::invalid_change);
+}
+
+TEST_CASE("the lead comes to rest at a voter that a sleeper knows, past all that it refuses") {
+    cared_for c(heals, 5, voters({1, 2, 3, 4, 5}));
+    c.crash(5);
+    for (const u64 id : {1u, 2u}) {
+        c.empty(id);
+        REQUIRE(c.is_back(id));
+    }
+    c.run(seconds(1));
+    // Newly elected it has 2 as the first of its peers, as 2 will have 1.
+    for (const u64 id : {3u, 1u}) {
+        if (c.leader() == id) continue;
+        asked<leadership_transfer> wish;
+        wish.to = {id};
+        c.node(c.leader()).transfer(wish);
+        REQUIRE(c.run_until([&] { return wish.done() && c.leader() == id; }));
+    }
+    REQUIRE(c.set(2, 2).code == errc::ok);
+    const term_t before = c.status(1).term;
+    REQUIRE(c.start(5));
+    c.run(seconds(30));
+    CHECK(c.values(5).size() == 2);
+    CHECK(c.status(c.elect()).term.value <= before.value + 2);
+}
+
+TEST_CASE("who replaces a voter that is away gets its vote") {
+    cared_for c(heals, 4);
+    const u64 emptied = c.follower();
+    c.add_learner(4);
+    c.empty(emptied);
+    std::size_t steps = 0;
+    SUBCASE("while it is no member") { steps = 1; }
+    SUBCASE("while it is a learner") { steps = 2; }
+    REQUIRE(c.run_until([&] { return c.steps().size() == steps; }));
+    c.crash(emptied);
+    c.run(milliseconds(500));
+    CHECK(c.replace(emptied, 4).code == errc::ok);
+    c.run(seconds(10));
+    CHECK(c.list().votes({4}));
+    CHECK(c.list().find({emptied}) == nullptr);
+    CHECK(c.list().away.empty());
+}
+
+TEST_CASE("a learner has replaced nobody just because the other id is no member") {
+    cared_for c({}, 5);
+    c.add_learner(4);
+    CHECK(c.replace(9, 4).code == errc::invalid_change);
+    CHECK(c.replace(4, 5).code == errc::ok);
+    CHECK(c.list().find({4}) == nullptr);
+    CHECK(c.count_of_voters() == 3);
+}
+
+TEST_CASE("a replacement corrects the address of a newcomer that never answered, and no other") {
+    cared_for c({}, 5);
+    const u64 gone = c.follower();
+    c.crash(4);
+    CHECK(c.replace(gone, 4, seconds(1), "wrong:1").code == errc::outcome_unknown);
+    CHECK(c.replace(gone, 4, seconds(1), "right:1").code == errc::outcome_unknown);
+    CHECK(c.list().find({4})->address == "right:1");
+    REQUIRE(c.start(4));
+    REQUIRE(c.run_until([&] { return c.list().find({4})->incarnation != 0; }));
+    const error refused = c.replace(gone, 4, seconds(3), "other:1");
+    CHECK(refused.code == errc::invalid_change);
+    CHECK(to_string(refused).find("right:1") != std::string::npos);
+    CHECK(c.replace(gone, 4, seconds(3), "right:1").code == errc::ok);
+}
+
+TEST_CASE("a directory that has returned once asks again when it comes in its successor's place") {
+    cared_for c(heals);
+    const u64 id = c.follower();
+    c.empty(id);
+    REQUIRE(c.is_back(id));
+    c.run(seconds(1));
+    c.crash(id);
+    plain_disk earlier = std::move(c.at(id).disk);
+    c.empty(id);
+    REQUIRE(c.is_back(id));
+    REQUIRE(c.set(2, 2).code == errc::ok);
+    c.crash(id);
+    c.at(id).disk = std::move(earlier);
+    REQUIRE(c.start(id));
+    REQUIRE(c.is_back(id));
+    CHECK(c.values(id).size() == 2);
 }

@@ -5,6 +5,7 @@
 //
 //   `fresh` is no member ─▶ it is a learner, and catches up ─▶ one change: in and out ─▶ applied
 
+#include <raftkit/base/error_subject.hpp>
 #include <raftkit/node/parts.hpp>
 #include <raftkit/node/pending.hpp>
 
@@ -29,8 +30,14 @@ public:
     instant deadline() const noexcept { return asked_ != nullptr ? asked_->deadline : never; }
 
 private:
+    // That `fresh` is a learner proves nothing: it is one from the first step on.
     bool is_done(const configuration& in) const noexcept {
-        return !in.joint && in.find(asked_->gone) == nullptr && in.find(asked_->fresh) != nullptr;
+        const member* fresh = in.find(asked_->fresh);
+        if (in.joint || fresh == nullptr || has_place(in, asked_->gone)) return false;
+        return fresh->role != member_role::learner || of_a_learner_;
+    }
+    static bool has_place(const configuration& in, node_id id) noexcept {
+        return in.find(id) != nullptr || core::find_away(in, id) != nullptr;
     }
     [[gnu::cold]] void go_on() noexcept;
     error next_step(const configuration& now) noexcept;
@@ -40,7 +47,8 @@ private:
     member_care::replacement* asked_ = nullptr;
     term_t term_;
     instant again_at_{};
-    bool changed_ = false;  // something was appended for it
+    bool changed_ = false;       // something was appended for it
+    bool of_a_learner_ = false;  // `gone` had no vote to pass on
 };
 
 template <class Parts>
@@ -56,7 +64,7 @@ void member_replacement<Parts>::begin(member_care::replacement& asked) noexcept 
     asked_ = &asked;
     term_ = parts_.core->term();
     again_at_ = {};
-    changed_ = false;
+    changed_ = of_a_learner_ = false;
     go_on();
 }
 
@@ -82,18 +90,27 @@ void member_replacement<Parts>::go_on() noexcept {
 
 template <class Parts>
 error member_replacement<Parts>::next_step(const configuration& now) noexcept {
-    const member* gone = now.find(asked_->gone);
     const member* fresh = now.find(asked_->fresh);
-    if (gone == nullptr)
+    if (!has_place(now, asked_->gone))
         return {errc::invalid_change, 0, "replace_member: no member", asked_->gone.value};
     if (fresh != nullptr && fresh->role == member_role::voter)
         return {errc::invalid_change, 0, "replace_member: a voter already", asked_->fresh.value};
     configuration next = now;
     if (fresh == nullptr) {
         next.members.push_back({asked_->fresh, member_role::learner, {}, 0, asked_->address});
+    } else if (!asked_->address.empty() && asked_->address != fresh->address) {
+        // A slip of the pen must not cut off a learner that has answered.
+        if (fresh->incarnation != 0)
+            return about({errc::invalid_change, 0, "replace_member: elsewhere"}, fresh->address);
+        for (member& each : next.members) {
+            if (each.id == asked_->fresh) each.address = asked_->address;
+        }
     } else {
+        const bool away = core::find_away(now, asked_->gone) != nullptr;
+        const member_role role = away ? member_role::voter : now.find(asked_->gone)->role;
+        of_a_learner_ = role == member_role::learner;
         core::remove_member(next, asked_->gone);
-        core::set_role(next, asked_->fresh, gone->role);
+        core::set_role(next, asked_->fresh, role);
     }
     return parts_.core->change_members(std::move(next)).why();
 }

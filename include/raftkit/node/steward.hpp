@@ -62,6 +62,7 @@ private:
     }
     [[gnu::cold]] void look() noexcept;
     bool watch(const core::status& now) noexcept;
+    node_id next_in_turn(const configuration& now) const noexcept;
     // Each is true if it is the one to act, now or when `steady` has passed.
     bool remove_emptied(const configuration& now) noexcept;
     bool add_away(const configuration& now) noexcept;
@@ -101,8 +102,10 @@ void steward<Parts>::look() noexcept {
         parts_.options.care.takes_back || core::asks_to_return(parts_.self.incarnation);
     if (cares && now.find(refuser) != nullptr &&
         for_at_least(acted_at_, parts_.options.care.steady)) {
-        acted_at_ = parts_.now;
-        return void(parts_.core->transfer_to({}));
+        if (const node_id next = next_in_turn(now)) {
+            acted_at_ = parts_.now;
+            return void(parts_.core->transfer_to(next));
+        }
     }
     (void)(remove_emptied(now) || add_away(now) || promote(now) || replace_gone(now));
 }
@@ -130,6 +133,19 @@ bool steward<Parts>::watch(const core::status& now) noexcept {
     }
     had_ = now.commit;
     return answering > voters / 2;
+}
+
+// Upwards by id, and round: two that are both refused would otherwise choose each other for ever.
+template <class Parts>
+node_id steward<Parts>::next_in_turn(const configuration& now) const noexcept {
+    const auto distance = [this](node_id id) { return id.value - parts_.self.self.value; };
+    node_id next;
+    for (const watched& each : watched_) {
+        const bool may_lead = now.find(each.id)->role == member_role::voter;
+        if (!may_lead || each.keeps_up_since == never) continue;
+        if (!next || distance(each.id) < distance(next)) next = each.id;
+    }
+    return next;
 }
 
 template <class Parts>

@@ -144,13 +144,15 @@ inline constexpr placed_phrase placed_phrases[] = {
     {"transport: with another directory",
      {"[@|a member] came back without its data directory, and is refused, because it may have "
       "voted for what it lost",
-      "If the directory still exists, start the node with it. If not, remove the node from the "
-      "members, and add it again with an empty one"}},
+      "If the directory still exists, start the node with it. If not, and its log does not say "
+      "that it asks to be taken back, remove the node from the members, and add it again with an "
+      "empty one"}},
     {"transport: refused, with another directory",
      {"[@|a member] refuses this node, which has lost its data: it came back with another data "
       "directory, and may have voted for what it had",
-      "If the old directory still exists, start this node with it. If not, remove this node from "
-      "the members, and add it again with an empty one"}},
+      "If the old directory still exists, start this node with it. If not, and this log does not "
+      "say that it asks to be taken back, remove this node from the members, and add it again with "
+      "an empty one"}},
     {"transport: has this node's id",
      {"[@|another node] has the same id as this node, and is refused",
       "Give each node an id and a data directory of its own, never a copy"}},
@@ -228,6 +230,9 @@ inline constexpr placed_phrase placed_phrases[] = {
     {"replace_member: no member", {"node # is no member", "Name the member that is to go"}},
     {"replace_member: a voter already",
      {"node # is a voter already", "Name a learner or a new id; or just remove the other one"}},
+    {"replace_member: elsewhere",
+     {"the new member has answered at [@|another address]",
+      "Ask with that address; or remove that learner, and ask again"}},
     {"replace_member: too late",
      {"node # has not caught up in time, and nothing was replaced yet",
       "See that it runs and was told to join this cluster, then ask again"}},
