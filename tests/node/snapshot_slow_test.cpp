@@ -275,6 +275,39 @@ TEST_CASE("what an install has staged is forgotten when nobody goes on with it")
     }
 }
 
+TEST_CASE("what an install has staged gives way when the disk is full") {
+    shelf_trio c;
+    small_pieces(c);
+    c.options.snapshot_staging_ttl = {};
+    const u64 slow = c.far_behind();
+    c.at(slow).disk.hard.commit_hint = {1};  // something to save
+    c.at(slow).wait = milliseconds(200);
+    c.start(slow);
+    REQUIRE(c.run_until([&] { return c.status(slow).installing; }));
+    c.run(milliseconds(300));
+    c.cut_off(slow);
+    REQUIRE(c.run_until([&] { return !c.status(slow).installing; }, seconds(60)));
+    c.run(seconds(1));
+    REQUIRE(c.count(slow, "staging-") == 1);
+    c.at(slow).wait = {};
+    SUBCASE("for the log") { c.at(slow).disk.full = true; }
+    SUBCASE("for a save") {
+        node_options next = c.options;
+        next.who.self = {slow};
+        next.snapshot_free_min = ~u64{0} / 2;
+        REQUIRE(c.at(slow).up->reconfigure(next));
+        asked<snapshot_ticket> wish;
+        c.at(slow).up->snapshot_now(wish);
+        REQUIRE(c.run_until([&] { return wish.done(); }));
+        REQUIRE(wish.how.code == errc::no_space);
+    }
+    c.run(seconds(2));
+    CHECK(c.count(slow, "staging-") == 0);
+    c.at(slow).disk.full = false;
+    c.cut_off(slow, false);
+    CHECK(c.run_until([&] { return c.level(slow); }));
+}
+
 TEST_CASE("an install that goes on in time is not forgotten, and 0 forgets none") {
     shelf_trio c;
     small_pieces(c);

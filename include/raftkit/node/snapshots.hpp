@@ -95,6 +95,8 @@ public:
         refused_bytes_ = std::max(refused_bytes_, bytes);
         ask_trigger_ = ask_compaction_ = true;
     }
+    // Not every refusal means that: the log's next file may just be on its way.
+    void disk_is_full() noexcept { receiver_.space_ran_out(); }
     void advance();
     instant deadline() const noexcept;
     void reconfigure();

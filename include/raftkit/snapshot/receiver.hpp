@@ -87,6 +87,8 @@ public:
         moved_at_ = now;
         staged_ = true;
     }
+    // What is staged only saves time, so it gives way to the log and to saves.
+    void space_ran_out() noexcept { space_ran_out_ = staged_; }
     void reconfigure(const snapshot_options& options) noexcept { options_ = options; }
     [[gnu::cold]] void accept(const accept_snapshot& offered, index_t commit,
                               const kept_snapshots& kept, instant now, snapshot_actions& out);
@@ -207,11 +209,12 @@ private:
     u64 credit_ = 0;                          // chunks that come unasked
     u64 written_ = 0;                         // chunks in the store, and their bytes
     u64 bytes_stored_ = 0;
-    instant moved_at_{};   // the last progress of the transfer
-    bool staged_ = false;  // an install ended early, and nobody has gone on with it
-    snapshot_id left_;     // which one that was, if it was of this process
-    duration retry_gap_;   // of silence, before wants are repeated; doubled each time
-    duration usual_gap_;   // what it is when something came
+    instant moved_at_{};          // the last progress of the transfer
+    bool staged_ = false;         // an install ended early, and nobody has gone on with it
+    bool space_ran_out_ = false;  // since then
+    snapshot_id left_;            // which one that was, if it was of this process
+    duration retry_gap_;          // of silence, before wants are repeated; doubled each time
+    duration usual_gap_;          // what it is when something came
     detail::owned<job_t> job_;
     // Cancelled, their last step still to come.
     detail::lean_vector<detail::owned<job_t>> retiring_;

@@ -87,6 +87,7 @@ void driver<Parts>::publish() noexcept {
     if constexpr (requires { parts_.storage.prepare_failures(); }) {
         const u64 failures = parts_.storage.prepare_failures();
         if (failures <= prepare_failures_reported_) return;
+        if (snapshots_) snapshots_->disk_is_full();
         parts_.notify(
             prepare_failed{failures - std::exchange(prepare_failures_reported_, failures)});
     }

@@ -232,6 +232,7 @@ template <class Parts>
 void snapshot_manager<Parts>::report_save_failed(error why) {
     const std::optional<snapshot_move> gone = progress_.end(bulk_use::save);
     const log_id at = gone ? gone->id.at : log_id{};
+    if (why.code == errc::no_space) disk_is_full();
     parts_.notify(snapshot_failed{bulk_use::save, at, why, save_cause_, {}});
 }
 

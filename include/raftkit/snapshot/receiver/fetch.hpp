@@ -11,7 +11,7 @@ RAFTKIT_NAMESPACE_BEGIN
 template <class Store>
 void receiver<Store>::create(instant now, snapshot_actions& out) {
     install_->enter(phase_t::creating);
-    staged_ = false;
+    staged_ = space_ran_out_ = false;
     chunks_ = transfer_chunks(manifest_.sections, manifest_.chunk_bytes);
     next_ = written_ = bytes_stored_ = 0;
     retry_gap_ = usual_gap_ = retry_after_;
@@ -238,7 +238,7 @@ void receiver<Store>::advance(instant now, snapshot_actions& out) {
         early_.clear();
     }
     if (forget_at() <= now) {
-        staged_ = false;
+        staged_ = space_ran_out_ = false;
         out.add(order::forget_staged{});
     }
     if (!install_->transferring()) return;

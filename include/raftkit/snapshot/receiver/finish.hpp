@@ -122,6 +122,7 @@ template <class Store>
 instant receiver<Store>::forget_at() const noexcept {
     // Not while a cancelled job still holds the writer: what it leaves would stay.
     const bool waits = staged_ && !install_->runs() && retiring_.empty();
+    if (waits && space_ran_out_) return moved_at_;
     return waits && options_.snapshot_staging_ttl.ns > 0 ? moved_at_ + options_.snapshot_staging_ttl
                                                          : never;
 }
