@@ -130,6 +130,7 @@ private:
     void check_level(const node_status& now);
     void check_change(const node_status& now);
     void check_vote(const message& sent);
+    void count_transfer();
     void wake();
     void poll();
     void schedule(instant when);
@@ -463,6 +464,7 @@ inline void sim_seat::deliver() {
             in_->check.sending(id_, *letter);
             mark_sent(letter->body);
             if (renewed_) check_vote(letter->body);
+            if (!in_->faults && std::holds_alternative<timeout_now>(letter->body)) count_transfer();
         } else {
             mark_sent(mail.bulk()->body);
         }

@@ -63,6 +63,7 @@ struct world {
     void (*closed)(void* watcher, node_id who) = nullptr;  // as it was asked to
     std::string failure;
     index_t raised_at = index_max;  // somebody has called level 2 agreed with so much committed
+    u32 late_transfers = 0;         // since the faults ended
 };
 
 }  // namespace testing

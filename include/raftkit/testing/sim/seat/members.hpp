@@ -30,6 +30,13 @@ inline void sim_seat::check_change(const node_status& now) {
         in_->fail(id_, "I-19 accepts a change after which those who answer are no majority");
 }
 
+// I-11. The lead may go round once for a member that refuses it, and once more for priorities. What
+// the faults themselves cause has no bound.
+inline void sim_seat::count_transfer() {
+    if (++in_->late_transfers > 2 * (in_->plan.voters + in_->plan.spares) + 2)
+        in_->fail(id_, "I-11 the lead is handed on and on");
+}
+
 // I-20
 inline void sim_seat::check_vote(const message& sent) {
     const auto* answer = std::get_if<vote_reply>(&sent);
