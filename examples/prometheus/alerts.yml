@@ -99,3 +99,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "group {{ $labels.group }} lacks a voter; the status page of node {{ $labels.node }} says what to do"
+
+      # A new or emptied voter that never catches up: it does not run, or its address is wrong. Raise
+      # the time if a snapshot of your state takes longer to arrive.
+      - alert: RaftVoterStaysAway
+        expr: max by (group) (raftkit_voters_away) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "group {{ $labels.group }} still waits for a voter to come; its leader's status page says which"

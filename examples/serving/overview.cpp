@@ -198,8 +198,10 @@ verdict judge(const overview& of) {
     std::vector<u64> silent, late;
     std::string waiting;
     bool installs = false;
+    // Who is waited for to catch up may never come; every other wait explains the silence.
+    const bool explained = now.care.waits_for != raftkit::member_care::wait::catching_up;
     for (const overview::member& each : of.members) {
-        if (each.silent && each.id != now.care.id) silent.push_back(each.id.value);
+        if (each.silent && !(explained && each.id == now.care.id)) silent.push_back(each.id.value);
     }
     for (const overview::transfer& each : of.transfers) {
         const std::string_view what = each.what;

@@ -178,3 +178,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, group: "2", node: "1"}
             exp_annotations: {summary: "group 2 lacks a voter; the status page of node 1 says what to do"}
+
+  # The voter of group 1 has caught up after ten minutes, that of group 2 never does.
+  - name: a voter that stays away alerts once for its group, one that comes does not
+    interval: 1m
+    input_series:
+      - {series: 'raftkit_voters_away{group="1",node="1"}', values: '1x10 0x40'}
+      - {series: 'raftkit_voters_away{group="2",node="1"}', values: '1x50'}
+      - {series: 'raftkit_voters_away{group="2",node="2"}', values: '1x50'}
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: RaftVoterStaysAway
+        exp_alerts: []
+      - eval_time: 35m
+        alertname: RaftVoterStaysAway
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "2"}
+            exp_annotations: {summary: "group 2 still waits for a voter to come; its leader's status page says which"}

@@ -108,12 +108,20 @@ TEST_CASE("of a member that the leader cares for the page says that, and not tha
     using enum raftkit::member_care::wait;
     overview now = healthy();
     now.members[2].silent = true;
-    for (const auto what : {option, level, silence, removal, catching_up, stand_by}) {
+    for (const auto what : {option, level, silence, removal, stand_by}) {
         now.now.care = {what, {3}};
         CHECK(judge(now).how == health::warning);
         CHECK(judge(now).text.starts_with("Node 3 "));
         CHECK(!has(judge(now).text, "look whether it runs"));
     }
+}
+
+TEST_CASE("of a voter to come that does not answer the page says both") {
+    overview now = healthy();
+    now.members[2].silent = true;
+    now.now.care = {raftkit::member_care::wait::catching_up, {3}};
+    CHECK(has(judge(now).text, "Node 3 does not answer: look whether it runs."));
+    CHECK(has(judge(now).text, "Node 3 is promoted when it has caught up"));
 }
 
 TEST_CASE("a snapshot on its way says to whom, and how far it is") {
