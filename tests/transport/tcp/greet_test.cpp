@@ -46,6 +46,9 @@ TEST_CASE(
     check({1, 2, {2}, 1}, {1, 1, {1}, 1}, 1, "of another group", "of another group");
     check({1, 1, {2}, 1}, {1, 1, {1}, 1}, 3, "takes this node for another", "another node answers");
     check({1, 1, {2}, 0xbad0000}, {1, 1, {1}, 1}, 1, "came back without", "has lost its data");
+    // Nobody is sent to repair a node that heals by itself.
+    for (const std::string& each : {all.end()[-2], all.end()[-1]})
+        CHECK(has(each, "does not say that it asks to be taken back"));
 }
 
 TEST_CASE(
