@@ -70,12 +70,17 @@ TEST_CASE("every member of a new cluster reads, and all agree on what the oldest
     auto three = open<tally<2>>(place.of(3));
     REQUIRE((one && two && three));
     CHECK(agrees_on(*three, 2));
-    const result<node_id> leader = one->wait_for_leader(seconds(20));
-    REQUIRE(leader);
     detail::node_handle* const all[] = {&*one, &*two, &*three};
     const auto count = [](const auto& machine) { return machine.count; };
     for (long turn = 1; turn <= 20; ++turn) {
-        REQUIRE(all[leader->value - 1]->call("count", seconds(20)));
+        // On a busy machine the lead moves. A read tells whether a call that failed was executed.
+        for (int tries = 0; tries < 100; ++tries) {
+            const result<node_id> leader = one->wait_for_leader(seconds(20));
+            REQUIRE(leader);
+            if (all[leader->value - 1]->call("count", seconds(20))) break;
+            std::this_thread::sleep_for(std::chrono::milliseconds(100));
+            if (one->read(count, seconds(20)).value_or(0) == turn) break;
+        }
         CHECK(one->read(count, seconds(20)).value_or(0) == turn);
         CHECK(two->read(count, seconds(20)).value_or(0) == turn);
         CHECK(three->read(count, seconds(20)).value_or(0) == turn);

@@ -303,8 +303,7 @@ def test_advice_for_a_joined_member():
         new = Node(cluster, 4)
         cluster.nodes.append(new)
         take_in(new, leader)
-        assert leader.ask("RAFT", "TRANSFER", 4) == "OK"
-        assert cluster.leader() is new
+        cluster.make_leader(new)
         advice = old.ask("SET", "k", "v")
         for entry, option in re.findall(r"add (4=\S+) to (?:its )?(--[a-z-]+)", advice):
             words[words.index(option) + 1] += "," + entry.replace("HOST:PORT", "127.0.0.1:%d" % new.client)

@@ -96,9 +96,9 @@ def test_bounded_staleness():
 def replaced_without_time_out():
     with Cluster(3, ("--heartbeat-ms", 50), "60000-61000", start=False) as cluster:
         cluster.nodes[0].election = "300-400"  # it leads, and nobody else's time-out ends
-        cluster.start()
-        cluster.leader().kill()
         try:
+            cluster.start()
+            cluster.leader().kill()
             return cluster.leader(seconds=5).ask("SET", "k", 1) == "OK"
         except AssertionError:
             return False

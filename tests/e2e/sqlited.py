@@ -86,10 +86,12 @@ def test_first_start():
     """during the first start clients are told who is missing, and the log that the directory is new"""
     with SqlCluster(2, ["--log", "problems"], start=False) as cluster:
         node = cluster.nodes[0].start()
-        status, said = node.post("/db/execute", ["CREATE TABLE t(a)"])
-        assert status == 503 and said["error"].startswith("no leader is known. "), said
-        assert "first start: waits for node 2" in said["error"], said
-        assert "sqlited[1] first start: %s is new. --log nothing" % node.data in node.log_text()
+        def told():  # it answers before its log is open
+            status, said = node.post("/db/execute", ["CREATE TABLE t(a)"])
+            assert status == 503, said
+            return said["error"].startswith("no leader is known. ") and "first start: waits for node 2" in said["error"]
+        wait_until(told, what="an answer that names node 2")
+        wait_until(lambda: "sqlited[1] first start: %s is new. --log nothing" % node.data in node.log_text())
 
 
 def test_life():
@@ -668,14 +670,19 @@ def test_replaced_and_promoted():
     with SqlCluster(election="200-400") as cluster:
         leader, (dead, _) = cluster.leader(), cluster.followers()
         leader.execute("CREATE TABLE t (n)", "INSERT INTO t VALUES (7)")
-        assert leader.order("/nodes/level", "level=2")[0] == 200
-        assert leader.raft()["level"] == 2
+        def done(path, form):  # by whoever leads now; an attempt whose outcome was unknown may have done it
+            named = leader.raft()["leader"]
+            if named == 0 or cluster.nodes[named - 1] not in cluster.alive():
+                return False
+            status, _, body = cluster.nodes[named - 1].http("POST", "/nodes/" + path, form)
+            return status == 200 or b"is a member already" in body
+        wait_until(lambda: done("level", "level=2"), what="level 2")
+        wait_until(lambda: leader.raft()["level"] == 2)
         dead.kill()
         cluster.nodes += [SqlNode(cluster, 4), SqlNode(cluster, 5)]
         for node, path, form in ((cluster.nodes[3], "replace", "id=%d&by=4" % dead.id), (cluster.nodes[4], "add", "id=5&voter=true")):
             node.start("--join", str(leader.raft()["cluster_id"]))
-            wait_until(lambda: cluster.nodes[leader.raft()["leader"] - 1].http(
-                "POST", "/nodes/" + path, form + "&address=127.0.0.1:%d" % node.peer)[0] == 200, what=path)
+            wait_until(lambda: done(path, form + "&address=127.0.0.1:%d" % node.peer), what=path)
         wanted = [(node.id, True) for node in cluster.alive()]
         wait_until(lambda: [(one["id"], one["voter"]) for one in json.loads(leader.http("GET", "/nodes")[2])] == wanted)
         assert cluster.same_everywhere("SELECT n FROM t") == [[7]]

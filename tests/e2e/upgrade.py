@@ -155,7 +155,10 @@ def test_level():
         shutil.rmtree(last.data)
         last.program = OLD
         last.start("--join", info(leader, "cluster")["cluster_id"])
-        wait_until(lambda: leader.ask("RAFT", "ADD", last.id, "127.0.0.1:%d" % last.peer) == "OK")
+        def added():  # an attempt whose outcome was unknown may have done it
+            said = leader.ask("RAFT", "ADD", last.id, "127.0.0.1:%d" % last.peer)
+            return said == "OK" or "is a member already" in said
+        wait_until(added, what="the old program to be added")
         wait_until(lambda: last.raft()["leader_id"] == leader.id, what="heartbeats")
         time.sleep(0.5)
         assert last.raft()["last_log_index"] == 0
