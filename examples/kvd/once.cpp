@@ -50,6 +50,25 @@ void end_once(raftkit::operation& self, raftkit::error why, raftkit::byte_span r
     one.finish(one, {}, raftkit::as_bytes(answer));
 }
 
+struct begin_request : raftkit::any_member::read {
+    request* of = nullptr;
+};
+
+void end_begin(raftkit::operation& self, raftkit::error why, raftkit::byte_span) noexcept {
+    const std::unique_ptr<begin_request> done(static_cast<begin_request*>(&self));
+    request& one = *done->of;
+    if (why && why.code != errc::busy) return one.finish(one, why, {});
+    std::string answer;
+    reply_writer reply(answer, one.protocol);
+    if (why) {
+        reply.error("TRYAGAIN " + to_string(why));
+    } else {
+        reply.bulk(once_session_name(one.host->cluster_id(), one.host->latest_until(),
+                                     raftkit::os_random(), raftkit::os_random()));
+    }
+    one.finish(one, {}, raftkit::as_bytes(answer));
+}
+
 std::string unfit_for_once(words command) {
     const command_row* row = find_command(command[0]);
     if (row == nullptr) return unknown_command(command);
@@ -79,10 +98,18 @@ void do_once(session& self, words args) {
     if (!same_text(args[1], "begin"))
         return self.answer().error(
             "ERR ONCE takes BEGIN, or a session and a number. Try ONCE HELP.");
-    const server& host = self.host();
-    if (!host.serving()) return self.answer().error(loading);
-    self.answer().bulk(once_session_name(host.cluster_id(), host.latest_until(),
-                                         raftkit::os_random(), raftkit::os_random()));
+    if (!self.host().serving()) return self.answer().error(loading);
+    self.begin_once_session();
+}
+
+// Behind a linearizable read: by the log time of a member that lags, a session may be over at once.
+void session::begin_once_session() {
+    auto asked = std::make_unique<begin_request>();
+    asked->of = &add_request(request::what_for::once_begin);
+    asked->deadline = server_->deadline();
+    asked->waits_for_leader = true;
+    asked->finish = &end_begin;
+    server_->read_anywhere(*asked.release());
 }
 
 // Into entry_; returns why there is no room for it, or nothing.
@@ -103,14 +130,15 @@ session::flow session::dispatch_once(words args) {
     std::string why = read_once_line(args, server_->cluster_id(), line);
     const bool alone = line.command.size() == 1;
     const bool exec = alone && same_text(line.command[0], "exec");
-    const bool settles = alone && same_text(line.command[0], "settle");
+    // An EXEC that is sent again without its transaction may have been executed.
+    const bool settles = exec ? !transaction_ : alone && same_text(line.command[0], "settle");
     if (transaction_ && !exec) {
         transaction_failed_ = true;
         fail(why.empty() ? "ERR inside a transaction ONCE takes EXEC alone" : why);
         return flow::on;
     }
-    if (why.empty() && exec && !transaction_) why = "ERR EXEC without MULTI";
     if (why.empty() && !exec && !settles) why = unfit_for_once(line.command);
+    const bool in_order = why.empty() && once_run_.take(line.key);
     if (why.empty() && !server_->serving()) why = loading;
     if (!why.empty()) {
         if (exec) drop_transaction();
@@ -127,7 +155,7 @@ session::flow session::dispatch_once(words args) {
 
     auto asked = std::make_unique<once_request>();
     std::vector<queued_command> commands = std::move(transaction_commands_);
-    if (exec && transaction_failed_)
+    if (exec && !settles && transaction_failed_)
         asked->refusal = "EXECABORT Transaction discarded because of previous errors.";
     drop_transaction();
     if (!exec && !settles)
@@ -137,7 +165,7 @@ session::flow session::dispatch_once(words args) {
         asked->refusal = write_once_entry(commands, exec, made.appends);
     asked->named = line.key;
     asked->key = asked->named.for_node();
-    asked->key.in_order = follows;
+    asked->key.in_order = in_order;
     // An earlier try may have been executed: that there is no room now must not hide its reply.
     asked->key.settles = settles || !asked->refusal.empty();
     if (!asked->key.settles) asked->entry = raftkit::as_text(entry_.bytes());

@@ -1,5 +1,6 @@
 #include "once_line.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <cstdio>
 
@@ -54,6 +55,17 @@ raftkit::any_member::request_key once_key::for_node() const {
     const std::string_view name(session.data(), session.size());
     const auto until_ms = raftkit::load_le<raftkit::i64>(raftkit::as_bytes(name).data());
     return {name, number, done + 1, {until_ms * millisecond}};
+}
+
+bool once_run::take(const once_key& key) {
+    const bool belongs =
+        first_ != 0 && key.session == session_ && key.number >= first_ && key.number <= last_ + 1;
+    if (!belongs) {
+        session_ = key.session;
+        first_ = last_ = key.number;
+    }
+    last_ = std::max(last_, key.number);
+    return key.number != first_;
 }
 
 std::string read_once_line(words args, u64 cluster, once_line& into) {

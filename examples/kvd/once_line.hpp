@@ -25,6 +25,18 @@ struct once_key {
     raftkit::any_member::request_key for_node() const;
 };
 
+// The newest run of consecutive numbers of one session that came over a connection. The table
+// keeps them in order, also where a try of an earlier one has ended without deciding it.
+class once_run {
+public:
+    // True: the number before it came over this connection.
+    bool take(const once_key& key);
+
+private:
+    std::array<char, 24> session_{};
+    raftkit::u64 first_ = 0, last_ = 0;  // 0: none came yet
+};
+
 struct once_line {
     once_key key;
     words command;  // not empty

@@ -48,7 +48,8 @@ struct request : raftkit::any_member::read {
         transfer,
         change,
         logged_read,
-        once
+        once,
+        once_begin
     };
 
     bool in_log() const { return use == what_for::write || use == what_for::logged_read; }
@@ -115,6 +116,7 @@ public:
     void begin_snapshot();
     void begin_transfer(raftkit::node_id to);
     void begin_raise();
+    void begin_once_session();
     void begin_replacement(raftkit::node_id gone, raftkit::node_id fresh, std::string at);
     void begin_change(raftkit::configuration next, bool force);
 
@@ -171,6 +173,7 @@ private:
     std::size_t reply_bytes_ = 0;        // of those that wait for their turn
     entry_writer entry_;
     once_key last_once_;
+    once_run once_run_;
     struct page_request {
         std::string path;
         serving::sender by;

@@ -27,10 +27,13 @@ def test_same_line():
             for _ in range(2):
                 assert [one.ask("MULTI"), one.ask("INCR", "n"), one.ask("SET", "k", "v")] == ["OK", "QUEUED", "QUEUED"]
                 assert one.ask("ONCE", session, 3, "EXEC") == [2, "OK"]
+        assert ask_all(cluster, "ONCE", session, 3, "EXEC") == [[2, "OK"]] * 3
         assert not isinstance(follower.ask("SNAPSHOT"), Error)
         for node in cluster.nodes:
             node.kill()
         cluster.start()
+        for node in cluster.nodes:
+            cluster.caught_up(node)
         assert ask_all(cluster, "ONCE", session, 3, "SETTLE") == [[2, "OK"]] * 3
         assert all(said.startswith("NEVER") for said in ask_all(cluster, "ONCE", session, 2, "INCR", "n"))
         assert follower.ask("ONCE", session, 4, "DONE", 3, "INCR", "n") == 3
@@ -55,6 +58,35 @@ def test_pipeline():
         assert replies == list(range(1, 3001))
 
 
+def test_order_behind_an_open_number():
+    """a number waits for the one before it on its connection, also when that one's try has ended undecided"""
+    with Cluster() as cluster:
+        leader, follower = cluster.leader(), cluster.followers()[0]
+        session = follower.ask("ONCE", "BEGIN")
+        assert follower.ask("ONCE", session, 1, "SET", "k", "") == "OK"
+        large, behind = ("ONCE", session, 2, "SET", "k", "x" * 70000), ("ONCE", session, 3, "APPEND", "k", "y")
+        with follower.connect() as one:
+            assert one.ask(*large).startswith("MOVED")
+            for _ in range(2):
+                said = one.ask(*behind)
+                assert isinstance(said, Error) and said.startswith(("TRYAGAIN", "UNKNOWN")), said
+            assert leader.ask(*large) == "OK"
+            assert one.ask(*behind) == 70001
+            assert one.ask("ONCE", session, 7, "APPEND", "k", "z") == 70002  # nobody waits for a gap
+
+
+def test_begin_is_up_to_date():
+    """a member that can't know how far the log is begins no session"""
+    with Cluster(options=("--request-ms", 1000)) as cluster:
+        alone = cluster.followers()[0]
+        assert isinstance(alone.ask("ONCE", "BEGIN"), bytes)
+        for node in cluster.nodes:
+            if node is not alone:
+                node.kill()
+        said = alone.ask("ONCE", "BEGIN")
+        assert isinstance(said, Error) and said.startswith(("CLUSTERDOWN", "MOVED", "TRYAGAIN")), said
+
+
 def test_mistakes():
     """what is no such line is refused with what to send instead, and executes nothing"""
     with Cluster(1) as cluster, Cluster(1, ("--cluster-name", "other")) as other:
@@ -68,7 +100,7 @@ def test_mistakes():
                 ((session, 2, "DONE", 2, "INCR", "n"), "below"), ((session, 1), "wrong number"),
                 ((session, 1, "GET", "n"), "without it"), ((session, 1, "INCR"), "wrong number"),
                 ((session, 1, "ONCE", session, 1, "INCR", "n"), "without it"),
-                ((session, 1, "NOSUCH"), "unknown command"), ((session, 1, "EXEC"), "without MULTI")):
+                ((session, 1, "NOSUCH"), "unknown command")):
             reply = node.ask("ONCE", *words)
             assert isinstance(reply, Error) and said in reply, (words, reply)
         assert node.ask("GET", "n") is None
@@ -77,6 +109,8 @@ def test_mistakes():
             assert "EXEC alone" in one.ask("ONCE", session, 1, "INCR", "n")
             assert one.ask("ONCE", session, 1, "EXEC").startswith("EXECABORT")
         assert node.ask("ONCE", session, 1, "INCR", "n").startswith("NEVER")
+        assert node.ask("ONCE", session, 9, "EXEC").startswith("NEVER")
+        assert node.ask("ONCE", session, 9, "INCR", "n").startswith("NEVER")
         assert node.ask("SET", "large", "x" * 5000) == "OK"
         assert node.ask("ONCE", session, 2, "SET", "large", "y", "GET") == b"x" * 5000
         assert node.ask("ONCE", session, 2, "SET", "large", "y", "GET").startswith("EXECUTED")
