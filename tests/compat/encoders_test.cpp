@@ -1,0 +1,255 @@
+// What is written goes by the level in force, so every encoder of the library is listed here with
+// what it writes at level 1. A header that begins to write bytes, or writes more than it did, fails
+// this test until its row says what the first release makes of them.
+
+#include <doctest/doctest.h>
+
+#include <raftkit/node/state_digest.hpp>
+#include <raftkit/snapshot/archived_log.hpp>
+#include <raftkit/snapshot/offer.hpp>
+#include <raftkit/snapshot/replacement.hpp>
+#include <raftkit/snapshot/store/coded/layout.hpp>
+#include <raftkit/snapshot/store/deduplicating/chunk_pack.hpp>
+#include <raftkit/snapshot/store/deduplicating/recipe.hpp>
+#include <raftkit/snapshot/store/frames.hpp>
+#include <raftkit/snapshot/store/object/layout.hpp>
+#include <raftkit/storage/identity.hpp>
+#include <raftkit/storage/wal/jobs.hpp>
+#include <raftkit/storage/wal/segment.hpp>
+
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <map>
+
+#include <support/source_text.hpp>
+
+using namespace raftkit;
+
+namespace {
+
+enum at_level_1 {
+    released_bytes,    // those of ac834ba
+    released_at_rest,  // the same, once the program has ended in order
+    by_the_peer,       // the same, but to a peer that has said that it reads more
+    nothing,
+    no_format,  // they reach neither a disk nor a peer as they are
+};
+
+struct encoder_row {
+    const char* header;
+    std::size_t writes;  // by writes_in()
+    at_level_1 what;
+    const char* remark;
+};
+
+constexpr encoder_row encoder_rows[] = {
+    {"adapters/s3_checksum.hpp", 1, no_format, "the padding of a hash"},
+    {"adapters/zstd_codec.hpp", 1, released_bytes, "a compressed chunk"},
+    {"base/bytes.hpp", 15, no_format, "the tools of all others"},
+    {"base/checksum.hpp", 3, released_bytes, "a digest, as two numbers"},
+    {"core/configuration.hpp", 1, released_bytes, "declares that of lists"},
+    {"core/consensus/replicate.hpp", 2, released_bytes,
+     "records of the released kinds, and their stamps"},
+    {"core/impl/configuration.hpp", 13, released_bytes,
+     "a list of version 1; version 2 from level 2 on"},
+    {"core/record.hpp", 6, released_bytes, "a record's header"},
+    {"core/run.hpp", 2, released_bytes, "records and their stamps"},
+    {"core/snapshot_meta.hpp", 14, released_bytes,
+     "what names a snapshot, with a list of version 1"},
+    {"node/impl/options.hpp", 3, released_bytes, "what a cluster's id is the digest of"},
+    {"node/keyed_requests.hpp", 1, nothing, "the name of a node's session, for frames of keys"},
+    {"node/state_digest.hpp", 4, released_bytes, "the claim of a digest"},
+    {"policy/codec/chain.hpp", 2, released_bytes, "what its codecs write"},
+    {"policy/codec/identity.hpp", 1, released_bytes, "a chunk as it is"},
+    {"policy/codec/sealed.hpp", 7, released_bytes, "an encrypted chunk, bound to its place"},
+    {"policy/codec/zero_runs.hpp", 6, released_bytes, "a chunk without its zeros"},
+    {"port/request_key.hpp", 5, nothing,
+     "commands get a frame behind a list with that trait, of level 2"},
+    {"session/table.hpp", 3, nothing, "declares that of the table of keys"},
+    {"session/table_bytes.hpp", 15, nothing,
+     "the table of keys is in snapshots behind such a list"},
+    {"snapshot/archived_log.hpp", 5, released_bytes, "the summary of a piece of log"},
+    {"snapshot/capture/map_image.hpp", 12, released_bytes, "the stream of a map"},
+    {"snapshot/capture/map_merge.hpp", 12, released_bytes, "the same, made of a chain"},
+    {"snapshot/capture/persistent_map.hpp", 1, released_bytes, "what a map's digest is of"},
+    {"snapshot/jobs/send_job.hpp", 1, released_bytes, "the digests of chunks, in a piece"},
+    {"snapshot/manifest.hpp", 34, released_bytes, "a manifest, with a list of version 1"},
+    {"snapshot/offer.hpp", 2, released_bytes, "a manifest and who holds its snapshot"},
+    {"snapshot/replacement.hpp", 6, released_bytes, "parts of a state that comes through the log"},
+    {"snapshot/store/coded/layout.hpp", 11, released_bytes,
+     "head, index and manifest of a coded snapshot"},
+    {"snapshot/store/coded/writer.hpp", 1, released_bytes, "the length of a slot of that index"},
+    {"snapshot/store/deduplicating/chunk_pack.hpp", 12, released_bytes, "the end of a pack"},
+    {"snapshot/store/deduplicating/chunk_pool/recover.hpp", 2, released_bytes, "a pool's key"},
+    {"snapshot/store/deduplicating/recipe.hpp", 4, released_bytes, "the chunks of a snapshot"},
+    {"snapshot/store/deduplicating/writer.hpp", 1, released_bytes, "the digests of its chunks"},
+    {"snapshot/store/frames.hpp", 7, released_bytes, "the tail of a stored chunk"},
+    {"snapshot/store/object/layout.hpp", 14, released_bytes, "where frames are in a bucket"},
+    {"storage/identity.hpp", 13, released_bytes, "node.identity"},
+    {"storage/wal/frame.hpp", 20, released_bytes, "a frame's header, and the fence"},
+    {"storage/wal/jobs.hpp", 1, released_bytes, "a base or a reset, with a list of version 1"},
+    {"storage/wal/segment.hpp", 8, released_at_rest,
+     "headers of version 1; a crash may leave a placeholder, which the first release refuses"},
+    {"transport/inproc.hpp", 9, no_format, "copies messages within a process"},
+    {"transport/wire.hpp", 4, released_bytes, "declares those of wire 1"},
+    {"transport/wire/encode.hpp", 86, released_bytes,
+     "wire 1, which wire_test.cpp compares byte by byte"},
+    {"transport/wire/notes.hpp", 22, by_the_peer,
+     "the marker is a frame of wire 1; notes go to who has sent one"},
+};
+
+// Calls that put numbers into bytes, and the functions named encode... that it declares.
+std::size_t writes_in(const std::string& code) {
+    const bool has_writer = !tidy::places_of(code, "byte_writer").empty();
+    std::size_t count = 0;
+    std::string_view before;
+    for (std::size_t at = 0; at < code.size(); ++at) {
+        const std::size_t from = at;
+        while (at < code.size() && tidy::is_word(code[at])) ++at;
+        if (at == from) continue;
+        const std::string_view word = std::string_view(code).substr(from, at - from);
+        const char left = tidy::last_before(code, from);
+        const bool follows_a_type =
+            tidy::is_word(left) ? before != "return" : left == '>' && code[from - 1] == ' ';
+        const bool called = tidy::next_after(code, at) == '(';
+        count += word == "store_le" || word == "store_digest" || word == "seal_record" ||
+                 word == "put_u8" || word == "put_u16" || word == "put_u32" || word == "put_u64" ||
+                 (has_writer && (word == "put" || word == "put_bytes" || word == "put_zeros")) ||
+                 (called && follows_a_type && (word == "encode" || word.starts_with("encode_")));
+        before = word;
+    }
+    return count;
+}
+
+std::map<std::string, std::size_t> writing_headers() {
+    namespace fs = std::filesystem;
+    const fs::path root = RAFTKIT_SOURCE_DIRECTORY "/include/raftkit";
+    std::map<std::string, std::size_t> found;
+    for (const fs::directory_entry& each : fs::recursive_directory_iterator(root)) {
+        const std::string name = fs::relative(each.path(), root).generic_string();
+        if (!name.ends_with(".hpp") || name.starts_with("testing/") ||
+            name.starts_with("concepts/"))
+            continue;
+        std::ifstream file(each.path(), std::ios::binary);
+        const std::string text{std::istreambuf_iterator<char>(file), {}};
+        if (const std::size_t count = writes_in(tidy::code_of(text))) found[name] = count;
+    }
+    return found;
+}
+
+// Every field that the first release has is set, each to another value.
+configuration sample_list() {
+    configuration made;
+    made.index = {9};
+    made.joint = true;
+    made.members = {{{1}, member_role::voter, member_role::voter, 11, "here:1"},
+                    {{2}, member_role::voter, member_role::learner, 12, "there:2"}};
+    return made;
+}
+
+constexpr snapshot_id sample_id{{{21}, {22}}, 23};
+
+snapshot_manifest sample_manifest() {
+    snapshot_manifest made;
+    section_meta& section = made.sections.emplace_back();
+    section.name = "state";
+    section.bytes = 300;
+    section.digest = {31, 32};
+    section.user_meta.assign(3, std::byte{33});
+    made.meta.id = sample_id;
+    made.meta.members = sample_list();
+    made.meta.sections = 1;
+    made.meta.bytes = bytes_of(made.sections);
+    made.meta.digest = digest_of(made.sections);
+    made.chunk_bytes = 64;
+    made.created_at_unix_ms = 34;
+    made.took = {35};
+    made.schema = 36;
+    return made;
+}
+
+// No CRC: most of these bytes carry their own, which could cancel a change.
+u64 sum_of(byte_span bytes) { return digest_of(bytes)[0]; }
+template <class Write>
+u64 sum_written(std::size_t room, Write write) {
+    std::vector<std::byte> bytes(room);
+    write(bytes);
+    return sum_of(bytes);
+}
+template <class Value>
+u64 sum_encoded(const Value& of) {
+    return sum_written(0, [&](auto& into) { encode(of, into); });
+}
+
+}  // namespace
+
+TEST_CASE("every encoder of the library is listed with what it writes at level 1") {
+    std::map<std::string, std::size_t> found = writing_headers();
+    for (const encoder_row& row : encoder_rows) {
+        CHECK_MESSAGE(found[row.header] == row.writes, std::string(row.header),
+                      " has changed. Is this still so at level 1: ", std::string(row.remark), "?");
+        found.erase(row.header);
+    }
+    for (const auto& each : found)
+        FAIL_CHECK(each.first << " has " << each.second << " writes and no row");
+}
+
+// The sums are what this case gives with the headers of ac834ba. They are never changed.
+TEST_CASE("at level 1 lists, logs and identities have the bytes of the first release") {
+    CHECK(sum_encoded(sample_list()) == 0x593f78a32d32abb6u);
+    CHECK(sum_written(0, [](auto& into) {
+              wal_disk::add_base_record(into, {sample_id.at, sample_list()},
+                                        wal_disk::local_record::reset);
+          }) == 0x2b4f8c0ff8fb32beu);
+    CHECK(sum_written(record_bytes(wal_disk::fence_payload_bytes), [](auto& into) {
+              wal_disk::store_fence_record(into.data(), {true, {{1}, {2}}, {3}});
+          }) == 0x95ab68686e01d67du);
+    CHECK(sum_written(wal_disk::frame_header_bytes, [](auto& into) {
+              wal_disk::frame_header header{0, 1, 128, 3,   4,   wal_disk::frame_kind::mark,
+                                            0, 5, 6,   {7}, {8}, sample_id.at};
+              wal_disk::store_frame_header(into.data(), header, 9, 4096);
+          }) == 0xe87a7c031d74c61du);
+    CHECK(sum_written(wal_disk::segment_header_bytes, [](auto& into) {
+              wal_disk::segment_header header;
+              header.owner = {1, 2, {3}, 0};
+              header.seq = 4;
+              header.nonce = 5;
+              header.bytes = 1u << 20;
+              header.hard = {{6}, {7}, {}};
+              header.base = {{8}, {9}};
+              header.last = sample_id.at;
+              header.last_frame = 10;
+              header.chain = 11;
+              header.filled = true;
+              wal_disk::store_segment_header(into, header);
+          }) == 0xf937e41902ff96a2u);
+    CHECK(sum_of(encode_identity({{1, 2, {3}, 4 << 16}, {true, {{{5}, 6}}}})) ==
+          0x81f156cc1d44d28bu);
+    CHECK(sum_of(encode_claim({{1}, 2, {3}})) == 0xb50a97f8b297f541u);
+    CHECK(sum_encoded(replacement_part{replace_step::piece, true, false, 1, 2,
+                                       as_bytes("piece")}) == 0x5ad98beb0696fb63u);
+}
+
+TEST_CASE("at level 1 snapshots have the bytes of the first release") {
+    CHECK(sum_encoded(sample_manifest().meta) == 0xfcf4de694e5633bfu);
+    CHECK(sum_encoded(sample_manifest()) == 0x5a1fbde148118074u);
+    CHECK(sum_written(0, [](auto& into) {
+              encode_offer(sample_manifest(), std::array{node_id{2}}, into);
+          }) == 0x6412aa631784fb80u);
+    CHECK(sum_of(snapshot_disk::frame_tail(sample_id, 1, 2, as_bytes("frame"), {3, 4})) ==
+          0x9826e922ce6346f1u);
+    CHECK(sum_of(detail::encode_summary({sample_id, {{24}, {25}}, 26, 27, 28})) ==
+          0xa0696421781723edu);
+    CHECK(sum_of(chunk_pack::encode_end({{{1, 2}, 3, 4}}, 5)) == 0x3c42cfd805251755u);
+    CHECK(sum_of(raftkit::encode(std::vector<named_chunk>{{{1, 2}, 3}})) == 0x3a5b973ee6916c8au);
+    CHECK(sum_of(coded_snapshot::encode({1, 2})) == 0x5a65d0091451d405u);
+    CHECK(sum_written(coded_snapshot::entry_bytes, [](auto& into) {
+              coded_snapshot::put({1, 2, {3, 4}}, into.data());
+          }) == 0x96d781cc0b29c354u);
+    snapshot_objects::frame_places places;
+    places.draw = 1;
+    places.objects = 2;
+    places.runs = {{3, 1, 4, 5, 6}};
+    CHECK(sum_encoded(places) == 0x4fe7ca6f1a947a48u);
+}
