@@ -1,14 +1,17 @@
 // What kvd finds in its log: a command, or those of a transaction. An entry that no kvd wrote must
-// do the same to every node, and it comes back at every start.
+// do the same to every node, and it comes back at every start. Each is also read as the words that
+// a client puts behind ONCE, with spaces between them.
 //
 //   commands: u16 bytes | an entry, and so on
 #include "fuzz.hpp"
 
 #include <kvd/keyspace.hpp>
+#include <kvd/once_line.hpp>
 #include <raftkit/testing/conform/state_machine/user.hpp>
 
 #include <algorithm>
 #include <charconv>
+#include <deque>
 
 using namespace raftkit;
 
@@ -75,8 +78,49 @@ std::vector<std::string> replies_of(const std::vector<fuzz::bytes>& entries, boo
     return replies;
 }
 
+constexpr u64 cluster = 0x1122334455667788;
+
+void check_once_line(const std::vector<std::string_view>& args, kvd::once_run& run) {
+    kvd::once_line read, elsewhere;
+    FUZZ_PROPERTY(!kvd::read_once_line(args, cluster, read).empty() ||
+                  !kvd::read_once_line(args, cluster + 1, elsewhere).empty());
+    if (const std::string why = kvd::read_once_line(args, cluster, read); !why.empty()) {
+        FUZZ_PROPERTY(why.starts_with("ERR ") && why.size() < 512);
+        return;
+    }
+    const any_member::request_key key = read.key.for_node();
+    FUZZ_PROPERTY(detail::is_sound(key) && key.answered <= key.number && key.until.ns >= 0);
+    FUZZ_PROPERTY(args[2] == std::to_string(key.number));
+    const bool has_done = kvd::same_text(args[3], "done");
+    FUZZ_PROPERTY(has_done ? args[4] == std::to_string(key.answered - 1) : key.answered == 1);
+    FUZZ_PROPERTY(!read.command.empty() && read.command.size() == args.size() - (has_done ? 5 : 3));
+    // Two names for one session would be two clients with each other's replies.
+    const std::byte* random = as_bytes(key.session).data() + 8;
+    FUZZ_PROPERTY(
+        kvd::same_text(args[1], kvd::once_session_name(cluster, key.until, load_le<u64>(random),
+                                                       load_le<u64>(random + 8))));
+    // A line that has to wait is dispatched again.
+    const bool in_order = run.take(read.key);
+    FUZZ_PROPERTY(run.take(read.key) == in_order && (!in_order || key.number > 1));
+}
+
+void check_once_lines(const std::vector<fuzz::bytes>& lines) {
+    kvd::once_run run;
+    for (const fuzz::bytes& each : lines) {
+        std::deque<fuzz::exact_copy> held;
+        std::vector<std::string_view> args{"ONCE"};
+        for (std::string_view rest = as_text(each); !rest.empty();) {
+            const std::string_view word = rest.substr(0, rest.find(' '));
+            args.push_back(held.emplace_back(as_bytes(word)).text());
+            rest.remove_prefix(std::min(word.size() + 1, rest.size()));
+        }
+        check_once_line(args, run);
+    }
+}
+
 void run_commands(byte_span input) {
     const std::vector<fuzz::bytes> entries = entries_in(input);
+    check_once_lines(entries);
     const std::vector<std::string> replies = replies_of(entries, false);
     FUZZ_PROPERTY(replies == replies_of(entries, true));
     for (const std::string& each : replies) {
@@ -96,6 +140,16 @@ void put(fuzz::bytes& into, int protocol, std::initializer_list<line> commands) 
     fuzz::append(into, entry.bytes());
 }
 
+fuzz::bytes once_lines(std::initializer_list<std::string> lines) {
+    fuzz::bytes made;
+    for (const std::string& each : lines) {
+        made.resize(made.size() + 2);
+        store_le(made.data() + made.size() - 2, static_cast<u16>(each.size()));
+        fuzz::append(made, as_bytes(each));
+    }
+    return made;
+}
+
 std::vector<fuzz::seed> commands_seeds() {
     fuzz::bytes strings, numbers, several, few;
     put(strings, 2, {{"set", "k", "value"}});
@@ -113,7 +167,19 @@ std::vector<fuzz::seed> commands_seeds() {
     // Arguments are missing: it read behind the end of the list.
     put(few, 2, {{"get"}});
     put(few, 2, {{"set", "k"}, {"incr"}, {"mset", "k"}});
-    return {{"few_words", few}, {"numbers", numbers}, {"several", several}, {"strings", strings}};
+    const std::string session = kvd::once_session_name(cluster, {minutes(10).ns}, 0xabc, ~u64{0});
+    const auto with = [&](std::size_t at, std::string_view other) {
+        return std::string(session).replace(at, other.size(), other);
+    };
+    const fuzz::bytes once =
+        once_lines({session + " 1 INCR n", session + " 2 DONE 1 SET k v", session + " 2 SETTLE",
+                    with(9, "FFFFFFFFFF") + " 9223372036854775807 done 9223372036854775806 EXEC"});
+    const fuzz::bytes mistaken = once_lines(
+        {session + " 0 INCR n", session + " 9223372036854775808 EXEC", session + " 2 DONE 2 EXEC",
+         session + " 2 DONE -1 EXEC", session + " 2 DONE 1", with(9, "-") + " 1 EXEC",
+         with(30, "g") + " 1 EXEC", with(19, "0") + " 1 EXEC", session + "0 1 EXEC"});
+    return {{"few_words", few},          {"numbers", numbers}, {"once", once},
+            {"once_mistaken", mistaken}, {"several", several}, {"strings", strings}};
 }
 
 }  // namespace

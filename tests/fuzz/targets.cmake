@@ -13,6 +13,6 @@ set(raftkit_fuzz_sources_options ${serving_options_sources}
     "${PROJECT_SOURCE_DIR}/examples/kvd/options.cpp"
     "${PROJECT_SOURCE_DIR}/examples/load/options.cpp")
 set(raftkit_fuzz_sources_commands "${PROJECT_SOURCE_DIR}/tests/kvd/no_session.cpp")
-foreach(each IN ITEMS keyspace commands data_commands help resp)
+foreach(each IN ITEMS keyspace commands data_commands help once_line resp)
     list(APPEND raftkit_fuzz_sources_commands "${PROJECT_SOURCE_DIR}/examples/kvd/${each}.cpp")
 endforeach()
