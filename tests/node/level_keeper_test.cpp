@@ -72,6 +72,17 @@ TEST_CASE(
     CHECK(c.told.size() == 2);
 }
 
+TEST_CASE("ra #493, #663: commands wait for a minority that knows fewer, until it is removed") {
+    leader_of_three c(5);
+    c.hear(2, knowing(5));
+    c.hear(3, knowing(3));
+    CHECK(c.commands_after(seconds(60)) == 3);
+    configuration next = c.core->members();
+    next.members.pop_back();
+    REQUIRE(c.core->change_members(next));
+    CHECK(c.commands_after(seconds(11)) == 5);  // although nobody has said anything new
+}
+
 TEST_CASE(
     "etcd #11716, #13405: commands never fall, and who knows fewer is no member to count on") {
     leader_of_three c(2);
