@@ -169,6 +169,17 @@ constexpr conform_support::defect_case<conform_support::storage_defect> crooked_
      "a power cut in a reset leaves the old log or the new base"},
     {hides_a_failure, "hides a failure", "a failure is told"},
     {recovers_from_failure, "goes on behind a failure", "nothing is acknowledged behind a failure"},
+    {ignores_an_incarnation, "ignores a new incarnation",
+     "a restart finds the incarnation that a batch brought"},
+    {takes_0_for_an_incarnation, "takes 0 for a new incarnation",
+     "a restart finds the incarnation that a batch brought"},
+    {always_holds_superseded, "always holds something superseded",
+     "a new log holds nothing that was superseded"},
+    {never_sheds, "never sheds", "compactions shed what was superseded"},
+    {sheds_the_vote, "sheds the vote", "shedding keeps term, vote and the entries above the base"},
+    {sheds_what_stays, "sheds live entries",
+     "shedding keeps term, vote and the entries above the base"},
+    {sheds_in_words, "only says that it has shed", "a restart finds no list that was shed"},
 };
 
 }  // namespace

@@ -2,6 +2,7 @@
 // A storage on maps that can be wrong in one way at a time: what the conformance suite of storages
 // has to catch. Its place has a cache and what a power cut leaves; they are the same after a sync.
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <utility>
@@ -57,6 +58,13 @@ enum class storage_defect {
     resets_in_steps,
     hides_a_failure,
     recovers_from_failure,
+    ignores_an_incarnation,
+    takes_0_for_an_incarnation,
+    always_holds_superseded,
+    never_sheds,
+    sheds_the_vote,
+    sheds_what_stays,
+    sheds_in_words,
 };
 
 struct crooked_contents {
@@ -73,10 +81,13 @@ struct crooked_contents {
     peer_book peers;
     log_base base;
     std::map<u64, entry> entries, old;  // old: what was truncated
+    u32 highest_level = 1;              // of the lists in both
 };
 
 class crooked_storage {
 public:
+    static constexpr bool stores_incarnation = true;
+
     explicit crooked_storage(storage_defect how) : how_(how) {}
 
     result<recovered_log> open(const identity& who, completion_port port) {
@@ -147,7 +158,12 @@ public:
         if (how_ == compacts_the_fence) now_.fence = {};
         if (how_ == compacts_the_vote) now_.hard.voted_for = {};
         if (how_ == compacts_term_and_vote) now_.hard = {};
+        if (sheds_ && how_ != never_sheds) shed();
         sync();
+    }
+    void shed_superseded() noexcept { sheds_ = true; }
+    bool holds_superseded() const noexcept {
+        return sheds_ || how_ == storage_defect::always_holds_superseded;
     }
     void close() noexcept {
         if (!std::exchange(open_, false)) return;
@@ -182,6 +198,15 @@ private:
         platter_ = now_;
         if (syncs_left_ != 0 && --syncs_left_ == 0) power_is_gone_ = true;
     }
+    void shed() {
+        using enum storage_defect;
+        sheds_ = false;
+        if (how_ == sheds_in_words) return;
+        now_.old.clear();
+        now_.highest_level = 1;
+        if (how_ == sheds_the_vote) now_.hard.voted_for = {};
+        if (how_ == sheds_what_stays) now_.entries.clear();
+    }
     void sync_without_entries() {
         auto entries = std::exchange(now_.entries, {});
         sync();
@@ -204,6 +229,9 @@ private:
         if (batch.fence != nullptr) now_.fence = *batch.fence;
         if (batch.peers != nullptr && how_ == refuses_peers) failed_ = {errc::io, 0, "no"};
         if (batch.peers != nullptr) now_.peers = *batch.peers;
+        const bool told = batch.incarnation != 0 || how_ == takes_0_for_an_incarnation;
+        if (batch.peers != nullptr && told && how_ != ignores_an_incarnation)
+            now_.who.incarnation = batch.incarnation;
         const bool bootstrap = batch.reset != nullptr && !batch.reset->at.index;
         if (batch.reset != nullptr && how_ != (bootstrap ? ignores_a_bootstrap : ignores_a_reset)) {
             if (how_ != keeps_what_was_reset) now_.entries.clear();
@@ -227,6 +255,10 @@ private:
             const std::byte* end = at + run_view::record_stride(at);
             const entry_view view = *each;
             crooked_contents::entry made{view.at, view.kind, {at, end}, nullptr};
+            if (view.kind == entry_kind::membership) {
+                now_.highest_level =
+                    std::max(now_.highest_level, decode_configuration(view.body)->level);
+            }
             if (how_ == keeps_lent_bytes) made.lent = at;
             now_.entries[view.at.index.value] = std::move(made);
         }
@@ -239,6 +271,7 @@ private:
         if (now_.fence.at_damage) found.fence = now_.fence;
         found.peers = now_.peers;
         found.base = now_.base;
+        found.highest_level = now_.highest_level;
         found.last = now_.base.at;
         for (const auto& [index, each] : now_.entries) {
             const bool fresh =
@@ -293,7 +326,7 @@ private:
     crooked_contents now_, platter_;
     std::vector<run> rest_;  // of a torn batch
     completion_port port_;
-    bool open_ = false, closed_ = false, power_is_gone_ = false;
+    bool open_ = false, closed_ = false, power_is_gone_ = false, sheds_ = false;
     u32 syncs_left_ = 0;
     u64 drawn_ = 0;
     ticket accepted_, durable_;

@@ -21,6 +21,7 @@
 #include <snapshot/store_support.hpp>
 #include <support/conform_checks.hpp>
 #include <support/counted_places.hpp>
+#include <support/crooked_leftovers.hpp>
 #include <support/crooked_store.hpp>
 #include <support/example_defects.hpp>
 #include <support/quick_clock.hpp>
@@ -222,6 +223,33 @@ TEST_CASE("what is wrong about a snapshot store is caught by name") {
             conform::check_snapshot_store(conform_support::crooked_store_places{how, {}}, report);
         },
         conform_support::catchers_of(conform_support::cabinet_cases));
+}
+
+TEST_CASE("what is wrong about a store's leftovers is caught by name") {
+    using defect = conform_support::leftover_defect;
+    constexpr conform_support::defect_case<defect> cases[] = {
+        {defect::offers_a_stored_one, "offers a stored snapshot",
+         "without a suspended install there is no leftover"},
+        {defect::takes_its_own, "takes the install that is wanted",
+         "an install that goes on is not its own leftover"},
+        {defect::tells_no_sections, "tells no sections",
+         "a leftover tells the sections of the install that was suspended"},
+        {defect::tells_other_digests, "tells other digests",
+         "a leftover tells the digest of each chunk that came"},
+        {defect::ends_at_create, "drops it for the new writer",
+         "a leftover reads each chunk that came, beside the new writer"},
+        {defect::fills_holes, "reads holes as zeros",
+         "a leftover fails for a chunk that never came"},
+        {defect::blocks_the_install, "has room for one",
+         "an install is published beside its leftover"},
+        {defect::offers_twice, "keeps it for ever", "the end of its reader gives a leftover up"}};
+    conform_support::check_each_is_caught(cases, [](defect how, auto& report) {
+        conform_support::crooked_leftover_places places{how};
+        conform::detail::snapshot_store_leftovers(places, report).run();
+    });
+    conform_support::findings seen;
+    conform::check_snapshot_store(posix_places(), seen);
+    for (const auto& each : cases) CHECK(seen.asked.contains(each.caught_by));
 }
 
 TEST_CASE("no_snapshots keeps nothing and says why") {

@@ -150,6 +150,9 @@ enum class defect {
     never_comes_back,
     mixes_clusters,
     mixes_groups,
+    stays_who_it_was,
+    begins_one_lane_again,
+    begins_again_deaf,
 };
 
 class crooked_wire;
@@ -190,6 +193,10 @@ public:
     void send(const envelope& mail) noexcept { route(mail); }
     void send(const bulk_envelope& mail) noexcept { route(mail); }
     void members(const configuration&) noexcept {}
+    void begin_again(u64 incarnation) noexcept {
+        if (hub_->how != defect::stays_who_it_was) who_.incarnation = incarnation;
+        if (hub_->how == defect::begins_again_deaf) leave();
+    }
     template <class Sink>
     void drain(Sink& sink) noexcept {
         if (!open_ && hub_->how != defect::hears_after_close) return;
@@ -236,6 +243,8 @@ private:
         mail.peer = how == defect::forges_the_sender ? who_.self : from.self;
         mail.incarnation =
             how == defect::forges_the_directory ? who_.incarnation : from.incarnation;
+        if (how == defect::begins_one_lane_again && std::is_same_v<Mail, bulk_envelope>)
+            mail.incarnation &= ~core::return_mark;
         waiting_mail made;
         made.bytes = bytes_of(mail.body);
         made.piece = made.bytes != 0 && std::is_same_v<Mail, bulk_envelope>;
@@ -362,6 +371,11 @@ constexpr conform_support::defect_case<defect> crooked_cases[] = {
      "a peer that came back is heard and hears again"},
     {defect::mixes_clusters, "mixes clusters", "another cluster is not heard"},
     {defect::mixes_groups, "mixes groups", "another group is not heard"},
+    {defect::stays_who_it_was, "ignores begin_again()",
+     "after begin_again() messages come under the new incarnation"},
+    {defect::begins_one_lane_again, "keeps the old incarnation for chunks",
+     "after begin_again() messages come under the new incarnation"},
+    {defect::begins_again_deaf, "stops listening", "after begin_again() a node hears its peers"},
 };
 
 }  // namespace

@@ -73,6 +73,7 @@ public:
         strangers_are_not_heard();
         a_newcomer_answers();
         if constexpr (need::transport_know<transport>) a_known_peer_is_heard();
+        if constexpr (need::transport_begin_again<transport>) a_node_begins_again();
         if constexpr (need::transport_distrust<transport>)
             RAFTKIT_NOT_CHECKED(report_, "distrust()", "the suite can't see connections");
         clear();
@@ -378,6 +379,25 @@ private:
         }
         say("know() keeps no rightful peer out", heard,
             "it does: compare the upper 48 bits alone, and take 0 for any incarnation");
+    }
+    // While it is open and connected. What was under way may still come under the old one.
+    void a_node_begins_again() {
+        const own_message before = mail_of(timeout_now{{15}}), after = mail_of(timeout_now{{16}});
+        const bool met = gather() && arrives(before, a, b) && arrives(before, b, a) &&
+                         arrives(mail_with_piece(1, 10), a, b);
+        const u64 marked = met ? at(a).who().incarnation | core::return_mark : 0;
+        if (met) (void)at(a).wire().begin_again(marked);
+        const auto comes_marked = [&](const own_message& what) {
+            return arrives(what, a, b) &&
+                   std::all_of(at(b).mail.begin(), at(b).mail.end(), [&](const heard_mail& each) {
+                       return each.words != what.words() || each.incarnation == marked;
+                   });
+        };
+        say("after begin_again() messages come under the new incarnation",
+            met && comes_marked(after) && comes_marked(lend(mail_with_piece(2, 10))),
+            "none came, or one under the old: connections that are open must greet again");
+        say("after begin_again() a node hears its peers", met && arrives(after, b, a),
+            "it doesn't");
     }
 
     Report& report_;

@@ -7,6 +7,7 @@
 #include <raftkit/testing/conform/snapshot_store/checks.hpp>
 #include <raftkit/testing/conform/snapshot_store/costs.hpp>
 #include <raftkit/testing/conform/snapshot_store/endurance.hpp>
+#include <raftkit/testing/conform/snapshot_store/leftovers.hpp>
 #include <raftkit/testing/conform/snapshot_store/power_cuts.hpp>
 #include <raftkit/testing/conform/snapshot_store/reading.hpp>
 
@@ -26,6 +27,8 @@ namespace detail {
 
 template <class Places, class Report>
 class snapshot_store_costs;
+template <class Places, class Report>
+class snapshot_store_leftovers;
 template <class Places, class Report>
 class snapshot_store_reading;
 
@@ -64,6 +67,7 @@ void check_snapshot_store(Places&& places, Report&& report) {
     } else {
         RAFTKIT_NOT_CHECKED(report, "power cuts", "no crash()");
     }
+    detail::snapshot_store_leftovers<all_places, all_reports>(places, report).run();
     detail::report_optional_in_store<decltype(places.fresh())>(report);
 }
 

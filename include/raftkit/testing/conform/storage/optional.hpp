@@ -21,6 +21,15 @@ public:
         if constexpr (need::storage_ready_for<store>) an_empty_log_has_room();
         if constexpr (need::storage_batches_max<store>) no_batch_is_refused();
         if constexpr (need::storage_stored_identity<store>) the_owner_is_told();
+        if constexpr (requires { requires store::stores_incarnation; }) an_incarnation_is_kept();
+        if constexpr (need::storage_shed_superseded<store> &&
+                      need::storage_holds_superseded<store>) {
+            what_was_superseded_is_shed();
+        } else if constexpr (need::storage_shed_superseded<store> ||
+                             need::storage_holds_superseded<store>) {
+            RAFTKIT_NOT_CHECKED(report_, "shedding",
+                                "it needs both shed_superseded() and holds_superseded()");
+        }
         if constexpr (need::storage_repair<store> || need::storage_scrub<store> ||
                       need::storage_locate<store>) {
             RAFTKIT_NOT_CHECKED(report_, "repair(), scrub() and locate()",
@@ -81,6 +90,68 @@ private:
         say("stored_identity() tells the owner before open()",
             again.open() && ok && owner && owner->cluster == storage_owner.cluster,
             "it tells another cluster, or a fresh place is not `not_found`");
+    }
+    // As an emptied node marks its own; a later book without one must not take the mark off.
+    void an_incarnation_is_kept() {
+        const peer_book book{true, {}};
+        u64 marked = 0;
+        bool ok = false;
+        {
+            user first(places_.fresh(), places_);
+            const result<recovered_log> found = first.open();
+            marked = found ? found->self.incarnation | core::return_mark : 0;
+            ok = bool(found);
+            for (const u64 told : {marked, u64{0}}) {
+                persist_batch peers = first.batch();
+                peers.peers = &book;
+                peers.incarnation = told;
+                ok = ok && first.persist(peers);
+            }
+            ok = ok && first.vote_and_append(97) && first.compact(7, 1);
+        }
+        user again(places_.again(), places_);
+        const result<recovered_log> found = again.open();
+        say("a restart finds the incarnation that a batch brought",
+            ok && found && found->self.incarnation == marked,
+            "another one, although the storage has `stores_incarnation`");
+    }
+
+    // As the node does it: a raise of the level is overwritten, and the log is compacted while
+    // the storage says that it holds it.
+    void what_was_superseded_is_shed() {
+        constexpr u64 last_max = 40;
+        u64 last = 4;
+        bool ok = false, shed = false;
+        {
+            user first(places_.fresh(), places_);
+            ok = first.open() && first.append(storage_run(1, 1, 2, 96), &storage_vote);
+            say("a new log holds nothing that was superseded", ok && !first.of().holds_superseded(),
+                "it says so, and the node would save and compact for nothing");
+            ok = ok && first.append(storage_membership(3, 1, 3, 2), nullptr) &&
+                 first.append(storage_run(3, 2, 2, 98), nullptr);
+            if (ok) (void)first.of().shed_superseded();
+            // The append behind each compaction is waited for, and so the compaction is.
+            for (; ok && first.of().holds_superseded() && last < last_max; ++last) {
+                ok = first.compact(last - 1, 2) &&
+                     first.append(storage_run(last + 1, 2, 1, 98), nullptr);
+                for (int i = 0; i < 20 && first.of().holds_superseded(); ++i) {
+                    (void)first.tick();
+                    places_.wait();
+                }
+            }
+            shed = ok && !first.of().holds_superseded();
+            say("compactions shed what was superseded", shed,
+                "holds_superseded() is still true after dozens of them");
+        }
+        user again(places_.again(), places_);
+        const result<recovered_log> found = again.open();
+        say("shedding keeps term, vote and the entries above the base",
+            ok && found && !found->found && found->hard.term == storage_vote.term &&
+                found->hard.voted_for == storage_vote.voted_for &&
+                found->last == log_id{{last}, {2}} && again.holds(last - 1, {98, 98}),
+            "a restart finds others");
+        say("a restart finds no list that was shed", !shed || (found && found->highest_level == 1),
+            "`highest_level` tells of it, although holds_superseded() was false");
     }
 
     Places& places_;

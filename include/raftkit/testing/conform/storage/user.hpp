@@ -39,10 +39,11 @@ inline run storage_run(u64 first, u64 term, u32 count, u8 mark, u32 body_bytes =
     }
     return run({owner, 0, each * count, {first}, {term}, count}, run::adopt_t{});
 }
-inline run storage_membership(u64 index, u64 term, u64 third) {
+inline run storage_membership(u64 index, u64 term, u64 third, u32 level = 1) {
     std::vector<std::byte> body;
     configuration next = storage_members(third);
     next.index = {index};
+    next.level = level;
     encode(next, body);
     block* owner = allocate_block(record_bytes(static_cast<u32>(body.size())));
     std::memcpy(owner->bytes() + record_header_bytes, body.data(), body.size());

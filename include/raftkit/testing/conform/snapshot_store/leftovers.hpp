@@ -1,0 +1,143 @@
+#pragma once
+// The checks of conform/snapshot_store.hpp for leftover(), in the order in which an install calls
+// it: before its writer is made, and whatever is suspended.
+
+#include <raftkit/testing/conform/report.hpp>
+#include <raftkit/testing/conform/snapshot_store.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace conform::detail {
+
+template <class Places, class Report>
+class snapshot_store_leftovers {
+public:
+    snapshot_store_leftovers(Places& places, Report& report) : places_(places), report_(report) {}
+
+    void run() {
+        if constexpr (need::leftover_store<store> && resumable_writer<writer>) {
+            only_another_install_leaves_one();
+            what_was_staged_is_a_source();
+        } else if constexpr (need::store_leftover<store>) {
+            RAFTKIT_NOT_CHECKED(report_, "leftover()", "it needs digests(), holds() and suspend()");
+        }
+    }
+
+private:
+    using store = decltype(std::declval<Places&>().fresh());
+    using writer = typename store::writer;
+    using reader = typename store::reader;
+    struct place {
+        u32 section;
+        u64 chunk;
+    };
+    static constexpr u32 chunk_bytes = 64;
+    static constexpr std::array<u64, 2> sizes{300, 200};
+    // With holes before, between and behind them; the third is a section's short end.
+    static constexpr std::array<place, 4> came{{{0, 0}, {0, 2}, {0, 4}, {1, 1}}};
+    static constexpr std::array<place, 4> never_came{{{0, 1}, {0, 3}, {1, 0}, {1, 3}}};
+
+    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+    store ready() {
+        store made = places_.fresh();
+        (void)made.recover(store_owner);
+        return made;
+    }
+    static chunk chunk_at(const contents& all, place at) {
+        const u64 offset = at.chunk * chunk_bytes;
+        return piece_of(all, at.section, offset,
+                        std::min<u64>(chunk_bytes, sizes[at.section] - offset));
+    }
+    static bool rechecks(writer& to) {
+        for (int i = 0; i < 10'000; ++i) {
+            const result<u64> looked = to.recheck();
+            if (!looked || *looked == 0) return bool(looked);
+        }
+        return false;
+    }
+    bool suspend_one(store& in) {
+        result<writer> begun = in.create(old_);
+        bool done = begun && rechecks(*begun);
+        for (const place each : came) done = done && begun->write(chunk_at(old_state_, each));
+        return done && begun->suspend();
+    }
+
+    void only_another_install_leaves_one() {
+        store made = ready();
+        (void)save(made, captured_manifest(3, 2, 9, chunk_bytes), old_state_, 100);
+        say("without a suspended install there is no leftover",
+            made.leftover(next_).why().code == errc::not_found, "there is, or another error");
+        if (!suspend_one(made)) return;
+        const bool refused = made.leftover(old_).why().code == errc::not_found;
+        result<writer> resumed = made.create(old_);
+        say("an install that goes on is not its own leftover",
+            refused && resumed && rechecks(*resumed) && resumed->holds(0, 0, chunk_bytes),
+            "leftover() was not `not_found`, or what was staged is lost");
+    }
+
+    void what_was_staged_is_a_source() {
+        store made = ready();
+        if (!suspend_one(made))
+            return void(RAFTKIT_NOT_CHECKED(report_, "leftover()", "suspend() failed"));
+        {
+            result<reader> left = made.leftover(next_);
+            // A store may always say that, as when it has no room for both.
+            if (left.why().code == errc::not_found)
+                return void(RAFTKIT_NOT_CHECKED(report_, "leftover()", "the store offers none"));
+            say("a leftover tells the sections of the install that was suspended",
+                left && has_old_sections(left->manifest()), "an error, or others");
+            if (!left) return;
+            result<writer> install = made.create(next_);
+            bool done = install && rechecks(*install);
+            read_chunks(*left);
+            for (const auto& some : {came, never_came}) {
+                for (const place each : some)
+                    done = done && install->write(chunk_at(next_state_, each));
+            }
+            done = done && install->write(chunk_at(next_state_, {1, 2})) && rechecks(*install) &&
+                   install->publish();
+            const result<contents> read = read_snapshot(made, next_.meta.id, 300);
+            say("an install is published beside its leftover", done && read && *read == next_state_,
+                "it was refused, or has other bytes");
+        }
+        const snapshot_manifest third = described_manifest(11, 4, 9, chunk_bytes, old_state_);
+        say("the end of its reader gives a leftover up",
+            made.leftover(third).why().code == errc::not_found, "it is offered again");
+    }
+    bool has_old_sections(const snapshot_manifest& told) const {
+        return std::ranges::equal(told.sections, old_.sections,
+                                  [](const section_meta& one, const section_meta& other) {
+                                      return one.name == other.name && one.bytes == other.bytes;
+                                  });
+    }
+    void read_chunks(reader& left) {
+        bool digests = true, bytes = true, holes = true;
+        for (const place each : came) {
+            const chunk wanted = chunk_at(old_state_, each);
+            digest128 told{};
+            digests = digests && left.digests(each.section, each.chunk, std::span(&told, 1)) &&
+                      told == digest_of(wanted.bytes.bytes());
+            const result<chunk> got = read(left, wanted);
+            bytes = bytes && got && std::ranges::equal(got->bytes.bytes(), wanted.bytes.bytes());
+        }
+        for (const place each : never_came)
+            holes = holes && !read(left, chunk_at(old_state_, each));
+        say("a leftover tells the digest of each chunk that came", digests, "an error, or another");
+        say("a leftover reads each chunk that came, beside the new writer", bytes,
+            "an error, or other bytes");
+        say("a leftover fails for a chunk that never came", holes, "it gave bytes");
+    }
+    static result<chunk> read(reader& from, const chunk& like) {
+        return from.read(like.section, like.offset, static_cast<u32>(like.bytes.size()));
+    }
+
+    Places& places_;
+    Report& report_;
+    const contents old_state_ = some_contents(sizes, 7), next_state_ = some_contents(sizes, 8);
+    const snapshot_manifest old_ = described_manifest(5, 2, 9, chunk_bytes, old_state_),
+                            next_ = described_manifest(8, 3, 9, chunk_bytes, next_state_);
+};
+
+}  // namespace conform::detail
+
+RAFTKIT_NAMESPACE_END
