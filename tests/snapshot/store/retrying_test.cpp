@@ -85,6 +85,27 @@ TEST_CASE("a removal whose answer was lost is no error") {
     CHECK(store.remove(captured.meta.id).why().code == errc::not_found);  // this one never was
 }
 
+TEST_CASE("a removal whose sync failed outlasts a power cut once it is said to be done") {
+    for (const bool aside : {false, true}) {
+        CAPTURE(aside);
+        testing::sim_disk disk(1);
+        using on_disk = basic_file_snapshots<testing::sim_files>;
+        {
+            retrying store(on_disk("snap", disk.files()), {}, quick_clock::clock);
+            REQUIRE(store.recover(conform::store_owner));
+            REQUIRE(conform::save(store, captured, all, 64));
+            disk.fail(testing::disk_call::sync_directory, 1, EIO);
+            const snapshot_id id = captured.meta.id;
+            CHECK((aside ? store.quarantine(id) : store.remove(id)));
+            CHECK(store.retries() == 1);
+            disk.power_cut({.names = testing::power_cut_odds::names_fate::lost});
+        }
+        on_disk again("snap", disk.files());
+        REQUIRE(again.recover(conform::store_owner));
+        CHECK(again.list()->empty());
+    }
+}
+
 TEST_CASE("a writer that fails at any call gives way to a fresh one that has what it had") {
     u32 moments = 0;
     for (const store_call what :

@@ -26,6 +26,12 @@ inline error not_ready() noexcept {
 inline error not_there(snapshot_id id) noexcept {
     return {errc::not_found, 0, "snapshot store: no such snapshot", id.at.index.value};
 }
+// Who tries a removal again takes `not_found` for done: a sync that failed is made up for first.
+template <class Catalog>
+error gone_for_good(Catalog& of, snapshot_id id) noexcept {
+    const result<void> synced = of.sync_trash();
+    return synced ? not_there(id) : synced.why();
+}
 
 }  // namespace snapshot_disk
 
@@ -110,7 +116,7 @@ template <class Files>
 result<void> basic_file_snapshots<Files>::remove(snapshot_id id) noexcept {
     if (!catalog().ready()) return snapshot_disk::not_ready();
     const std::size_t at = catalog().place_of(id);
-    if (at == catalog().kept.size()) return snapshot_disk::not_there(id);
+    if (at == catalog().kept.size()) return snapshot_disk::gone_for_good(catalog(), id);
     const std::shared_ptr<snapshot_disk::stored_place> place = catalog().kept[at].place;
     const std::string listed_as = place->directory();
     const result<void> moved = catalog().move_to_trash(place, id);
@@ -142,14 +148,15 @@ template <class Files>
 result<void> basic_file_snapshots<Files>::quarantine(snapshot_id id) noexcept {
     if (!catalog().ready()) return snapshot_disk::not_ready();
     const std::size_t at = catalog().place_of(id);
-    if (at == catalog().kept.size()) return snapshot_disk::not_there(id);
+    if (at == catalog().kept.size()) return snapshot_disk::gone_for_good(catalog(), id);
     snapshot_disk::stored_place& place = *catalog().kept[at].place;
     result<std::string> aside = name_aside(place.directory());
     if (!aside) return aside.why();
     const result<void> moved = place.move(files(), std::move(*aside));
     if (!moved) return moved;
     catalog().kept.erase(catalog().kept.begin() + static_cast<std::ptrdiff_t>(at));
-    return files().sync_directory(catalog().root);
+    catalog().renames_synced = false;
+    return catalog().sync_trash();
 }
 
 // It is trash from here on, which its reader keeps: no crash leaves two installs to go on with.
