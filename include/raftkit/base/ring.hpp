@@ -55,6 +55,11 @@ public:
         ++end_;
         return *made;
     }
+    // In its place, which spares a large one its copy; members have their own initial values.
+    T& emplace_back() {
+        if (size() == capacity_) grow(capacity_ == 0 ? slots_min : capacity_ * 2);
+        return *new (slots_ + slot(end_++)) T;
+    }
     // Requires: not empty.
     void pop_front() noexcept {
         front().~T();

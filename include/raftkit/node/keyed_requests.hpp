@@ -105,7 +105,7 @@ void keyed_requests<Parts, Node>::begin(proposal& request) {
     advance();
     if (!leader_) return parts_.end(request, {errc::not_leader, 0, "core.propose"});
     const u64 number = asked_.end();
-    asked& one = asked_.push_back({});
+    asked& one = asked_.emplace_back();
     one.who = &request;
     one.own_number = own ? own_next_++ : own_next_;
     if (own) one.until_from = parts_.core->leaders_commit();

@@ -29,10 +29,19 @@ public:
             : at_(at), end_(end), framed_(framed) {
             skip();
         }
+        // Not by an entry_view: g++ builds that in memory, and its copy waits for the stores.
         command operator*() const noexcept {
-            const entry_view entry = *at_;
-            return {entry.at, framed_ ? detail::behind_frame(entry.body) : entry.body,
-                    entry.unix_ns};
+            const std::byte* const record = at_.record();
+            record_header header = load_record_header(record);
+            const std::byte* body = record + record_header_bytes;
+            const std::byte* const end = body + header.payload_bytes;
+            i64 stamp = 0;
+            if ((header.flags & record_flag_timed) != 0) {
+                stamp = load_le<i64>(body);
+                body += record_stamp_bytes;
+            }
+            if (framed_) body += detail::frame_bytes_for(load_le<u8>(body + 6));
+            return {header.at, {body, end}, stamp};
         }
         iterator& operator++() noexcept {
             ++at_;
