@@ -49,6 +49,7 @@ public:
     void leave_behind(index_t) noexcept {}  // it has nothing that could take their place
     void log_archived() noexcept {}
     void log_refused(u64) noexcept {}
+    void disk_is_full() noexcept {}
     void advance() noexcept {}
     void give_back() noexcept {}
 
