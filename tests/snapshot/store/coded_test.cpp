@@ -227,3 +227,14 @@ TEST_CASE("what came out of order is read back a little at a time") {
     CHECK(steps == 4);
     CHECK(*writer->publish() == asked);
 }
+
+TEST_CASE("a member that is inherited from the decorator and does not fit is not warned of") {
+    using store = on_disk<codec::zero_runs>;
+    struct mistaken : store {
+        int leftover() { return 0; }
+    };
+    using member = detail::optional_in_store::leftover;
+    CHECK_FALSE(member::found<store>);
+    CHECK_FALSE(member::resembled<store>);
+    CHECK(member::resembled<mistaken>);
+}

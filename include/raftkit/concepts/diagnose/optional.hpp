@@ -9,7 +9,7 @@
 #include <raftkit/config.hpp>
 
 #define RAFTKIT_HAS_FUNCTION(name) \
-    requires { requires std::is_member_function_pointer_v<decltype(&Part::name)>; }
+    requires { requires ::raftkit::detail::is_authors_function<decltype(&Part::name)>; }
 
 // Describes one member as a type of its name. `fits` is its concept; `a`, `b`, `c` misspell it.
 #define RAFTKIT_OPTIONAL(who, name, fits, declaration, a, b, c)                                    \
@@ -37,6 +37,10 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
+
+// What a part inherits from the kit is no mistake of its author's: such bases say so.
+template <class Pointer>
+inline constexpr bool is_authors_function = std::is_member_function_pointer_v<Pointer>;
 
 template <class... Members>
 struct optional_members {};

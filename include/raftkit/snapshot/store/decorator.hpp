@@ -255,4 +255,10 @@ protected:
     decorated_home<Store, How> home_;
 };
 
+namespace detail {
+// A store with a reader of its own inherits a leftover() that does not fit it, and has none.
+template <class Function, class Store, class How>
+inline constexpr bool is_authors_function<Function store_decorator<Store, How>::*> = false;
+}  // namespace detail
+
 RAFTKIT_NAMESPACE_END
