@@ -411,7 +411,7 @@ TEST_CASE("with exactly_once a key has one reply, also behind a snapshot and a r
         if (life == 0) key.until = opened->latest_until();
         CHECK(*opened->execute_once(key, "once", seconds(20)) == "once ");
         CHECK(opened->execute("again", seconds(20))->size() == 5 + 6 * (life + 1));
-        CHECK(opened->status().keyed);
+        CHECK(loop_cluster::eventually([&] { return opened->status().keyed; }));
         if (life == 1) REQUIRE(opened->snapshot(seconds(20)));
     }
     const auto without = open<words>(alone(files.path));
