@@ -107,10 +107,16 @@ TEST_CASE("a leader whose raise most can't read gives way to one that can be ele
     CHECK(run_or_tell(draw_swarm(8000531)).ok);
 }
 
+TEST_CASE("a node that was removed ends its reads when its last leader hears it no more") {
+    CHECK(run_or_tell(draw_swarm(10003932)).ok);
+}
+
 TEST_CASE("what the checks themselves had wrong") {
     // 3078, 7006489: a log keeps more spares for a while. 3359, 7004034: the first release was a
     // member at level 2, and never exchanged. 20780: a message holds its leader's whole block.
     for (const u64 seed : {3078u, 7006489u, 3359u, 7004034u})
         CHECK(run_or_tell(draw_swarm(seed)).ok);
     CHECK(run_or_tell(asked_again(20780)).ok);
+    // A newcomer was removed while it still had a list from before it was added.
+    CHECK(run_or_tell(asked_again(10001871)).ok);
 }

@@ -238,6 +238,7 @@ private:
     void flush_reads(bool turn_begins) noexcept;
     void on(const read_ready& ready) noexcept;
     void ask_leader(bool turn_begins) noexcept;
+    bool knows_it_is_removed() const noexcept;
     bool takes_questions(node_id leader) noexcept;
     void wait_for_leader(operation& chain) noexcept;
     void on_read_tell(node_id by, const core::read_tell& answer) noexcept;

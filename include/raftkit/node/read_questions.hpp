@@ -62,6 +62,9 @@ public:
     void lost_on_way_to(node_id peer) noexcept {
         for (question& each : open_) each.lost_at = each.to == peer ? long_ago : each.lost_at;
     }
+    bool has_lost(instant now) const noexcept {
+        return some_of(open_, [now](const question& each) { return each.lost_at <= now; });
+    }
     bool is_open(u64 number, node_id to) const noexcept {
         return some_of(
             open_, [&](const question& each) { return each.number == number && each.to == to; });

@@ -86,12 +86,24 @@ template <class Parts>
                         has_notes ? "read: the leader speaks wire 1" : "core.read", to.value};
         return questions_.close_all([&](operation& chain) { end_reads(chain, why); });
     }
+    // Nobody need take the connection of a node that was removed, so nobody may tell it that.
+    if (!own && questions_.has_lost(parts_.now) && knows_it_is_removed()) {
+        const error why{errc::not_member, 0, "node: removed from the cluster"};
+        return questions_.close_all([&](operation& chain) { end_reads(chain, why); });
+    }
     const auto number = questions_.next(to, parts_.now, parts_.options.heartbeat_interval * 2);
     if (!number) return;
     const core::read_ask question{*number, parts_.options.lease_reads};
     if (own) return on_read_ask(to, question);
     send_note(to, question);
     flush_wire();
+}
+
+template <class Parts>
+bool driver<Parts>::knows_it_is_removed() const noexcept {
+    const configuration& now = parts_.core->members();
+    return !now.members.empty() && now.find(parts_.self.self) == nullptr &&
+           now.index <= parts_.core->applied();
 }
 
 // A leader says what it speaks right after its hello. If that never comes, something between the

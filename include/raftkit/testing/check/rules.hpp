@@ -62,6 +62,13 @@ public:
     const ghost_node& of(node_id who) { return nodes_[who]; }
     // The newest committed one.
     const configuration& members_now() const { return committed_members(committed()); }
+    // Whether a list that was committed behind that index has the node.
+    bool is_named_after(index_t at, node_id who) const {
+        for (const index_t each : committed_changes_) {
+            if (each > at && committed_members(each).find(who) != nullptr) return true;
+        }
+        return false;
+    }
     std::size_t terms_led() const noexcept { return leaders_.size(); }
 
     // --- rules/lives.hpp: starts, crashes, and what is on a disk after them

@@ -160,7 +160,8 @@ void cluster::check_answered(const char* what, const std::vector<std::unique_ptr
         const configuration* own = home.node().members();
         const bool removed = world_.check.members_now().find(each->at) == nullptr;
         const bool knows = own != nullptr && !own->joint && own->find(each->at) == nullptr &&
-                           home.node().status().applied >= own->index;
+                           home.node().status().applied >= own->index &&
+                           !world_.check.is_named_after(own->index, each->at);
         if (removed && !knows) continue;
         return world_.fail(each->at, std::string("I-11 ") + what + " is never answered");
     }
