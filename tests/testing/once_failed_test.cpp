@@ -119,4 +119,6 @@ TEST_CASE("what the checks themselves had wrong") {
     CHECK(run_or_tell(asked_again(20780)).ok);
     // A newcomer was removed while it still had a list from before it was added.
     CHECK(run_or_tell(asked_again(10001871)).ok);
+    // A new leader has the joint list in its snapshot alone.
+    CHECK(run_or_tell(replaced_now_and_then(10004692)).ok);
 }

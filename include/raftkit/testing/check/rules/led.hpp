@@ -122,7 +122,9 @@ inline void raft_rules::advance_commit(node_id who, index_t upto, term_t term) {
     // The same step may commit a joint configuration, leave it and commit what stands after it, all
     // before its new entry is shown: from the joint one on the new members alone decide.
     const index_t joint = members.joint ? members.index : upto;
-    if (joint < upto && majority(members, has_durably(joint, log.chain_at(joint)))) {
+    const bool in_snapshot = joint < log.base().index;  // so it is committed
+    if (in_snapshot ||
+        (joint < upto && majority(members, has_durably(joint, log.chain_at(joint))))) {
         members.joint = false;
     }
     if (!majority(members, has_durably(upto, log.chain_at(upto)))) {
