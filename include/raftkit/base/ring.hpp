@@ -55,7 +55,7 @@ public:
         ++end_;
         return *made;
     }
-    // In its place, which spares a large one its copy; members have their own initial values.
+    // Spares a large T its copy. Default-initialized: what has no initializer is not zeroed.
     T& emplace_back() {
         if (size() == capacity_) grow(capacity_ == 0 ? slots_min : capacity_ * 2);
         return *new (slots_ + slot(end_++)) T;

@@ -126,7 +126,7 @@ public:
     node_id leader() const noexcept;  // 0: none is known
     index_t applied() const noexcept { return applied_; }
     index_t commit() const noexcept { return commit_; }
-    // What another member said last as its leader; this log may be far from it.
+    // The commit index last heard from a leader; a lagging log may end far below it.
     index_t leaders_commit() const noexcept {
         return leads() ? std::min(leaders_commit_, commit_) : leaders_commit_;
     }

@@ -57,7 +57,7 @@ private:
         proposal* who = nullptr;  // null: it has ended
         u64 own_number = 0;       // in our own session; of a client's request: the next one there
         instant until = never;    // of our own; `never`: not tried yet
-        index_t until_from;       // a machine that has not applied this would say one that is past
+        index_t until_from;       // to be applied first: an older log time gives an expired `until`
         instant again_at{};
         duration patience{};  // with a silent leader
         u32 passed_bytes = 0;
@@ -88,7 +88,7 @@ private:
     Parts& parts_;
     Node& node_;
     ring<asked> asked_;       // by the number that answers name
-    std::byte session_[8]{};  // all that the seed of its dice has
+    std::byte session_[8]{};  // drawn from a 64-bit seed, so more would add nothing
     u64 own_next_ = 1, under_way_ = 0;
     node_id leader_;
     term_t term_;

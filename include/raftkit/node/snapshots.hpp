@@ -95,7 +95,7 @@ public:
         refused_bytes_ = std::max(refused_bytes_, bytes);
         ask_trigger_ = ask_compaction_ = true;
     }
-    // Not every refusal means that: the log's next file may just be on its way.
+    // Not called by log_refused(): there the log's next file may just be on its way.
     void disk_is_full() noexcept { receiver_.space_ran_out(); }
     void advance();
     instant deadline() const noexcept;

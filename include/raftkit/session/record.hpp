@@ -18,7 +18,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// As ==, but without a call for nothing, or for the name of a node's own session.
+// As ==, without a call of memcmp for the usual cases: an empty reply, a node's 8-byte session.
 inline bool same_text(std::string_view a, std::string_view b) noexcept {
     if (a.size() != b.size()) return false;
     return a.size() == 8 ? std::memcmp(a.data(), b.data(), 8) == 0 : a.empty() || a == b;

@@ -115,7 +115,7 @@ public:
     decision judge(const request_key& key);
     // Requires: judge() has just said `execute`.
     void executed(const request_key& key, byte_span reply);
-    // The same, when its end is nothing that could be said again.
+    // The same for a command that the machine refused: a retry hears `reply_lost`.
     void executed_without_reply(const request_key& key) {
         remember(key, raftkit::detail::request_end::reply_lost, {});
     }

@@ -83,7 +83,7 @@ void driver<Parts>::append_try(node_id by, u64 number, byte_span frame, byte_spa
     appended(one, where);
 }
 
-// Its request has a place already, which nothing but a try can free.
+// Exempt from operations_max: its request is counted already, and only a try can end that.
 template <class Parts>
 bool driver<Parts>::is_own_try(const operation& request) const noexcept {
     if constexpr (maybe_keyed) {

@@ -86,7 +86,7 @@ template <class Parts>
                         has_notes ? "read: the leader speaks wire 1" : "core.read", to.value};
         return questions_.close_all([&](operation& chain) { end_reads(chain, why); });
     }
-    // Nobody need take the connection of a node that was removed, so nobody may tell it that.
+    // Members may refuse a removed node's connection, so `not_member` may never come from them.
     if (!own && questions_.has_lost(parts_.now) && knows_it_is_removed()) {
         const error why{errc::not_member, 0, "node: removed from the cluster"};
         return questions_.close_all([&](operation& chain) { end_reads(chain, why); });
