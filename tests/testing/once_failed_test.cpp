@@ -107,6 +107,10 @@ TEST_CASE("a leader whose raise most can't read gives way to one that can be ele
     CHECK(run_or_tell(draw_swarm(8000531)).ok);
 }
 
+TEST_CASE("a raise that half of the voters can't read waits for their new program") {
+    CHECK(run_or_tell(draw_swarm(10009399)).ok);
+}
+
 TEST_CASE("a node that was removed ends its reads when its last leader hears it no more") {
     CHECK(run_or_tell(draw_swarm(10003932)).ok);
 }

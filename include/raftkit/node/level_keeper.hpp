@@ -169,8 +169,8 @@ result<log_id> level_keeper<Parts>::raise_now() noexcept {
     return error{errc::invalid_change, 0, "level: a member's program knows less", all.least.value};
 }
 
-// Programs were exchanged between their word and our entry, and too few are left who can store it.
-// One of them is to lead on without it.
+// Programs were exchanged between their word and our entry, and most can't store it. One of them is
+// to lead on without it. Half of the voters could elect nobody.
 template <class Parts>
 void level_keeper<Parts>::yield_if_stuck() noexcept {
     const configuration& now = parts_.core->members();
@@ -182,7 +182,7 @@ void level_keeper<Parts>::yield_if_stuck() noexcept {
             voters += now.votes(each.id);
             unable += now.votes(each.id) && program != nullptr && !core::can_follow(*program, now);
         }
-        stuck = voters - unable <= voters / 2;
+        stuck = unable > voters / 2;
     }
     stuck_since_ = stuck ? earliest(stuck_since_, parts_.now) : never;
     if (!stuck || parts_.now - stuck_since_ < parts_.options.election_timeout_max) return;

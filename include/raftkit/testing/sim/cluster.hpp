@@ -119,6 +119,7 @@ private:
     template <class Act>
     void client(u64 number, duration mean, Act act);
     void heal();
+    bool is_divided_by_raise();
     void bury_some();
     void come_to_rest(duration bound);
     template <class Asked>

@@ -40,7 +40,7 @@ struct world {
     }
     // The first release may have been added to a cluster that had raised its level by itself.
     bool needs_newest_program() const noexcept {
-        return plan.raise_every.ns != 0 || check.members_now().level > 1;
+        return plan.raise_every.ns != 0 || check.members_now().level > 1 || raise_divides;
     }
     void fail(node_id who, const std::string& why) {
         if (failure.empty()) failure = "node " + std::to_string(who.value) + ": " + why;
@@ -50,6 +50,7 @@ struct world {
     }
 
     swarm plan;
+    bool raise_divides = false;  // the voters, so that only an operator can help
     scheduler time;
     network net;
     trace log;

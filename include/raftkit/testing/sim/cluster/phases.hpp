@@ -48,6 +48,7 @@ inline void cluster::heal() {
     // Each emptied voter is silent for a time-out, and then it takes three changes.
     come_to_rest(timeout * (world_.plan.heals ? 12 : 6));
     // A raise that was on its way when the faults ended.
+    world_.raise_divides = is_divided_by_raise();
     for (auto& each : seats_) {
         if (!world_.ok() || !each->up() || !each->speaks_1() || !world_.needs_newest_program())
             continue;
@@ -111,6 +112,22 @@ inline void cluster::come_to_rest(duration bound) {
         run_until(world_.time.now() + milliseconds(250));
         if (replacing_.empty() && liveness().unrest(observed(kept)).empty()) return;
     }
+}
+
+// Neither those who can store an open raise nor those who can't are a majority: node/upgrading.md
+// tells the operator to start the new program.
+inline bool cluster::is_divided_by_raise() {
+    return raftkit::detail::some_of(seats_, [this](const auto& holder) {
+        const configuration* list = holder->up() ? holder->node().members() : nullptr;
+        if (list == nullptr || list->level == 1) return false;
+        u32 voters = 0, old = 0, newest = 0;
+        for (const member& each : list->members) {
+            if (!list->votes(each.id)) continue;
+            ++voters;
+            if (seat(each.id).up()) ++(seat(each.id).speaks_1() ? old : newest);
+        }
+        return std::max(old, newest) <= voters / 2;
+    });
 }
 
 // A minority never comes back. Who has stored nothing yet may be waited for by the others.
