@@ -41,7 +41,7 @@ packages=(g++ cmake ninja-build ccache doctest-dev libbenchmark-dev
           clang-16 libclang-rt-16-dev clang-format-16 clang-tidy-16
           redis-tools redis-server libraft-dev pkgconf python3 prometheus libcurl4-openssl-dev
           libsqlite3-dev libhttp-parser-dev nlohmann-json3-dev libzstd-dev libsodium-dev libasio-dev
-          libboost-dev libuv1-dev python3-redis)
+          libboost-dev libuv1-dev python3-redis libssl-dev openssl curl)
 
 missing_packages() {
     local package

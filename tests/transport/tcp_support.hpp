@@ -31,9 +31,11 @@ struct seen_mail {
 };
 
 // One node: what its transport tells, written down.
-struct tcp_node {
-    explicit tcp_node(poller& loop, identity self, tcp_options options = {})
-        : transport(prepared(options)) {
+template <class Transport>
+struct basic_node {
+    template <class... Setup>
+    explicit basic_node(poller& loop, identity self, tcp_options options = {}, Setup... setup)
+        : transport(prepared(options), std::move(setup)...) {
         REQUIRE(transport.attach(loop));
         REQUIRE(transport.open(self, {}));
     }
@@ -68,7 +70,11 @@ struct tcp_node {
     void operator()(peer_state state) noexcept {
         states += std::to_string(state.peer.value) + (state.reachable ? "+" : "-");
     }
-    void operator()(const peer_refused& refused) noexcept { refusals.push_back(refused); }
+    void operator()(const peer_refused& refused) noexcept {
+        refusals.push_back(refused);
+        refusals.back().text = "";
+        told += (*refused.text != '\0' ? refused.text : to_string(refused.why)) + "\n";
+    }
     void operator()(const detail::peer_unreached& seen) noexcept {
         unreached.push_back(to_string(seen.why));
     }
@@ -90,12 +96,13 @@ struct tcp_node {
         return false;
     }
 
-    tcp_transport transport;
+    Transport transport;
     std::vector<seen_mail> mail;
     std::vector<run> kept;
     u64 bulk_bytes = 0;
     std::string states;
     std::vector<peer_refused> refusals;
+    std::string told;  // of refusals, a line each
     std::vector<std::string> unreached;
     std::map<u64, core::about> programs;
     std::vector<core::note_envelope> notes;
@@ -103,10 +110,16 @@ struct tcp_node {
     bool distrusts = false;  // every append
 };
 
-struct network {
-    network() { REQUIRE(loop.open()); }
-    tcp_node& add(identity self, tcp_options options = {}) {
-        nodes.push_back(std::make_unique<tcp_node>(loop, self, options));
+using tcp_node = basic_node<tcp_transport>;
+
+template <class Transport>
+struct basic_network {
+    using tcp_node = basic_node<Transport>;
+
+    basic_network() { REQUIRE(loop.open()); }
+    template <class... Setup>
+    tcp_node& add(identity self, tcp_options options = {}, Setup... setup) {
+        nodes.push_back(std::make_unique<tcp_node>(loop, self, options, std::move(setup)...));
         return *nodes.back();
     }
     void turn(duration patience = milliseconds(5)) {
@@ -138,6 +151,8 @@ struct network {
     u64 calls = 0;
 };
 
+using network = basic_network<tcp_transport>;
+
 // Two nodes that dialled each other.
 struct two_nodes : network {
     two_nodes() : a(add(who(1))), b(add(who(2))) {
@@ -152,7 +167,10 @@ struct two_nodes : network {
 class raw_peer {
 public:
     raw_peer() = default;
-    explicit raw_peer(const tcp_node& to) { *this = raw_peer(connected(to.address())); }
+    template <class Transport>
+    explicit raw_peer(const basic_node<Transport>& to) {
+        *this = raw_peer(connected(to.address()));
+    }
     explicit raw_peer(tcp_socket socket) : socket_(std::move(socket)) {}
 
     static tcp_socket connected(const std::string& address) {

@@ -119,7 +119,8 @@ struct compacted {  // the log begins at `first` now
 struct rejected {    // what a peer or a disk said and nobody believed
     node_id peer{};  // 0: unknown
     error why{};
-    u64 count = 1;  // since the last such event
+    u64 count = 1;          // since the last such event
+    const char* text = "";  // says more than `why`, if it is not empty; valid during the call
 };
 struct peer_changed {
     node_id peer{};

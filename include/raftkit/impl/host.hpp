@@ -88,17 +88,18 @@ result<opened_host> begin(owned<Host> made, const begin_options& with) {
     return opened_host{made.release(), &host_table<Host>::calls};
 }
 
-template <class Machine, class Policies>
+template <class Machine, class Policies, class Transport>
 struct host {
     static_assert(diagnose_open<Policies>::said);
     using inner = open_machine<Machine>;
     using store = open_store<inner>;
-    using node_type = node<wal, tcp_transport, inner, store, Policies>;
+    using node_type = node<wal, Transport, inner, store, Policies>;
 
-    host(open_options from, Machine machine, Policies rules)
+    template <class... Setup>
+    host(open_options from, Machine machine, Policies rules, Setup&... setup)
         : patience(patience_of(from)),
           here(std::move(from.node), wal(log_options_of(from)),
-               tcp_transport(wire_options_of(from)), inner(std::move(machine)),
+               Transport(wire_options_of(from), std::move(setup)...), inner(std::move(machine)),
                store(file_snapshots(from.directory + "/snap")), std::move(rules)) {
         first_start.to = added_log(here.policies());
     }
@@ -154,19 +155,29 @@ struct host {
     drive::loop<node_type> loop{here};
 };
 
-template <class Machine, class Policies>
-result<opened_host> open_host(open_options& options, Machine& machine, Policies& policies) {
+// `setup`: of the transport's stream, if it has one.
+template <class Transport, class Machine, class Policies, class... Setup>
+result<opened_host> open_typed(open_options& options, Machine& machine, Policies& policies,
+                               Setup&... setup) {
     if constexpr (std::is_same_v<Policies, default_policies>) {
         logged_policies logged = add_log(options.node.who.self, options.log, policies);
-        return open_host(options, machine, logged);
+        return open_typed<Transport>(options, machine, logged, setup...);
     } else {
         list_members(options);
         const begin_options with = begin_options_of(options);
-        return begin(make_owned<host<Machine, Policies>>(std::move(options), std::move(machine),
-                                                         std::move(policies)),
+        return begin(make_owned<host<Machine, Policies, Transport>>(
+                         std::move(options), std::move(machine), std::move(policies), setup...),
                      with);
     }
 }
+
+#if RAFTKIT_BODIES
+template <class Machine, class Policies>
+result<opened_host> open_host(open_options& options, Machine& machine, Policies& policies) {
+    return open_typed<tcp_transport>(options, machine, policies);
+}
+#endif
+
 }  // namespace detail
 
 RAFTKIT_NAMESPACE_END

@@ -273,7 +273,9 @@ private:
                 if (directory && !seen.by_peer)
                     to->steward_.met_stranger(seen.peer, seen.answered_as);
             }
-            if constexpr (requires { error(seen.why); }) {
+            if constexpr (requires { rejected{seen.peer, seen.why, 1, seen.text}; }) {
+                if (seen.why) return to->parts_.notify(rejected{seen.peer, seen.why, 1, seen.text});
+            } else if constexpr (requires { error(seen.why); }) {
                 if (seen.why) return to->parts_.notify(rejected{seen.peer, seen.why});
             }
             if constexpr (requires { seen.garbage(); }) {

@@ -12,8 +12,9 @@ enum class refusal_reason : u8 {
     wrong_target,
     other_incarnation,
     own_id,
-    garbage,       // never said: a peer that sends garbage just loses its connection
-    other_version  // never said to one that speaks wire 1, which would take it for garbage
+    garbage,        // never said: a peer that sends garbage just loses its connection
+    other_version,  // never said to one that speaks wire 1, which would take it for garbage
+    certificate     // said only inside a stream that is secured
 };
 
 constexpr const char* text_of(refusal_reason reason) noexcept {
@@ -25,6 +26,7 @@ constexpr const char* text_of(refusal_reason reason) noexcept {
         case refusal_reason::own_id: return "it has our own id";
         case refusal_reason::garbage: return "what it sent is damaged";
         case refusal_reason::other_version: return "it speaks no version that we speak";
+        case refusal_reason::certificate: return "it can't prove who it is";
     }
     return "a reason that this program does not know";
 }

@@ -57,9 +57,10 @@ struct peer_refused {
     node_id peer;
     refusal_reason reason{};
     bool by_peer = false;
-    error why{};          // for people, with the address: to_string(why)
-    u64 cluster = 0;      // the peer's, where that is the reason
-    u64 answered_as = 0;  // the incarnation that we refused, if we had dialled it at its address
+    error why{};            // for people, with the address: to_string(why)
+    u64 cluster = 0;        // the peer's, where that is the reason
+    u64 answered_as = 0;    // the incarnation that we refused, if we had dialled it at its address
+    const char* text = "";  // says more than `why`, if it is not empty; valid during the call
     bool garbage() const noexcept { return reason == refusal_reason::garbage; }
 };
 
@@ -70,6 +71,10 @@ struct peer_unreached {
     error why;
 };
 }  // namespace detail
+
+namespace tcp_streams {
+struct no_setup {};  // of a stream that needs none
+}  // namespace tcp_streams
 
 struct tcp_counters {
     u64 frames_sent = 0, frames_received = 0;

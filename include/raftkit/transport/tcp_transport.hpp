@@ -29,15 +29,22 @@ struct note_envelope;
 }  // namespace core
 
 namespace detail {
+template <class Stream>
 class tcp_state;
 }
 
-class tcp_transport {
+namespace tcp_streams {
+
+struct plain_stream;
+
+// `Stream` stands between each connection and its socket (transport/stream.hpp).
+template <class Stream, class Setup = typename Stream::setup>
+class basic_tcp_transport {
 public:
-    explicit tcp_transport(tcp_options options);
-    tcp_transport(tcp_transport&&) noexcept;
-    tcp_transport& operator=(tcp_transport&&) noexcept;
-    ~tcp_transport();
+    explicit basic_tcp_transport(tcp_options options, Setup setup = {});
+    basic_tcp_transport(basic_tcp_transport&&) noexcept;
+    basic_tcp_transport& operator=(basic_tcp_transport&&) noexcept;
+    ~basic_tcp_transport();
 
     // The loop must outlive close().
     result<void> attach(poller& loop) noexcept;
@@ -78,9 +85,27 @@ public:
     const tcp_counters& counters() const noexcept;
     // Where it listens, with the port that the system chose for ":0"; empty before open().
     const std::string& listening_at() const noexcept;
+    Setup& setup() noexcept;
+    // Calls look(node_id, const Stream&) for each connection that is open.
+    template <class Look>
+    void each_stream(Look look) const;
 
 private:
-    detail::owned<detail::tcp_state> state_;
+    detail::owned<detail::tcp_state<Stream>> state_;
+};
+
+#if !RAFTKIT_BODIES
+extern template class basic_tcp_transport<plain_stream, no_setup>;
+#endif
+
+}  // namespace tcp_streams
+
+// Whoever reaches its port can read and change the state: adapters/tls_stream.hpp has the same
+// with TLS.
+class tcp_transport
+    : public tcp_streams::basic_tcp_transport<tcp_streams::plain_stream, tcp_streams::no_setup> {
+public:
+    explicit tcp_transport(tcp_options options) : basic_tcp_transport(std::move(options)) {}
 };
 
 RAFTKIT_NAMESPACE_END

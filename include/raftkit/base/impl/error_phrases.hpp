@@ -169,6 +169,14 @@ inline constexpr placed_phrase placed_phrases[] = {
     {"transport: refused, of another version",
      {"[@|a member] refuses this node, because their releases of raftkit are too far apart",
       "Upgrade by one release at a time, every member before the next step"}},
+    {"transport: not proven",
+     {"[@|a caller] can't prove that it is a member, and is refused",
+      "Check its certificate or secret; the text of the refusal has the cause"}},
+    {"transport: refused, not proven",
+     {"[@|a member] refuses this node, whose certificate or secret does not speak for its id there",
+      "Give this node its own, and all members the same pattern of names. That member's log has "
+      "the "
+      "name that it expects"}},
     {"transport: refused, for an unknown reason",
      {"[@|a member] refuses this node, for a reason that this program does not know",
       "Read the reason in that member's log"}},

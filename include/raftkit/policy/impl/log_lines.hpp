@@ -111,7 +111,8 @@ RAFTKIT_INLINE void log_lines::on(const rejected& now) noexcept {
     const bool usual = !now.peer && now.why.code == errc::unauthentic;
     say(usual ? level::all : level::problems, log_text::key_of('r', now.peer.value, now.why.where),
         "rejected peer=%llu count=%llu why=%s: %s", log_text::n(now.peer.value),
-        log_text::n(now.count), name_of(now.why.code), to_string(now.why).c_str());
+        log_text::n(now.count), name_of(now.why.code),
+        *now.text != '\0' ? now.text : to_string(now.why).c_str());
 }
 RAFTKIT_INLINE void log_lines::on(const peer_changed& now) noexcept {
     if (now.why) {

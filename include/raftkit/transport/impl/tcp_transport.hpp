@@ -10,64 +10,103 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+namespace tcp_streams {
+
+template <class Stream, class Setup>
+basic_tcp_transport<Stream, Setup>::basic_tcp_transport(tcp_options options, Setup setup)
+    : state_(new detail::tcp_state<Stream>(std::move(options), std::move(setup))) {}
+template <class Stream, class Setup>
+basic_tcp_transport<Stream, Setup>::basic_tcp_transport(basic_tcp_transport&&) noexcept = default;
+template <class Stream, class Setup>
+basic_tcp_transport<Stream, Setup>& basic_tcp_transport<Stream, Setup>::operator=(
+    basic_tcp_transport&&) noexcept = default;
+template <class Stream, class Setup>
+basic_tcp_transport<Stream, Setup>::~basic_tcp_transport() = default;
+
+template <class Stream, class Setup>
 template <class Sink>
-void tcp_transport::drain(Sink& sink) noexcept {
+void basic_tcp_transport<Stream, Setup>::drain(Sink& sink) noexcept {
     state_->drain(sink);
 }
 
-#if RAFTKIT_BODIES
-
-RAFTKIT_INLINE tcp_transport::tcp_transport(tcp_options options)
-    : state_(new detail::tcp_state(std::move(options))) {}
-RAFTKIT_INLINE tcp_transport::tcp_transport(tcp_transport&&) noexcept = default;
-RAFTKIT_INLINE tcp_transport& tcp_transport::operator=(tcp_transport&&) noexcept = default;
-RAFTKIT_INLINE tcp_transport::~tcp_transport() = default;
-
-RAFTKIT_INLINE result<void> tcp_transport::attach(poller& loop) noexcept {
+template <class Stream, class Setup>
+result<void> basic_tcp_transport<Stream, Setup>::attach(poller& loop) noexcept {
     return state_->attach(loop);
 }
-RAFTKIT_INLINE result<void> tcp_transport::open(const identity& who, completion_port) noexcept {
+template <class Stream, class Setup>
+result<void> basic_tcp_transport<Stream, Setup>::open(const identity& who,
+                                                      completion_port) noexcept {
     return state_->open(who);
 }
-RAFTKIT_INLINE void tcp_transport::close() noexcept {
+template <class Stream, class Setup>
+void basic_tcp_transport<Stream, Setup>::close() noexcept {
     if (state_) state_->close();
 }
 
-RAFTKIT_INLINE void tcp_transport::send(const envelope& mail) noexcept {
+template <class Stream, class Setup>
+void basic_tcp_transport<Stream, Setup>::send(const envelope& mail) noexcept {
     state_->send(mail, mail.peer);
 }
-RAFTKIT_INLINE void tcp_transport::send(const bulk_envelope& mail) noexcept {
+template <class Stream, class Setup>
+void basic_tcp_transport<Stream, Setup>::send(const bulk_envelope& mail) noexcept {
     state_->send(mail, mail.peer);
 }
-RAFTKIT_INLINE void tcp_transport::announce_program(const core::about& self) noexcept {
+template <class Stream, class Setup>
+void basic_tcp_transport<Stream, Setup>::announce_program(const core::about& self) noexcept {
     state_->announce_program(self);
 }
-RAFTKIT_INLINE void tcp_transport::send_note(const core::note_envelope& mail) noexcept {
+template <class Stream, class Setup>
+void basic_tcp_transport<Stream, Setup>::send_note(const core::note_envelope& mail) noexcept {
     state_->send_note(mail);
 }
-RAFTKIT_INLINE void tcp_transport::flush() noexcept { state_->flush(); }
+template <class Stream, class Setup>
+void basic_tcp_transport<Stream, Setup>::flush() noexcept {
+    state_->flush();
+}
 
-RAFTKIT_INLINE void tcp_transport::members(const configuration& now) noexcept {
+template <class Stream, class Setup>
+void basic_tcp_transport<Stream, Setup>::members(const configuration& now) noexcept {
     state_->members(now);
 }
-RAFTKIT_INLINE void tcp_transport::pin_address(node_id peer, const std::string& address) {
+template <class Stream, class Setup>
+void basic_tcp_transport<Stream, Setup>::pin_address(node_id peer, const std::string& address) {
     state_->pin_address(peer, address);
 }
-RAFTKIT_INLINE void tcp_transport::know(node_id peer, u64 incarnation) noexcept {
+template <class Stream, class Setup>
+void basic_tcp_transport<Stream, Setup>::know(node_id peer, u64 incarnation) noexcept {
     state_->know(peer, incarnation);
 }
-RAFTKIT_INLINE void tcp_transport::begin_again(u64 incarnation) noexcept {
+template <class Stream, class Setup>
+void basic_tcp_transport<Stream, Setup>::begin_again(u64 incarnation) noexcept {
     state_->begin_again(incarnation);
 }
-RAFTKIT_INLINE void tcp_transport::distrust(node_id peer) noexcept { state_->distrust(peer); }
+template <class Stream, class Setup>
+void basic_tcp_transport<Stream, Setup>::distrust(node_id peer) noexcept {
+    state_->distrust(peer);
+}
 
-RAFTKIT_INLINE const tcp_counters& tcp_transport::counters() const noexcept {
+template <class Stream, class Setup>
+const tcp_counters& basic_tcp_transport<Stream, Setup>::counters() const noexcept {
     return state_->counters();
 }
-RAFTKIT_INLINE const std::string& tcp_transport::listening_at() const noexcept {
+template <class Stream, class Setup>
+const std::string& basic_tcp_transport<Stream, Setup>::listening_at() const noexcept {
     return state_->listening_at();
 }
+template <class Stream, class Setup>
+Setup& basic_tcp_transport<Stream, Setup>::setup() noexcept {
+    return state_->setup();
+}
+template <class Stream, class Setup>
+template <class Look>
+void basic_tcp_transport<Stream, Setup>::each_stream(Look look) const {
+    state_->each_stream(look);
+}
 
+#if defined(RAFTKIT_IMPL)
+template class basic_tcp_transport<plain_stream, no_setup>;
 #endif
+
+}  // namespace tcp_streams
 
 RAFTKIT_NAMESPACE_END

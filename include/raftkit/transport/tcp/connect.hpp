@@ -10,11 +10,13 @@ namespace detail {
 
 // A removed node is not dialled any more; what is connected stays, so that it can learn of its
 // removal.
-inline bool tcp_state::to_be_dialled(node_id id, const tcp_peer& peer) const noexcept {
+template <class Stream>
+bool tcp_state<Stream>::to_be_dialled(node_id id, const tcp_peer& peer) const noexcept {
     return id != self_.self && !peer.address.empty() && (peer.listed || !configured_);
 }
 
-inline void tcp_state::tick(instant now) noexcept {
+template <class Stream>
+void tcp_state<Stream>::tick(instant now) noexcept {
     if (!open_) return;
     for (const auto& each : connections_) {
         if (each->is_closed() || each->give_up > now) continue;
@@ -25,35 +27,44 @@ inline void tcp_state::tick(instant now) noexcept {
         accept_again_ = never;
         (void)loop_->change(listener_, poll_in);
     }
+    if constexpr (Stream::secures) resume_strangers();
     for (auto& [id, peer] : peers_) {
         if (!to_be_dialled(id, peer)) continue;
         for (const wire_lane lane : {wire_lane::control, wire_lane::bulk}) {
-            const tcp_link& link = peer.link(lane);
+            tcp_link& link = peer.link(lane);
             if (link.wanted && link.dialled == nullptr && !link.resolving && link.retry_at <= now)
                 dial(id, peer, lane, now);
+            if constexpr (Stream::secures) {
+                if (trial_due(link) <= now) try_securing(link, now);
+            }
         }
     }
     if (!draining_) free_ended();
     rearm();
 }
 
-inline instant tcp_state::next_due() const noexcept {
+template <class Stream>
+instant tcp_state<Stream>::next_due() const noexcept {
     if (!open_) return never;
     instant due = accept_again_;
     for (const auto& each : connections_) {
-        if (!each->is_closed()) due = earliest(due, each->give_up);
+        if (each->is_closed()) continue;
+        due = earliest(due, each->give_up);
+        if (Stream::secures && each->is_paused()) due = earliest(due, strangers_time_.again());
     }
     for (const auto& [id, peer] : peers_) {
         if (!to_be_dialled(id, peer)) continue;
         for (const tcp_link* link : {&peer.control, &peer.bulk}) {
             if (link->wanted && link->dialled == nullptr && !link->resolving)
                 due = earliest(due, link->retry_at);
+            if constexpr (Stream::secures) due = earliest(due, trial_due(*link));
         }
     }
     return due;
 }
 
-inline void tcp_state::dial(node_id id, tcp_peer& peer, wire_lane lane, instant now) noexcept {
+template <class Stream>
+void tcp_state<Stream>::dial(node_id id, tcp_peer& peer, wire_lane lane, instant now) noexcept {
     tcp_link& link = peer.link(lane);
     if (!link.untried.empty()) {
         link.retry_at = now + link.delay.last();
@@ -73,7 +84,8 @@ inline void tcp_state::dial(node_id id, tcp_peer& peer, wire_lane lane, instant 
 }
 
 // True if the address is known already: that of the lane beside it.
-inline bool tcp_state::resolve(node_id id, tcp_peer& peer, wire_lane lane) noexcept {
+template <class Stream>
+bool tcp_state<Stream>::resolve(node_id id, tcp_peer& peer, wire_lane lane) noexcept {
     tcp_link& link = peer.link(lane);
     const tcp_connection* beside = lane == wire_lane::bulk ? peer.control.dialled : nullptr;
     if (beside != nullptr && beside->is_open()) {
@@ -94,7 +106,8 @@ inline bool tcp_state::resolve(node_id id, tcp_peer& peer, wire_lane lane) noexc
     return false;
 }
 
-inline void tcp_state::resolved() noexcept {
+template <class Stream>
+void tcp_state<Stream>::resolved() noexcept {
     for (const auto& each : names_.take()) {
         const node_id id{each->key / 2};
         const wire_lane lane = each->key % 2 != 0 ? wire_lane::bulk : wire_lane::control;
@@ -116,7 +129,8 @@ inline void tcp_state::resolved() noexcept {
 }
 
 // A name may have several addresses, of which some lead nowhere.
-inline void tcp_state::dial_next(node_id id, tcp_peer& peer, wire_lane lane) noexcept {
+template <class Stream>
+void tcp_state<Stream>::dial_next(node_id id, tcp_peer& peer, wire_lane lane) noexcept {
     tcp_link& link = peer.link(lane);
     error why;
     while (!link.untried.empty()) {
@@ -129,6 +143,7 @@ inline void tcp_state::dial_next(node_id id, tcp_peer& peer, wire_lane lane) noe
         if (made == nullptr) continue;
         made->peer = id;
         made->lane = lane;
+        if constexpr (Stream::secures) made->plain = dials_plain(peer, lane);
         made->called = peer.address;
         if (!parse_address(peer.address)) made->called += " (" + text_of(where) + ")";
         link.dialled = made;
@@ -142,7 +157,8 @@ inline void tcp_state::dial_next(node_id id, tcp_peer& peer, wire_lane lane) noe
 
 // Descriptors ran out: the connection still waits and would wake us for ever, so we look away for a
 // while.
-inline void tcp_state::accept_waiting() noexcept {
+template <class Stream>
+void tcp_state<Stream>::accept_waiting() noexcept {
     for (int share = 0; share < 16; ++share) {
         auto taken = accept_tcp(listener_socket_);
         if (!taken) {
@@ -154,11 +170,15 @@ inline void tcp_state::accept_waiting() noexcept {
         if (!taken->is_open()) return;
         ++counters_.accepted;
         end_oldest_stranger();
-        (void)adopt(*std::move(taken), false);
+        [[maybe_unused]] tcp_connection* made = adopt(*std::move(taken), false);
+        if constexpr (Stream::secures) {
+            if (made != nullptr && setup_.mode() != tcp_streams::mode::plain) begin_securing(*made);
+        }
     }
 }
 
-inline tcp_connection* tcp_state::adopt(tcp_socket socket, bool dialled) noexcept {
+template <class Stream>
+auto tcp_state<Stream>::adopt(tcp_socket socket, bool dialled) noexcept -> tcp_connection* {
     (void)set_nodelay(socket);
     (void)set_silence_limit(socket, options_.silence_seconds_max);
     auto made = make_owned<tcp_connection>(*loop_, blocks_, std::move(socket), dialled);
@@ -174,9 +194,12 @@ inline tcp_connection* tcp_state::adopt(tcp_socket socket, bool dialled) noexcep
     return connections_.back().get();
 }
 
-inline void tcp_state::connection_ready(tcp_connection& which, u32 events) noexcept {
+template <class Stream>
+void tcp_state<Stream>::connection_ready(tcp_connection& which, u32 events) noexcept {
     if (which.phase == connection_phase::connecting) {
         connected(which);
+    } else if (which.phase == connection_phase::securing) {
+        if constexpr (Stream::secures) securing_ready(which);
     } else {
         if ((events & poll_out) != 0 && !which.flush()) hung_up(which);
         if ((events & (poll_in | poll_error)) != 0) mark_readable(which);
@@ -184,7 +207,8 @@ inline void tcp_state::connection_ready(tcp_connection& which, u32 events) noexc
     if (!draining_) free_ended();
 }
 
-inline void tcp_state::connected(tcp_connection& which) noexcept {
+template <class Stream>
+void tcp_state<Stream>::connected(tcp_connection& which) noexcept {
     if (const auto outcome = connect_outcome(which.socket()); !outcome) {
         if (tcp_peer* peer = peers_.find(which.peer)) {
             unreached(which.peer, *peer, about(outcome.why(), address_of(which.peer, which)));
@@ -192,15 +216,23 @@ inline void tcp_state::connected(tcp_connection& which) noexcept {
         }
         return end(which);
     }
+    if constexpr (Stream::secures) {
+        if (!which.plain) return begin_securing(which);
+    }
     which.phase = connection_phase::greeting;
     greet(which, which.peer);
 }
 
 // What was dialled has not said hello in time, or something else, or hung up.
-inline void tcp_state::unanswered(const tcp_connection& which) noexcept {
+template <class Stream>
+void tcp_state<Stream>::unanswered(const tcp_connection& which) noexcept {
     tcp_peer* peer = which.dialled() && !which.is_open() ? peers_.find(which.peer) : nullptr;
     if (peer == nullptr) return;
-    const bool connected = which.phase == connection_phase::greeting;
+    if constexpr (Stream::secures) {
+        if (which.stream.failure()) return;  // which says more
+    }
+    const bool connected =
+        which.phase == connection_phase::greeting || which.phase == connection_phase::securing;
     unreached(which.peer, *peer,
               connected ? about_peer(errc::foreign, "transport: no hello", which.peer,
                                      address_of(which.peer, which))
@@ -209,7 +241,8 @@ inline void tcp_state::unanswered(const tcp_connection& which) noexcept {
 }
 
 // Nodes start one after the other: only what lasts is reported, and then once in a while.
-inline void tcp_state::unreached(node_id id, tcp_peer& peer, error why) noexcept {
+template <class Stream>
+void tcp_state<Stream>::unreached(node_id id, tcp_peer& peer, error why) noexcept {
     if (peer.reachable) return;
     const instant now = monotonic_now();
     if (peer.unreached_since == never) peer.unreached_since = now;
@@ -221,7 +254,8 @@ inline void tcp_state::unreached(node_id id, tcp_peer& peer, error why) noexcept
     unreached_.push_back({id, why});
 }
 
-inline void tcp_state::mark_readable(tcp_connection& which) noexcept {
+template <class Stream>
+void tcp_state<Stream>::mark_readable(tcp_connection& which) noexcept {
     if (which.readable || which.is_closed()) return;
     which.readable = true;
     readable_.push_back(&which);

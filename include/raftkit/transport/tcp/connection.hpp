@@ -15,17 +15,21 @@
 #include <raftkit/base/ring.hpp>
 #include <raftkit/io/poller.hpp>
 #include <raftkit/io/socket.hpp>
+#include <raftkit/transport/stream.hpp>
 #include <raftkit/transport/wire/notes.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
-// closed <- connecting (dialled) -> greeting (hello sent or awaited) -> open
-enum class connection_phase : u8 { closed, connecting, greeting, open };
+// closed <- connecting (dialled) -> securing (some streams) -> greeting (hellos) -> open
+enum class connection_phase : u8 { closed, connecting, greeting, open, securing };
 
-class tcp_connection : public watcher {
+namespace detail {
+
+template <class Stream>
+class basic_connection : public watcher {
 public:
     // Requires: `blocks` belongs to the thread of `loop`, and outlives this.
-    tcp_connection(poller& loop, block_pool& blocks, tcp_socket socket, bool dialled) noexcept
+    basic_connection(poller& loop, block_pool& blocks, tcp_socket socket, bool dialled) noexcept
         : phase(dialled ? connection_phase::connecting : connection_phase::greeting),
           dialled_(dialled),
           loop_(&loop),
@@ -33,8 +37,8 @@ public:
           socket_(std::move(socket)) {
         fd = socket_.fd();
     }
-    tcp_connection(tcp_connection&&) = delete;  // the poller points at it
-    ~tcp_connection() {
+    basic_connection(basic_connection&&) = delete;  // the poller points at it
+    ~basic_connection() {
         close();
         drop_input();
     }
@@ -55,6 +59,8 @@ public:
     std::optional<core::about> said;  // by the peer, of its program
     bool readable = false;            // listed by the transport for its next drain
     void* owner = nullptr;            // for `ready`
+    bool plain = false;               // dialled: its stream is not to be secured
+    [[no_unique_address]] Stream stream;
 
     bool dialled() const noexcept { return dialled_; }
     bool is_closed() const noexcept { return phase == connection_phase::closed; }
@@ -77,6 +83,15 @@ public:
         queue_.clear();
         queued_bytes_ = 0;
     }
+    // A step of its stream's handshake.
+    result<void> secure() noexcept {
+        const result<void> done = stream.secure(socket_);
+        mark_stuck(stream.unsent());
+        return done;
+    }
+    // The poller says nothing but errors until the next step.
+    void pause() noexcept { (void)loop_->change(*this, interest_ = 0); }
+    bool is_paused() const noexcept { return interest_ == 0; }
     void drop_input() noexcept {
         if (input_ != nullptr) release_block(std::exchange(input_, nullptr));
         parsed_ = filled_ = 0;
@@ -95,24 +110,27 @@ public:
             return flush();
         }
         const std::array<byte_span, 2> pieces{made.head_span(), made.tail.bytes()};
-        const auto taken = send_some(socket_, pieces);
+        const auto taken = stream.write(socket_, pieces);
         if (!taken) return taken.why();
-        if (*taken == made.size()) return {};
+        if (*taken == made.size()) return mark_stuck(stream.unsent()), result<void>();
         push(made, *taken);
         return mark_stuck(true), result<void>();
     }
     // Writes as much of the queue as the socket takes.
     result<void> flush() noexcept {
+        if (queue_.empty() && stream.unsent()) {
+            if (const auto taken = stream.write(socket_, {}); !taken) return taken.why();
+        }
         while (!queue_.empty()) {
             std::array<byte_span, 2 * frames_a_call> pieces;
             u64 offered = 0;
             const std::size_t count = gather(pieces, offered);
-            const auto taken = send_some(socket_, {pieces.data(), count});
+            const auto taken = stream.write(socket_, {pieces.data(), count});
             if (!taken) return taken.why();
             pop(*taken);
             if (*taken < offered) return mark_stuck(true), result<void>();
         }
-        mark_stuck(false);
+        mark_stuck(stream.unsent());
         return {};
     }
 
@@ -125,7 +143,7 @@ public:
         if (input_ == nullptr || filled_ == input_->capacity)
             return error{errc::busy, ENOMEM, "transport/tcp.input"};
         const auto taken =
-            receive_some(socket_, {input_->bytes() + filled_, input_->capacity - filled_});
+            stream.read(socket_, {input_->bytes() + filled_, input_->capacity - filled_});
         if (taken) filled_ += static_cast<u32>(*taken);
         return taken;
     }
@@ -305,5 +323,9 @@ private:
     u32 parsed_ = 0, filled_ = 0;
     u32 usual_frame_ = 0;  // the largest of late
 };
+
+}  // namespace detail
+
+using tcp_connection = detail::basic_connection<tcp_streams::plain_stream>;
 
 RAFTKIT_NAMESPACE_END

@@ -10,7 +10,8 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 // After its last connection has ended. Seldom, for a peer may hang up after each hello.
-inline void tcp_state::probe_soon(tcp_peer& peer) noexcept {
+template <class Stream>
+void tcp_state<Stream>::probe_soon(tcp_peer& peer) noexcept {
     if (peer.process == 0 || peer.has_open_connection()) return;
     const instant now = monotonic_now();
     if (now < peer.probe_again) return;
@@ -20,7 +21,8 @@ inline void tcp_state::probe_soon(tcp_peer& peer) noexcept {
 }
 
 // Another of its addresses may still answer.
-inline void tcp_state::dial_failed(node_id id, tcp_peer& peer, const error& why) noexcept {
+template <class Stream>
+void tcp_state<Stream>::dial_failed(node_id id, tcp_peer& peer, const error& why) noexcept {
     if (why.os != ECONNREFUSED || !peer.control.untried.empty()) return;
     if (peer.process == 0 || peer.has_open_connection()) return;
     gone_.push_back({id, std::exchange(peer.process, 0)});

@@ -7,12 +7,22 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
+template <class Stream>
+void tcp_state<Stream>::end(tcp_connection& which) noexcept {
+    if (which.is_closed()) return;
+    if constexpr (Stream::secures) tell_failure(which, which.peer);
+    close(which);
+}
+
 // The object lives until free_ended(): somebody up the stack may still hold it, or what its input
 // lent.
-inline void tcp_state::end(tcp_connection& which) noexcept {
-    if (which.is_closed()) return;
-    which.close();
+template <class Stream>
+void tcp_state<Stream>::close(tcp_connection& which) noexcept {
     tcp_peer* peer = which.peer ? peers_.find(which.peer) : nullptr;
+    if constexpr (Stream::secures) {
+        if (peer != nullptr) end_secured(which, peer->link(which.lane));
+    }
+    which.close();
     if (peer == nullptr) return;
     tcp_link& link = peer->link(which.lane);
     if (link.dialled == &which) {
@@ -33,7 +43,8 @@ inline void tcp_state::end(tcp_connection& which) noexcept {
 }
 
 // By the other side, or by the network.
-inline void tcp_state::hung_up(tcp_connection& which) noexcept {
+template <class Stream>
+void tcp_state<Stream>::hung_up(tcp_connection& which) noexcept {
     unanswered(which);
     tcp_peer* peer = which.large_bytes != 0 ? peers_.find(which.peer) : nullptr;
     if (peer != nullptr && !which.is_closed()) {
@@ -53,7 +64,8 @@ inline void tcp_state::hung_up(tcp_connection& which) noexcept {
 }
 
 // Strangers are counted only: anybody may make noise.
-inline void tcp_state::end_for_garbage(tcp_connection& which) noexcept {
+template <class Stream>
+void tcp_state<Stream>::end_for_garbage(tcp_connection& which) noexcept {
     ++counters_.garbage;
     unanswered(which);
     if (which.is_open()) {
@@ -66,23 +78,26 @@ inline void tcp_state::end_for_garbage(tcp_connection& which) noexcept {
 }
 
 // The records of an append have checksums of their own, which only their reader looks at.
-inline void tcp_state::distrust(node_id peer) noexcept {
+template <class Stream>
+void tcp_state<Stream>::distrust(node_id peer) noexcept {
     if (reading_ != nullptr && reading_->peer == peer && !reading_->is_closed())
         end_for_garbage(*reading_);
 }
 
-inline void tcp_state::end_oldest_stranger() noexcept {
+template <class Stream>
+void tcp_state<Stream>::end_oldest_stranger() noexcept {
     std::size_t strangers = 0;
     tcp_connection* oldest = nullptr;
     for (const auto& each : connections_) {
-        if (each->dialled() || each->phase != connection_phase::greeting) continue;
+        if (each->dialled() || each->is_open() || each->is_closed()) continue;
         ++strangers;
         if (oldest == nullptr) oldest = each.get();  // they stand in the order of their arrival
     }
     if (strangers >= strangers_max) end(*oldest);
 }
 
-inline void tcp_state::note_reachable(node_id id, tcp_peer& peer) noexcept {
+template <class Stream>
+void tcp_state<Stream>::note_reachable(node_id id, tcp_peer& peer) noexcept {
     const bool reachable = peer.control.sender() != nullptr;
     if (reachable == peer.reachable) return;
     peer.reachable = reachable;
@@ -91,7 +106,8 @@ inline void tcp_state::note_reachable(node_id id, tcp_peer& peer) noexcept {
 }
 
 // Frees what ended, and peers that nobody told us about and that are gone.
-inline void tcp_state::free_ended() noexcept {
+template <class Stream>
+void tcp_state<Stream>::free_ended() noexcept {
     const auto ended = [](const auto& each) { return each->is_closed(); };
     if (!some_of(connections_, ended)) return;
     readable_.erase_if([](const tcp_connection* each) { return each->is_closed(); });

@@ -20,13 +20,20 @@ inline std::optional<refusal_reason> judge_hello(const hello& greeting, const id
 
 namespace detail {
 
-inline void tcp_state::greet(tcp_connection& which, node_id to) noexcept {
+template <class Stream>
+void tcp_state<Stream>::greet(tcp_connection& which, node_id to) noexcept {
     encoded_frame made;
     encode(hello{self_.cluster, self_.group, self_.self, to, self_.incarnation, which.lane}, made);
     if (!which.send(made, true) || !which.flush()) end(which);
 }
 
-inline void tcp_state::take_hello(tcp_connection& from, const hello& greeting) noexcept {
+template <class Stream>
+void tcp_state<Stream>::take_hello(tcp_connection& from, const hello& greeting) noexcept {
+    // First: what a hello says moves the node, also when it is refused.
+    if constexpr (Stream::secures) {
+        if (!from.dialled() && !from.stream.speaks_for(greeting.from))
+            return refuse(from, greeting.from, refusal_reason::certificate);
+    }
     const tcp_peer* known = peers_.find(greeting.from);
     const auto bad = judge_hello(greeting, self_, known == nullptr ? 0 : known->incarnation);
     if (bad == refusal_reason::other_cluster && greeting.cluster >> 32 != self_.cluster >> 32)
@@ -65,11 +72,15 @@ inline void tcp_state::take_hello(tcp_connection& from, const hello& greeting) n
         greet(from, greeting.from);
         if (from.is_closed()) return;
     }
+    tcp_connection* const plain = link.trial == &from ? link.dialled : nullptr;
+    if (plain != nullptr) link.dialled = std::exchange(link.trial, nullptr);
     // It is up: no need to sit out a back-off that its absence earned. Chunks would be lost to it.
     peer->bulk.retry_at = earliest(peer->bulk.retry_at, monotonic_now());
     if (!from.dialled() && !link.dropped)
         link.retry_at = earliest(link.retry_at, monotonic_now() + options_.reconnect_min);
     from.phase = connection_phase::open;
+    if (plain != nullptr) end(*plain);
+    if (from.lane == wire_lane::control && from.dialled() && !from.plain) peer->bulk.trial_at = {};
     if (from.lane == wire_lane::control) {
         peer->opened_last = from.opened;
         peer->process = 0;
@@ -82,7 +93,8 @@ inline void tcp_state::take_hello(tcp_connection& from, const hello& greeting) n
 
 // A node that restarts, or whose network was cut, leaves one connection that seems alive. Two nodes
 // with one id take each other's place again and again.
-inline bool tcp_state::runs_twice(tcp_link& link, const tcp_connection& next) noexcept {
+template <class Stream>
+bool tcp_state<Stream>::runs_twice(tcp_link& link, const tcp_connection& next) noexcept {
     const instant now = next.opened;
     if (hung_up_on(link.accepted->socket())) return false;
     if (now - link.taken_over_at > twin_memory) link.taken_over = 0;
@@ -92,14 +104,16 @@ inline bool tcp_state::runs_twice(tcp_link& link, const tcp_connection& next) no
 }
 
 // Whether it comes from the machine on which the member list has that node.
-inline bool tcp_state::calls_from_listed_host(const tcp_link& link,
-                                              const tcp_connection& which) const noexcept {
+template <class Stream>
+bool tcp_state<Stream>::calls_from_listed_host(const tcp_link& link,
+                                               const tcp_connection& which) const noexcept {
     if (link.dialled == nullptr || !link.dialled->is_open()) return false;
     const std::string listed = remote_host(link.dialled->socket());
     return !listed.empty() && listed == remote_host(which.socket());
 }
 
-inline std::string tcp_state::address_of(node_id id, const tcp_connection& over) const {
+template <class Stream>
+std::string tcp_state<Stream>::address_of(node_id id, const tcp_connection& over) const {
     if (!over.called.empty()) return over.called;
     const tcp_peer* known = peers_.find(id);
     return known != nullptr && !known->address.empty() ? known->address
@@ -107,17 +121,22 @@ inline std::string tcp_state::address_of(node_id id, const tcp_connection& over)
 }
 
 // Tells it why, so that its operator can read it there, and closes.
-inline void tcp_state::refuse(tcp_connection& from, node_id who, refusal_reason reason,
-                              const char* place) noexcept {
-    ++counters_.refused;
-    refusals_.push_back(
-        {who, reason, false,
-         about_peer(errc::foreign, place != nullptr ? place : place_of(reason, false), who,
-                    address_of(who, from))});
+template <class Stream>
+void tcp_state<Stream>::refuse(tcp_connection& from, node_id who, refusal_reason reason,
+                               const char* place) noexcept {
+    if (reason != refusal_reason::certificate) {
+        ++counters_.refused;
+        refusals_.push_back(
+            {who, reason, false,
+             about_peer(errc::foreign, place != nullptr ? place : place_of(reason, false), who,
+                        address_of(who, from))});
+    } else if constexpr (Stream::secures) {
+        tell_failure(from, who);
+    }
     encoded_frame made;
     encode(refusal{reason}, made);
     (void)from.send(made, false);
-    end(from);
+    if (!from.is_closed()) close(from);
 }
 
 }  // namespace detail

@@ -10,14 +10,16 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-inline void tcp_state::announce_program(const core::about& self) noexcept {
+template <class Stream>
+void tcp_state<Stream>::announce_program(const core::about& self) noexcept {
     own_program_ = self;
     for (const auto& each : connections_) {
         if (each->is_open() && each->speaks >= note_version) write_note(*each, self);
     }
 }
 
-inline void tcp_state::send_marker(tcp_connection& over) noexcept {
+template <class Stream>
+void tcp_state<Stream>::send_marker(tcp_connection& over) noexcept {
     if (!own_program_ || over.lane != wire_lane::control) return;
     encoded_frame made;
     encode_marker({}, made);
@@ -25,7 +27,8 @@ inline void tcp_state::send_marker(tcp_connection& over) noexcept {
     if (!over.send(made, false)) hung_up(over);
 }
 
-inline void tcp_state::take_marker(tcp_connection& from, spoken_versions theirs) noexcept {
+template <class Stream>
+void tcp_state<Stream>::take_marker(tcp_connection& from, spoken_versions theirs) noexcept {
     if (from.speaks != 0 || theirs.min > theirs.max || theirs.max == 0)
         return end_for_garbage(from);
     const u8 ours = from.marked ? core::wire_newest : wire_version;
@@ -35,7 +38,8 @@ inline void tcp_state::take_marker(tcp_connection& from, spoken_versions theirs)
     write_note(from, *own_program_);
 }
 
-inline void tcp_state::take_about(tcp_connection& from, const core::about& theirs) noexcept {
+template <class Stream>
+void tcp_state<Stream>::take_about(tcp_connection& from, const core::about& theirs) noexcept {
     from.said = theirs;
     tcp_peer& peer = peer_for(from.peer);
     if (from.opened == peer.opened_last) peer.process = theirs.process;
@@ -43,7 +47,8 @@ inline void tcp_state::take_about(tcp_connection& from, const core::about& their
 }
 
 // The older of two connections may lead to a process that has ended since.
-inline void tcp_state::report_program(node_id id, tcp_peer& peer) noexcept {
+template <class Stream>
+void tcp_state<Stream>::report_program(node_id id, tcp_peer& peer) noexcept {
     const tcp_connection* newest = nullptr;
     for (const tcp_connection* each : {peer.control.dialled, peer.control.accepted}) {
         if (each == nullptr || !each->said) continue;
@@ -59,7 +64,8 @@ inline void tcp_state::report_program(node_id id, tcp_peer& peer) noexcept {
 }
 
 // A question takes the way of the answers to appends, so that its own answer acknowledges it.
-inline void tcp_state::send_note(const core::note_envelope& mail) noexcept {
+template <class Stream>
+void tcp_state<Stream>::send_note(const core::note_envelope& mail) noexcept {
     const tcp_peer* peer = open_ ? peers_.find(mail.peer) : nullptr;
     if (peer == nullptr) return void(++counters_.frames_dropped);
     const tcp_link& link = peer->control;
@@ -73,7 +79,8 @@ inline void tcp_state::send_note(const core::note_envelope& mail) noexcept {
 }
 
 // What a program says of itself is said once: if that is lost, so is the connection.
-inline void tcp_state::write_note(tcp_connection& over, const core::note& body) noexcept {
+template <class Stream>
+void tcp_state<Stream>::write_note(tcp_connection& over, const core::note& body) noexcept {
     encoded_frame made;
     if (encode_note(body, made) && write_frame(over, made)) return;
     ++counters_.frames_dropped;

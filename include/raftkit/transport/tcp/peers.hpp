@@ -42,7 +42,12 @@ struct parked_piece {  // waits for the bulk connection that it asked for
     buffer keep;
 };
 
-struct tcp_link {  // one lane to one peer
+namespace detail {
+
+template <class Stream>
+struct basic_link {  // one lane to one peer
+    using tcp_connection = basic_connection<Stream>;
+
     tcp_connection* dialled = nullptr;
     tcp_connection* accepted = nullptr;
     reconnect_delay delay;
@@ -55,6 +60,9 @@ struct tcp_link {  // one lane to one peer
     instant taken_over_at{};
     detail::lean_vector<parked_piece> parked;
     u64 parked_bytes = 0;
+    tcp_connection* trial = nullptr;  // to be secured, beside a plain `dialled`
+    instant trial_at{};
+    bool plain_next = false;  // the last attempt to secure it failed
 
     void drop_parked() noexcept {
         parked.clear();
@@ -69,7 +77,10 @@ struct tcp_link {  // one lane to one peer
     }
 };
 
-struct tcp_peer {
+template <class Stream>
+struct basic_peer {
+    using tcp_link = basic_link<Stream>;
+
     std::string address;  // empty: it must dial us
     bool pinned = false;  // the address is ours, the configuration's does not count
     bool listed = false;  // in the configuration
@@ -101,5 +112,10 @@ struct tcp_peer {
                bulk.dialled != nullptr || bulk.accepted != nullptr;
     }
 };
+
+}  // namespace detail
+
+using tcp_link = detail::basic_link<tcp_streams::plain_stream>;
+using tcp_peer = detail::basic_peer<tcp_streams::plain_stream>;
 
 RAFTKIT_NAMESPACE_END

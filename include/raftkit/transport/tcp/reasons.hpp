@@ -34,6 +34,8 @@ constexpr const char* place_of(refusal_reason reason, bool by_peer) noexcept {
         case refusal_reason::other_version:
             return by_peer ? "transport: refused, of another version"
                            : "transport: of another version";
+        case refusal_reason::certificate:
+            return by_peer ? "transport: refused, not proven" : "transport: not proven";
     }
     return unknown_refusal;
 }

@@ -7,10 +7,14 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 // Control lanes first: a flood of chunks must not stand before a heartbeat.
+template <class Stream>
 template <class Sink>
-void tcp_state::drain(Sink& sink) noexcept {
+void tcp_state<Stream>::drain(Sink& sink) noexcept {
     if (timer_.fd() < 0 && open_) tick(monotonic_now());
     draining_ = true;
+    if constexpr (Stream::secures) {
+        if (setup_.changed()) judge_again();
+    }
     turn_.swap(readable_);
     for (const wire_lane lane : {wire_lane::control, wire_lane::bulk}) {
         for (tcp_connection* each : turn_) {
@@ -26,8 +30,9 @@ void tcp_state::drain(Sink& sink) noexcept {
     rearm();
 }
 
+template <class Stream>
 template <class Sink>
-void tcp_state::read_from(tcp_connection& from, Sink& sink) noexcept {
+void tcp_state<Stream>::read_from(tcp_connection& from, Sink& sink) noexcept {
     u64 left = from.lane == wire_lane::bulk ? bulk_bytes_a_drain : control_bytes_a_drain;
     constexpr u32 body_max = frame_body_max;
     for (;;) {
@@ -44,13 +49,15 @@ void tcp_state::read_from(tcp_connection& from, Sink& sink) noexcept {
         if (!sound && from.greets_in_other_version())
             return refuse(from, from.peer, refusal_reason::other_version);
         if (!sound) return end_for_garbage(from);
-        if (from.is_closed() || *taken >= left || from.read_all()) return;
-        left -= *taken;
+        if (from.is_closed()) return;
+        if ((*taken >= left || from.read_all()) && !from.stream.unread()) return;
+        left -= std::min(left, *taken);
     }
 }
 
+template <class Stream>
 template <class Sink>
-void tcp_state::take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept {
+void tcp_state<Stream>::take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept {
     if (const auto* refused = std::get_if<refusal>(&frame); refused != nullptr && from.peer) {
         ++counters_.refused;
         const bool said = refused->reason != refusal_reason::garbage;  // by no version so far
@@ -78,15 +85,18 @@ void tcp_state::take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) 
     end_for_garbage(from);  // a sound frame in the wrong place
 }
 
+template <class Stream>
 template <class Sink>
-void tcp_state::take_note(tcp_connection& from, const core::note& body, Sink& sink) noexcept {
+void tcp_state<Stream>::take_note(tcp_connection& from, const core::note& body,
+                                  Sink& sink) noexcept {
     ++counters_.frames_received;
     if (const auto* theirs = std::get_if<core::about>(&body)) return take_about(from, *theirs);
     if constexpr (core::note_sink<Sink>) sink.take_note({from.peer, from.incarnation, body});
 }
 
 // A leader that falls back on the connection that we dialled has given up its own.
-inline void tcp_state::choose_answerer(tcp_connection& from) noexcept {
+template <class Stream>
+void tcp_state<Stream>::choose_answerer(tcp_connection& from) noexcept {
     if (!from.dialled()) {
         from.brought_append = true;
     } else if (tcp_connection* theirs = peer_for(from.peer).control.accepted) {
@@ -94,8 +104,9 @@ inline void tcp_state::choose_answerer(tcp_connection& from) noexcept {
     }
 }
 
+template <class Stream>
 template <class Sink>
-void tcp_state::report(Sink& sink) noexcept {
+void tcp_state<Stream>::report(Sink& sink) noexcept {
     for (std::size_t i = 0; i < states_.size(); ++i) sink(peer_state(states_[i]));
     states_.clear();
     if constexpr (core::note_sink<Sink>) {
@@ -109,8 +120,14 @@ void tcp_state::report(Sink& sink) noexcept {
     if constexpr (requires(const peer_refused& refused) { sink(refused); }) {
         for (std::size_t i = 0; i < refusals_.size(); ++i)
             sink(static_cast<const peer_refused&>(refusals_[i]));
+        for (std::size_t i = 0; Stream::secures && i < explained_.size(); ++i) {
+            explained_refusal told = explained_[i];  // the sink may add others
+            told.what.text = told.text.c_str();
+            sink(static_cast<const peer_refused&>(told.what));
+        }
     }
     refusals_.clear();
+    explained_.clear();
     if constexpr (requires(const peer_unreached& seen) { sink(seen); }) {
         for (std::size_t i = 0; i < unreached_.size(); ++i)
             sink(static_cast<const peer_unreached&>(unreached_[i]));

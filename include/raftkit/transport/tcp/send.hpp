@@ -11,8 +11,9 @@ inline bool answers_append(const envelope& mail) noexcept {
 }
 inline bool answers_append(const bulk_envelope&) noexcept { return false; }
 
+template <class Stream>
 template <class Mail>
-void tcp_state::send(const Mail& mail, node_id to) noexcept {
+void tcp_state<Stream>::send(const Mail& mail, node_id to) noexcept {
     tcp_peer* peer = peers_.find(to);
     const wire_lane lane = lane_of(mail);
     if (peer != nullptr && open_) {
@@ -26,8 +27,9 @@ void tcp_state::send(const Mail& mail, node_id to) noexcept {
     ++counters_.frames_dropped;
 }
 
+template <class Stream>
 template <class Mail>
-bool tcp_state::write(tcp_connection* over, const Mail& mail) noexcept {
+bool tcp_state<Stream>::write(tcp_connection* over, const Mail& mail) noexcept {
     if (over == nullptr) return false;
     encoded_frame made;
     return encode(mail, made) && write_frame(*over, made);
@@ -35,7 +37,8 @@ bool tcp_state::write(tcp_connection* over, const Mail& mail) noexcept {
 
 // A frame that the other side would refuse for its size must not cost the connection. One may be
 // larger than the buffer: an entry that was written when, or where, larger ones were allowed.
-inline bool tcp_state::write_frame(tcp_connection& over, encoded_frame& made) noexcept {
+template <class Stream>
+bool tcp_state<Stream>::write_frame(tcp_connection& over, encoded_frame& made) noexcept {
     if (made.size() > frame_body_max) return false;
     const u64 room = std::max(options_.buffer_bytes_max / 2, made.size() + small_frames_max);
     // What only waits for the end of the turn must not cost this frame its room.
@@ -57,7 +60,8 @@ inline bool tcp_state::write_frame(tcp_connection& over, encoded_frame& made) no
 }
 
 // Not while its peer is left alone with such frames, so that it hears the rest.
-inline bool tcp_state::takes_large(tcp_connection& over, u64 bytes) noexcept {
+template <class Stream>
+bool tcp_state<Stream>::takes_large(tcp_connection& over, u64 bytes) noexcept {
     tcp_peer& peer = peer_for(over.peer);
     const instant now = monotonic_now();
     if (over.large_bytes != 0 && now - over.large_sent >= hang_up_soon) {
@@ -70,7 +74,8 @@ inline bool tcp_state::takes_large(tcp_connection& over, u64 bytes) noexcept {
     return true;
 }
 
-inline void tcp_state::flush() noexcept {
+template <class Stream>
+void tcp_state<Stream>::flush() noexcept {
     host_flushes_ = true;
     for (tcp_connection* each : unflushed_) {
         if (!each->is_closed() && !each->flush()) hung_up(*each);
@@ -81,7 +86,8 @@ inline void tcp_state::flush() noexcept {
 
 // The bulk connection is dialled when there is something to send; what asked for it must not be
 // lost to that, or every transfer would begin with a time-out.
-inline bool tcp_state::park(node_id to, tcp_peer& peer, const bulk_envelope& mail) noexcept {
+template <class Stream>
+bool tcp_state<Stream>::park(node_id to, tcp_peer& peer, const bulk_envelope& mail) noexcept {
     const auto* piece = std::get_if<snapshot_piece>(&mail.body);
     tcp_link& link = peer.bulk;
     if (piece == nullptr || !to_be_dialled(to, peer)) return false;
@@ -100,7 +106,8 @@ inline bool tcp_state::park(node_id to, tcp_peer& peer, const bulk_envelope& mai
     return true;
 }
 
-inline void tcp_state::send_parked(tcp_link& link) noexcept {
+template <class Stream>
+void tcp_state<Stream>::send_parked(tcp_link& link) noexcept {
     for (const parked_piece& each : link.parked) {
         if (!write(link.sender(), each.mail)) ++counters_.frames_dropped;
     }

@@ -6,10 +6,14 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-inline result<void> tcp_state::open(const identity& who) noexcept {
+template <class Stream>
+result<void> tcp_state<Stream>::open(const identity& who) noexcept {
     if (loop_ == nullptr)
         return error{errc::not_started, 0, "transport/tcp.open: attach it to a poller first"};
     if (const auto valid = options_.validate(); !valid) return valid;
+    if constexpr (Stream::secures) {
+        if (const auto valid = setup_.validate(who); !valid) return valid;
+    }
     self_ = who;
     for (auto& [id, address] : options_.addresses) {
         if (id == self_.self) {
@@ -33,7 +37,8 @@ inline result<void> tcp_state::open(const identity& who) noexcept {
     return {};
 }
 
-inline result<void> tcp_state::listen() noexcept {
+template <class Stream>
+result<void> tcp_state<Stream>::listen() noexcept {
     if (options_.listen.empty()) return {};
     auto listening = listen_at(options_.listen);
     if (!listening) return listening.why();
@@ -45,14 +50,16 @@ inline result<void> tcp_state::listen() noexcept {
     return loop_->add(listener_, poll_in);
 }
 
-inline void tcp_state::watch_own(owned_watcher& one, int fd,
-                                 void (*ready)(watcher&, u32) noexcept) noexcept {
+template <class Stream>
+void tcp_state<Stream>::watch_own(owned_watcher& one, int fd,
+                                  void (*ready)(watcher&, u32) noexcept) noexcept {
     one.fd = fd;
     one.ready = ready;
     one.owner = this;
 }
 
-inline void tcp_state::close() noexcept {
+template <class Stream>
+void tcp_state<Stream>::close() noexcept {
     if (loop_ == nullptr) return;
     open_ = false;
     if (listener_.fd >= 0) loop_->remove(listener_);
@@ -69,13 +76,15 @@ inline void tcp_state::close() noexcept {
     unflushed_.clear();
 }
 
-inline tcp_peer& tcp_state::peer_for(node_id id) {
+template <class Stream>
+auto tcp_state<Stream>::peer_for(node_id id) -> tcp_peer& {
     const auto [peer, made] = peers_.try_emplace(id);
     if (made) peer.control.wanted = true;
     return peer;
 }
 
-inline void tcp_state::pin_address(node_id id, const std::string& address) {
+template <class Stream>
+void tcp_state<Stream>::pin_address(node_id id, const std::string& address) {
     if (id == self_.self) return;
     tcp_peer& peer = peer_for(id);
     peer.moved_to(address);
@@ -83,7 +92,8 @@ inline void tcp_state::pin_address(node_id id, const std::string& address) {
     if (open_) rearm();
 }
 
-inline void tcp_state::members(const configuration& now) noexcept {
+template <class Stream>
+void tcp_state<Stream>::members(const configuration& now) noexcept {
     configured_ = configured_ || !now.members.empty();
     for (auto& [id, peer] : peers_) peer.listed = false;
     for (const member& each : now.members) {
@@ -96,13 +106,15 @@ inline void tcp_state::members(const configuration& now) noexcept {
     if (open_) rearm();
 }
 
-inline void tcp_state::begin_again(u64 incarnation) noexcept {
+template <class Stream>
+void tcp_state<Stream>::begin_again(u64 incarnation) noexcept {
     self_.incarnation = incarnation;
     for (const auto& each : connections_) end(*each);
     if (open_) rearm();
 }
 
-inline void tcp_state::know(node_id id, u64 incarnation) noexcept {
+template <class Stream>
+void tcp_state<Stream>::know(node_id id, u64 incarnation) noexcept {
     if (id == self_.self) return;
     if (incarnation == 0) {
         if (tcp_peer* peer = peers_.find(id)) peer->incarnation = 0;

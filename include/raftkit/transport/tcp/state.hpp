@@ -12,6 +12,7 @@
 
 #include <raftkit/base/lean_vector.hpp>
 #include <raftkit/base/owned.hpp>
+#include <raftkit/base/time_share.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/resolver.hpp>
 #include <raftkit/io/timer.hpp>
@@ -22,10 +23,12 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
+template <class Stream>
 class tcp_state {
 public:
-    explicit tcp_state(tcp_options options)
+    tcp_state(tcp_options options, typename Stream::setup setup)
         : options_(std::move(options)),
+          setup_(std::move(setup)),
           random_(draw_seed(options_.seed)),
           names_(options_.resolve) {}
     tcp_state(tcp_state&&) = delete;
@@ -54,8 +57,18 @@ public:
 
     const tcp_counters& counters() const noexcept { return counters_; }
     const std::string& listening_at() const noexcept { return listening_at_; }
+    typename Stream::setup& setup() noexcept { return setup_; }
+    template <class Look>
+    void each_stream(Look& look) const {
+        for (const auto& each : connections_) {
+            if (each->is_open()) look(each->peer, each->stream);
+        }
+    }
 
 private:
+    using tcp_connection = basic_connection<Stream>;
+    using tcp_link = basic_link<Stream>;
+    using tcp_peer = basic_peer<Stream>;
     using connection_list = lean_vector<owned<tcp_connection>>;
     struct owned_watcher : watcher {
         tcp_state* owner = nullptr;
@@ -95,6 +108,19 @@ private:
     void unanswered(const tcp_connection& which) noexcept;
     void unreached(node_id id, tcp_peer& peer, error why) noexcept;
     void mark_readable(tcp_connection& which) noexcept;
+
+    // ---- secure.hpp: only for a stream that secures
+    void begin_securing(tcp_connection& which) noexcept;
+    void securing_ready(tcp_connection& which) noexcept;
+    void resume_strangers() noexcept;
+    void secure_step(tcp_connection& which) noexcept;
+    void tell_failure(const tcp_connection& which, node_id who) noexcept;
+    void judge_again() noexcept;
+    bool dials_plain(tcp_peer& peer, wire_lane lane) noexcept;
+    bool is_plain(const tcp_link& link) const noexcept;
+    instant trial_due(const tcp_link& link) const noexcept;
+    void try_securing(tcp_link& link, instant now) noexcept;
+    void end_secured(tcp_connection& which, tcp_link& link) noexcept;
 
     // ---- greet.hpp
     void greet(tcp_connection& which, node_id to) noexcept;
@@ -137,6 +163,7 @@ private:
 
     // ---- disconnect.hpp
     void end(tcp_connection& which) noexcept;
+    void close(tcp_connection& which) noexcept;
     void hung_up(tcp_connection& which) noexcept;
     void end_for_garbage(tcp_connection& which) noexcept;
     void end_oldest_stranger() noexcept;
@@ -144,6 +171,7 @@ private:
     void free_ended() noexcept;
 
     tcp_options options_;
+    typename Stream::setup setup_;
     prng random_;
     resolver names_;
     poller* loop_ = nullptr;
@@ -160,6 +188,12 @@ private:
     lean_vector<tcp_connection*> readable_, turn_, unflushed_;
     lean_vector<peer_state> states_;
     lean_vector<peer_refused> refusals_;
+    struct explained_refusal {
+        peer_refused what;
+        std::string text;
+    };
+    lean_vector<explained_refusal> explained_;
+    time_share strangers_time_{10, milliseconds(5)};  // for their handshakes
     lean_vector<peer_unreached> unreached_;
     std::optional<core::about> own_program_;  // none: the host speaks wire 1
     lean_vector<core::note_envelope> programs_;
@@ -181,5 +215,6 @@ RAFTKIT_NAMESPACE_END
 #include <raftkit/transport/tcp/greet.hpp>
 #include <raftkit/transport/tcp/notes.hpp>
 #include <raftkit/transport/tcp/receive.hpp>
+#include <raftkit/transport/tcp/secure.hpp>
 #include <raftkit/transport/tcp/send.hpp>
 #include <raftkit/transport/tcp/setup.hpp>

@@ -1,0 +1,201 @@
+#pragma once
+// What the files of TLS said at one time, as OpenSSL needs it. It never changes: a context in use
+// must not, and a store can't forget a CA. New files make a new one (tls_credentials.hpp).
+
+#include <openssl/ssl.h>
+
+#include <string>
+#include <vector>
+
+#include <raftkit/adapters/tls_files.hpp>
+#include <raftkit/io/kept_file.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace tls {
+
+class context;
+
+namespace inner {
+
+inline constexpr unsigned char sessions_name[] = "raftkit";
+
+struct texts {
+    detail::kept_file certificate, key, ca, secrets;
+    bool operator==(const texts& other) const noexcept {
+        return certificate.text() == other.certificate.text() && key.text() == other.key.text() &&
+               ca.text() == other.ca.text() && secrets.text() == other.secrets.text();
+    }
+};
+
+// What OpenSSL's callbacks find at a connection.
+struct handshake {
+    const context* of = nullptr;
+    question asked;
+    verdict found;
+    shared_secret used;
+};
+
+}  // namespace inner
+
+struct ending {
+    std::string file;
+    i64 not_after = 0;  // seconds since 1970
+};
+
+class context {
+public:
+    // Why not, or nothing.
+    [[nodiscard]] std::string make(const files& from, const inner::texts& read);
+
+    const files& source() const noexcept { return from_; }
+    SSL_CTX* native() const noexcept { return native_.get(); }
+    X509_STORE* trusted() const noexcept { return SSL_CTX_get_cert_store(native_.get()); }
+    const std::vector<shared_secret>& secrets() const noexcept { return secrets_; }
+    X509* leaf() const noexcept { return own_ == nullptr ? nullptr : sk_X509_value(own_.get(), 0); }
+    question asking() const {
+        return {.ca_file = from_.ca_file, .name_option = from_.names.peer_name};
+    }
+
+    // What the other side will say of this one. The CA of a port for clients is theirs, not ours.
+    verdict own_fault(const std::string& own_name, i64 now) const;
+    std::vector<ending> endings() const;
+
+private:
+    std::string take_certificates(const inner::texts& read);
+    void set_rules() noexcept;
+    static int verify(X509_STORE_CTX* shown, void*) noexcept;
+
+    files from_;
+    inner::held<SSL_CTX, SSL_CTX_free> native_;
+    inner::held_chain own_, authorities_;
+    std::vector<shared_secret> secrets_;
+};
+
+inline std::string context::make(const files& from, const inner::texts& read) {
+    from_ = from;
+    native_.reset(SSL_CTX_new(TLS_method()));
+    if (native_ == nullptr) return "OpenSSL can't start: check OPENSSL_CONF and its providers";
+    set_rules();
+    if (from.secret_file.empty()) return take_certificates(read);
+    const std::string why = inner::read_secrets(read.secrets.text().reveal(), secrets_);
+    return why.empty() ? why : from.names.secret_file + (' ' + from.secret_file) + ": " + why;
+}
+
+inline void context::set_rules() noexcept {
+    SSL_CTX* const to = native_.get();
+    SSL_CTX_set_min_proto_version(to, from_.for_clients ? TLS1_2_VERSION : TLS1_3_VERSION);
+    SSL_CTX_set_security_level(to, std::max(SSL_CTX_get_security_level(to), 2));
+    // AES-128 is the fastest. A shared secret goes with SHA-256 alone.
+    SSL_CTX_set_ciphersuites(to, from_.for_clients
+                                     ? "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:"
+                                       "TLS_CHACHA20_POLY1305_SHA256"
+                                     : "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256");
+    SSL_CTX_set_cipher_list(to, "ECDHE+AESGCM:ECDHE+CHACHA20");
+    // Not the finite fields: a stranger who names ffdhe8192 would have the loop for 0.1 s.
+    SSL_CTX_set1_groups_list(to, "X25519:P-256:P-384");
+    // What is cut off is seen by the lengths of what TLS carries.
+    SSL_CTX_set_options(to, SSL_OP_IGNORE_UNEXPECTED_EOF | SSL_OP_NO_RENEGOTIATION |
+                                SSL_OP_CIPHER_SERVER_PREFERENCE);
+    SSL_CTX_set_mode(to, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+    SSL_CTX_set_read_ahead(to, 0);  // it moves all that is left for every record
+    SSL_CTX_set_max_cert_list(to, 32 << 10);
+    SSL_CTX_set_session_cache_mode(to, SSL_SESS_CACHE_OFF);
+    SSL_CTX_set_num_tickets(to, from_.for_clients ? 1 : 0);
+    // Without it no session is resumed that had a client's certificate.
+    SSL_CTX_set_session_id_context(to, inner::sessions_name, sizeof inner::sessions_name);
+    const client_certificates asks =
+        from_.for_clients ? from_.auth_clients : client_certificates::yes;
+    const int required = asks == client_certificates::yes ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
+    SSL_CTX_set_verify(
+        to, asks == client_certificates::no ? SSL_VERIFY_NONE : SSL_VERIFY_PEER | required,
+        nullptr);
+    SSL_CTX_set_cert_verify_callback(to, &verify, nullptr);
+}
+
+inline std::string context::take_certificates(const inner::texts& read) {
+    const std::string certificate = from_.names.cert_file + (' ' + from_.cert_file);
+    const std::string key_file = from_.names.key_file + (' ' + from_.key_file);
+    std::string why = inner::read_certificates(read.certificate.text().reveal(), own_);
+    if (!why.empty()) return certificate + ": " + why;
+    inner::held<EVP_PKEY, EVP_PKEY_free> key;
+    why = inner::read_key(read.key.text().reveal(), from_, key);
+    if (!why.empty()) return key_file + ": " + why;
+    // Some CAs send their own certificate first.
+    int fits = 0;
+    const int count = sk_X509_num(own_.get());
+    while (fits < count && X509_check_private_key(sk_X509_value(own_.get(), fits), key.get()) != 1)
+        ++fits;
+    ERR_clear_error();
+    if (fits == count)
+        return key_file + " is not the key of " + certificate +
+               ": give the two that belong together";
+    sk_X509_unshift(own_.get(), sk_X509_delete(own_.get(), fits));
+    bool taken = SSL_CTX_use_certificate(native(), leaf()) == 1 &&
+                 SSL_CTX_use_PrivateKey(native(), key.get()) == 1;
+    for (int at = 1; taken && at < count; ++at)
+        taken = SSL_CTX_add1_chain_cert(native(), sk_X509_value(own_.get(), at)) == 1;
+    if (!taken) {
+        const char* reason = ERR_reason_error_string(ERR_peek_last_error());
+        ERR_clear_error();
+        return certificate + " can't be used (" + (reason != nullptr ? reason : "no reason given") +
+               "): have one issued for a key of P-256, or of RSA with 2048 bits";
+    }
+    if (from_.ca_file.empty()) return {};
+    why = inner::read_certificates(read.ca.text().reveal(), authorities_);
+    if (!why.empty()) return from_.names.ca_file + (' ' + from_.ca_file) + ": " + why;
+    for (int at = 0; at < sk_X509_num(authorities_.get()); ++at)
+        X509_STORE_add_cert(trusted(), sk_X509_value(authorities_.get(), at));
+    return {};
+}
+
+inline int context::verify(X509_STORE_CTX* shown, void*) noexcept {
+    const auto* connection =
+        static_cast<SSL*>(X509_STORE_CTX_get_ex_data(shown, SSL_get_ex_data_X509_STORE_CTX_idx()));
+    auto& going = *static_cast<inner::handshake*>(SSL_get_ex_data(connection, 0));
+    if (going.of->secrets_.empty()) {
+        going.found = judge(going.of->trusted(), X509_STORE_CTX_get0_cert(shown),
+                            X509_STORE_CTX_get0_untrusted(shown), going.asked);
+    } else {
+        going.found = {
+            fault::other_secret,
+            "it has a certificate, and this node a shared secret: give all the same kind",
+            X509_V_ERR_APPLICATION_VERIFICATION};
+    }
+    X509_STORE_CTX_set_error(shown, going.found.code);
+    return going.found ? 0 : 1;
+}
+
+inline verdict context::own_fault(const std::string& own_name, i64 now) const {
+    if (leaf() == nullptr) return {};
+    question asked = asking();
+    asked.whose = from_.cert_file;
+    asked.as_server = true;
+    asked.as_client = !from_.for_clients;
+    asked.name = own_name;
+    asked.now = now;
+    if (!from_.for_clients) return judge(trusted(), leaf(), own_.get(), asked);
+    const verdict dates = judge_dates(leaf(), asked.whose, now);
+    return dates ? dates : judge_usage(leaf(), asked);
+}
+
+// Of the CAs the one that ends last; of those that issued the own chain, if any did.
+inline std::vector<ending> context::endings() const {
+    if (leaf() == nullptr) return {};
+    std::vector<ending> all{{from_.cert_file, seconds_of(X509_get0_notAfter(leaf()))}};
+    if (authorities_ == nullptr || from_.ca_file == from_.cert_file) return all;
+    std::pair<bool, i64> counts{};
+    for (int at = 0; at < sk_X509_num(authorities_.get()); ++at) {
+        X509* const each = sk_X509_value(authorities_.get(), at);
+        bool issued = false;
+        for (int own = 0; own < sk_X509_num(own_.get()); ++own)
+            issued = issued || X509_check_issued(each, sk_X509_value(own_.get(), own)) == X509_V_OK;
+        counts = std::max(counts, {issued, seconds_of(X509_get0_notAfter(each))});
+    }
+    all.push_back({from_.ca_file, counts.second});
+    return all;
+}
+
+}  // namespace tls
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,186 @@
+#pragma once
+// The files of TLS as people have them: PEM, and shared secrets. Where one is wrong the answer says
+// how and what to do, and nothing of what is in it. Each reader returns why not, or nothing.
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+
+#include <string>
+#include <vector>
+
+#include <raftkit/adapters/tls_judge.hpp>
+#include <raftkit/base/typed_lines.hpp>
+#include <raftkit/io/secret.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace tls {
+
+using secret = detail::secret;
+
+// How messages call them: a program puts its own flags here.
+struct option_names {
+    const char* cert_file = "cert_file";
+    const char* key_file = "key_file";
+    const char* ca_file = "ca_file";
+    const char* secret_file = "secret_file";
+    const char* passphrase = "passphrase";
+    const char* peer_name = "peer_name";
+    const char* only_tls = "mode::secure";
+};
+
+enum class client_certificates : u8 { no, optional, yes };
+
+struct files {
+    std::string cert_file{};  // this side's certificate, then those between it and its CA
+    std::string key_file{};
+    std::string ca_file{};      // one CA or several
+    std::string secret_file{};  // between nodes, in the place of the three: NAME:HEX a line
+    secret passphrase{};        // of the key
+    // A port for clients takes TLS 1.2, too, and lets them resume sessions.
+    bool for_clients = false;
+    client_certificates auth_clients = client_certificates::yes;  // there
+    option_names names{};
+};
+
+struct shared_secret {
+    std::string name;
+    secret key;
+    bool operator==(const shared_secret&) const = default;
+};
+
+namespace inner {
+
+inline constexpr std::size_t file_bytes_max = 1u << 20;  // all public CAs together have 220 KiB
+
+// Without what editors add, and with the line end that `cat` finds missing.
+inline secret plain_pem(std::string_view text) {
+    secret made = secret::with_room(2 * text.size() + 1);
+    while (!text.empty()) {
+        std::string_view line = detail::trimmed(detail::take_line(text));
+        if (const std::size_t joined = line.find("-----BEGIN", 1); joined != line.npos) {
+            made.add(detail::trimmed(line.substr(0, joined)));
+            made.add("\n");
+            line.remove_prefix(joined);
+        }
+        // Only the headers of an encrypted key end with an empty line.
+        const bool headers = made.reveal().ends_with('\n') && line.starts_with("DEK-Info:");
+        if (line.empty()) continue;
+        made.add(line);
+        made.add(headers ? "\n\n" : "\n");
+    }
+    return made;
+}
+
+inline held<BIO, BIO_free> reader_of(const secret& text) noexcept {
+    return held<BIO, BIO_free>(
+        BIO_new_mem_buf(text.reveal().data(), static_cast<int>(text.reveal().size())));
+}
+
+inline std::string what_it_is(std::string_view text, const char* convert) {
+    if (text.empty()) return "it is empty";
+    if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
+        return "it is UTF-16: save it as UTF-8";
+    if (text[0] == '\x30' && text.find("-----BEGIN") == text.npos)
+        return std::string("it looks like DER or PKCS #12: convert it to PEM, as by ") + convert;
+    if (text.find("-----\\n") != text.npos) return "it has \\n where lines should end";
+    if (text.find("CERTIFICATE REQUEST-----") != text.npos)
+        return "it is a request: give what the CA made of it";
+    if (text.find("PRIVATE KEY-----") != text.npos && text.find("CERTIFICATE-----") == text.npos)
+        return "it is a key: are the files swapped?";
+    if (text.find("CERTIFICATE-----") != text.npos)
+        return "it is a certificate: are the files swapped?";
+    return "give a PEM file, which has a line -----BEGIN";
+}
+
+inline std::string read_certificates(std::string_view text, held_chain& into) {
+    const secret pem = plain_pem(text);
+    const auto from = reader_of(pem);
+    into.reset(sk_X509_new_null());
+    if (from == nullptr || into == nullptr) return "there is no memory to read it";
+    ERR_clear_error();
+    const auto no_terminal = [](char*, int, int, void*) { return -1; };
+    while (X509* next = PEM_read_bio_X509_AUX(from.get(), nullptr, no_terminal, nullptr)) {
+        if (sk_X509_push(into.get(), next) == 0) X509_free(next);
+    }
+    const bool whole = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
+    ERR_clear_error();
+    const int count = sk_X509_num(into.get());
+    if (!whole) {
+        return "certificate " + std::to_string(count + 1) +
+               " in it is cut off or damaged: copy the file again";
+    }
+    return count != 0 ? ""
+                      : "no certificate in it; " + what_it_is(text, "openssl x509 -inform der");
+}
+
+inline std::string read_key(std::string_view text, const files& from,
+                            held<EVP_PKEY, EVP_PKEY_free>& into) {
+    const secret pem = plain_pem(text);
+    const auto reader = reader_of(pem);
+    if (reader == nullptr) return "there is no memory to read it";
+    std::string_view passphrase = from.passphrase.reveal();
+    const auto tell = [](char* to, int room, int, void* known) {
+        const std::string_view words = *static_cast<std::string_view*>(known);
+        return words.empty() ? -1
+                             : static_cast<int>(words.copy(to, static_cast<std::size_t>(room)));
+    };
+    into.reset(PEM_read_bio_PrivateKey(reader.get(), nullptr, tell, &passphrase));
+    ERR_clear_error();
+    if (into != nullptr) return {};
+    if (text.find("ENCRYPTED") != text.npos) {
+        return std::string(passphrase.empty() ? "it is encrypted: give its passphrase in "
+                                              : "it is encrypted with another passphrase than ") +
+               from.names.passphrase;
+    }
+    if (text.find("PRIVATE KEY-----") != text.npos && text.find("-----\\n") == text.npos)
+        return "the key in it is cut off or damaged: copy the file again";
+    return "no key in it; " + what_it_is(text, "openssl pkey -inform der");
+}
+
+inline std::string read_secret(std::string_view line, shared_secret& into) {
+    constexpr std::string_view letters =
+        "0123456789abcdefABCDEFghijklmnopqrstuvwxyzGHIJKLMNOPQRSTUVWXYZ-_.";
+    const std::size_t colon = std::min(line.find(':'), line.size());
+    const std::string_view name = detail::trimmed(line.substr(0, colon));
+    if (colon == line.size() || name.empty() || name.size() > 32 ||
+        name.find_first_not_of(letters) != name.npos)
+        return "write NAME:HEX, the name of up to 32 letters and digits";
+    const std::string_view digits = detail::trimmed(line.substr(colon + 1));
+    // Whoever records a handshake can guess at a secret for as long as he likes.
+    if (digits.size() < 64 || digits.size() > 128 || digits.size() % 2 != 0 ||
+        digits.find_first_not_of(letters.substr(0, 22)) != digits.npos)
+        return "a secret is 32 to 64 random bytes in hex digits: take openssl rand -hex 32";
+    into = {std::string(name), secret::with_room(digits.size() / 2)};
+    for (std::size_t at = 0; at < digits.size(); at += 2) {
+        const auto digit = [&](std::size_t which) {
+            return OPENSSL_hexchar2int(static_cast<unsigned char>(digits[which]));
+        };
+        into.key.room()[0] = static_cast<std::byte>(digit(at) * 16 + digit(at + 1));
+        into.key.grew(1);
+    }
+    return {};
+}
+
+inline std::string read_secrets(std::string_view text, std::vector<shared_secret>& into) {
+    if (text.find('\0') != text.npos) return "it is UTF-16, or no text: save it as UTF-8";
+    for (int number = 1; !text.empty(); ++number) {
+        const std::string_view line = detail::take_entry(text);
+        if (line.empty()) continue;
+        shared_secret next;
+        std::string why = read_secret(line, next);
+        for (const shared_secret& each : into) {
+            if (why.empty() && each.name == next.name)
+                why = "that name is there twice: give another";
+        }
+        if (into.size() == 16) why = "more than 16 secrets: drop those that no node dials with";
+        if (!why.empty()) return "line " + std::to_string(number) + ": " + why;
+        into.push_back(std::move(next));
+    }
+    return into.empty() ? "no secret in it: echo \"2026a:$(openssl rand -hex 32)\" makes one" : "";
+}
+
+}  // namespace inner
+}  // namespace tls
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,231 @@
+#pragma once
+// Whether a certificate is good for what it is shown for, and if not why, as a sentence with its
+// remedy. A pure function of certificate, question and time; OpenSSL 3 builds the chain.
+
+#include <openssl/x509v3.h>
+
+#include <algorithm>
+#include <ctime>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <raftkit/base/ordinal.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace tls {
+
+enum class fault : u8 {
+    none,
+    unknown_ca,
+    ended,
+    not_begun,
+    other_name,
+    other_usage,
+    no_certificate,
+    unsound,
+    other_secret,
+    plain,     // it does not speak TLS
+    protocol,  // it does, but nothing that this side speaks
+    by_peer,   // it refuses this side
+};
+inline constexpr const char* fault_names[] = {
+    "none",           "unknown_ca", "ended",        "not_begun", "other_name", "other_usage",
+    "no_certificate", "unsound",    "other_secret", "plain",     "protocol",   "by_peer"};
+
+struct verdict {
+    fault cause = fault::none;
+    std::string text{};
+    int code = X509_V_OK;  // decides on the alert that the other side gets
+    explicit operator bool() const noexcept { return cause != fault::none; }
+};
+
+struct question {
+    bool as_server = false, as_client = false;
+    std::string name{};  // of a member, letter for letter; empty: any
+    std::string host{};  // a name or an address that a client dialled; empty: any
+    i64 now = 0;         // seconds since 1970; 0: dates don't count
+    // For the words:
+    std::string whose = "its certificate", ca_file = "the CA file", name_option = "peer_name";
+};
+
+namespace inner {
+
+template <auto Free>
+struct freed_by {
+    template <class T>
+    void operator()(T* one) const noexcept {
+        Free(one);
+    }
+};
+template <class T, auto Free>
+using held = std::unique_ptr<T, freed_by<Free>>;
+
+inline void free_chain(STACK_OF(X509) * all) noexcept { sk_X509_pop_free(all, X509_free); }
+using held_chain = held<STACK_OF(X509), free_chain>;
+
+// What is in a certificate was written by a stranger, and goes to a log.
+inline std::string harmless(std::string_view text) {
+    std::string made(text.substr(0, 120));
+    for (char& each : made) each = each >= ' ' && each <= '~' ? each : '?';
+    return text.size() > made.size() ? made + "..." : made;
+}
+
+inline std::string text_of(const X509_NAME* name) {
+    const held<BIO, BIO_free> to(BIO_new(BIO_s_mem()));
+    if (to == nullptr || X509_NAME_print_ex(to.get(), name, 0, XN_FLAG_RFC2253) <= 0) return "\"\"";
+    char* text = nullptr;
+    const long size = BIO_ctrl(to.get(), BIO_CTRL_INFO, 0, static_cast<void*>(&text));
+    return '"' + harmless({text, static_cast<std::size_t>(size)}) + '"';
+}
+
+inline std::string names_in(X509* leaf) {
+    const held<GENERAL_NAMES, GENERAL_NAMES_free> all(static_cast<GENERAL_NAMES*>(
+        X509_get_ext_d2i(leaf, NID_subject_alt_name, nullptr, nullptr)));
+    std::string made;
+    for (int at = 0; all != nullptr && at < sk_GENERAL_NAME_num(all.get()); ++at) {
+        const GENERAL_NAME* each = sk_GENERAL_NAME_value(all.get(), at);
+        if (each->type != GEN_DNS || made.size() > 120) continue;
+        made.append(made.empty() ? "" : ", ")
+            .append(reinterpret_cast<const char*>(ASN1_STRING_get0_data(each->d.dNSName)),
+                    static_cast<std::size_t>(ASN1_STRING_length(each->d.dNSName)));
+    }
+    return made.empty() ? "no DNS name (subjectAltName)" : harmless(made);
+}
+
+}  // namespace inner
+
+inline i64 seconds_of(const ASN1_TIME* time) noexcept {
+    const inner::held<ASN1_TIME, ASN1_TIME_free> epoch(ASN1_TIME_set(nullptr, 0));
+    int days = 0, seconds = 0;
+    if (epoch == nullptr || ASN1_TIME_diff(&days, &seconds, epoch.get(), time) != 1) return 0;
+    return i64{days} * 86'400 + seconds;
+}
+
+inline std::string time_text(i64 seconds) {
+    const auto time = static_cast<std::time_t>(seconds);
+    std::tm parts{};
+    char text[32] = "";
+    if (OPENSSL_gmtime(&time, &parts) != nullptr)
+        std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &parts);
+    return text;
+}
+
+// As clients judge it.
+inline bool covers(X509* leaf, const std::string& host) noexcept {
+    return X509_check_ip_asc(leaf, host.c_str(), 0) == 1 ||
+           X509_check_host(leaf, host.data(), host.size(), 0, nullptr) == 1;
+}
+
+// One for *.orders would speak for every member, and a common name is no name (RFC 9525).
+inline verdict judge_name(X509* leaf, const question& asked) {
+    if (!asked.host.empty() && !covers(leaf, asked.host)) {
+        return {fault::other_name, asked.whose + " is not for " + asked.host + ": add that to it",
+                X509_V_ERR_HOSTNAME_MISMATCH};
+    }
+    constexpr unsigned exactly = X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT;
+    if (asked.name.empty() ||
+        X509_check_host(leaf, asked.name.data(), asked.name.size(), exactly, nullptr) == 1)
+        return {};
+    return {fault::other_name,
+            asked.whose + " is for " + inner::names_in(leaf) + ", not for " + asked.name +
+                ": another node's file, or another " + asked.name_option,
+            X509_V_ERR_HOSTNAME_MISMATCH};
+}
+
+inline verdict judge_dates(X509* one, const std::string& whose, i64 now) {
+    const i64 begins = seconds_of(X509_get0_notBefore(one));
+    const i64 ends = seconds_of(X509_get0_notAfter(one));
+    if (now != 0 && now > ends) {
+        return {fault::ended,
+                whose + " ended " + time_text(ends) + ": renew it; that needs no restart",
+                X509_V_ERR_CERT_HAS_EXPIRED};
+    }
+    if (now == 0 || now >= begins) return {};
+    return {fault::not_begun,
+            whose + " begins " + time_text(begins) + ", here it is " + time_text(now) +
+                ": is a clock wrong?",
+            X509_V_ERR_CERT_NOT_YET_VALID};
+}
+
+inline verdict judge_usage(X509* leaf, const question& asked) {
+    if (asked.as_server && X509_check_purpose(leaf, X509_PURPOSE_SSL_SERVER, 0) != 1) {
+        return {fault::other_usage,
+                asked.whose +
+                    " is not for servers (extendedKeyUsage lacks serverAuth): is it a "
+                    "client's? Have one issued with that usage",
+                X509_V_ERR_INVALID_PURPOSE};
+    }
+    if (!asked.as_client || X509_check_purpose(leaf, X509_PURPOSE_SSL_CLIENT, 0) == 1) return {};
+    return {fault::other_usage,
+            asked.whose +
+                " is not for clients (extendedKeyUsage lacks clientAuth), and nodes are "
+                "each other's clients, too: have a private CA issue one with that usage",
+            X509_V_ERR_INVALID_PURPOSE};
+}
+
+namespace inner {
+
+inline verdict verdict_of(X509_STORE_CTX* search, const question& asked) {
+    const int code = X509_STORE_CTX_get_error(search);
+    X509* const leaf = X509_STORE_CTX_get0_cert(search);
+    X509* const wrong = X509_STORE_CTX_get_current_cert(search);
+    switch (code) {
+        case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+        case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+        case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+        case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+        case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+        case X509_V_ERR_CERT_SIGNATURE_FAILURE:  // of another CA with the same name
+            return {fault::unknown_ca,
+                    "no CA in " + asked.ca_file + " signed " + asked.whose + " (issuer " +
+                        text_of(X509_get_issuer_name(leaf)) +
+                        "): add that CA there, or renew the certificate",
+                    X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY};
+        case X509_V_ERR_CERT_HAS_EXPIRED:
+        case X509_V_ERR_CERT_NOT_YET_VALID:
+            if (wrong == nullptr) break;
+            if (verdict seen = judge_dates(
+                    wrong,
+                    wrong == leaf
+                        ? asked.whose
+                        : "the CA " + text_of(X509_get_subject_name(wrong)) + " of " + asked.whose,
+                    asked.now + (code == X509_V_ERR_CERT_HAS_EXPIRED ? 1 : 0)))
+                return seen;
+            break;
+        default: break;
+    }
+    return {fault::unsound,
+            asked.whose + " can't be trusted (" + X509_verify_cert_error_string(code) +
+                "): have another one issued",
+            code == X509_V_OK ? X509_V_ERR_UNSPECIFIED : code};
+}
+
+}  // namespace inner
+
+// `others`: what came with it; may be null. Each certificate of `trusted` is an end of chains.
+inline verdict judge(X509_STORE* trusted, X509* leaf, STACK_OF(X509) * others,
+                     const question& asked) {
+    const inner::held<X509_STORE_CTX, X509_STORE_CTX_free> search(X509_STORE_CTX_new());
+    if (search == nullptr || X509_STORE_CTX_init(search.get(), trusted, leaf, others) != 1)
+        return {fault::unsound, "there is no memory to judge " + asked.whose,
+                X509_V_ERR_OUT_OF_MEM};
+    X509_VERIFY_PARAM* const how = X509_STORE_CTX_get0_param(search.get());
+    X509_VERIFY_PARAM_set_flags(
+        how, X509_V_FLAG_PARTIAL_CHAIN | (asked.now == 0 ? X509_V_FLAG_NO_CHECK_TIME : 0));
+    if (asked.now != 0) X509_VERIFY_PARAM_set_time(how, static_cast<std::time_t>(asked.now));
+    X509_VERIFY_PARAM_set_auth_level(how, 2);  // 112 bits: RSA-2048, no SHA-1
+    const verdict usage = judge_usage(leaf, asked);
+    // That of the CAs; the leaf's own has better words.
+    if (!usage) {
+        X509_STORE_CTX_set_purpose(
+            search.get(), asked.as_server ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT);
+    }
+    if (X509_verify_cert(search.get()) != 1) return inner::verdict_of(search.get(), asked);
+    return usage ? usage : judge_name(leaf, asked);
+}
+
+}  // namespace tls
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,418 @@
+#pragma once
+// TLS on one socket that never waits. OpenSSL does not get the descriptor: its write() could raise
+// SIGPIPE, and a BIO that takes everything never makes SSL_write ask for a retry or wait for a read.
+//
+//   write ─▶ small pieces joined ─▶ SSL_write ─▶ ciphertext ─▶ send_some, once for 256 KiB
+//   receive_some ─▶ the thread's block ─▶ SSL_read ─▶ the caller's; what has no room: unread()
+
+#include <array>
+#include <cstring>
+#include <memory>
+#include <string>
+
+#include <raftkit/adapters/tls_alerts.hpp>
+#include <raftkit/adapters/tls_credentials.hpp>
+#include <raftkit/io/socket.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace tls {
+
+class session {
+public:
+    static constexpr std::size_t record_bytes = 16u << 10, record_wire_bytes = record_bytes + 261;
+    static constexpr std::size_t first_bytes = 16;
+
+    // `name`, `host`: as in a `question`. Requires: the keys were loaded.
+    session(const credentials& keys, bool dialled, std::string name, std::string host = {});
+    session(session&&) = delete;  // OpenSSL points at it
+
+    // A step; `busy`: more has to come. It reads no byte beyond the handshake.
+    result<void> secure(const tcp_socket& over) noexcept;
+    // After its error: the caller does not speak TLS, and began with these bytes.
+    std::string_view not_tls() const noexcept {
+        return ssl_ == nullptr && !dialled_ ? early_ : std::string_view();
+    }
+
+    // As transport/stream.hpp has them.
+    result<u64> write(const tcp_socket& to, std::span<const byte_span> pieces) noexcept;
+    bool unsent() const noexcept { return !out_.empty(); }
+    result<u64> read(const tcp_socket& from, mutable_byte_span into) noexcept {
+        return read(from, into, std::max(into.size(), record_wire_bytes));
+    }
+    bool unread() const noexcept {
+        return !early_.empty() || SSL_pending(ssl_.get()) > 0 || ended_;
+    }
+    // Leaves nothing unread, for who must be able to stop reading. Requires: `into` is larger than
+    // record_wire_bytes.
+    result<u64> read_whole_records(const tcp_socket& from, mutable_byte_span into) noexcept {
+        return read(from, into, into.size() - record_wire_bytes);
+    }
+    // So that the other side can tell the end from a cut, if the socket has room.
+    void say_goodbye(const tcp_socket& to) noexcept;
+
+    // After the handshake. False: failure() says why.
+    bool has_name(const std::string& name);
+    bool still_trusted();  // by what is in force now; an end of its dates does not count
+    const verdict& failure() const noexcept { return going_.found; }
+    void fail(verdict why) {
+        if (why) keys_.count(why.cause);
+        going_.found = std::move(why);
+    }
+    i64 peer_not_after() const noexcept;  // 0: it showed no certificate
+    std::size_t memory() const noexcept { return out_.capacity() + early_.capacity(); }
+
+    // RFC 8446 §5.5 allows AES-GCM 2^24.5 records a key, and OpenSSL does not count them.
+    u64 records_a_key = u64{1} << 23;
+
+private:
+    static constexpr std::size_t block_bytes = 256u << 10, small_piece = 4u << 10;
+    static constexpr std::size_t handshake_bytes_max = 64u << 10;
+    static constexpr u32 reads_a_step = 64;
+
+    struct scratch {
+        std::array<char, block_bytes + record_wire_bytes> input;
+        std::array<std::byte, record_bytes> joined;
+        std::string output;
+    };
+    static scratch& of_thread() {
+        thread_local const std::unique_ptr<scratch> mine(new scratch);
+        return *mine;
+    }
+    static BIO_METHOD* bio_method() noexcept;
+    static int use_secret(SSL* ssl, const EVP_MD*, const unsigned char** name, std::size_t* size,
+                          SSL_SESSION** made) noexcept;
+    static int find_secret(SSL* ssl, const unsigned char* name, std::size_t size,
+                           SSL_SESSION** made) noexcept;
+    static SSL_SESSION* session_of(SSL* ssl, const shared_secret& which) noexcept;
+
+    result<void> look_at_caller(const tcp_socket& from) noexcept;
+    bool start() noexcept;
+    int give(char* into, std::size_t room) noexcept;
+    result<u64> read(const tcp_socket& from, mutable_byte_span into, std::size_t take_max) noexcept;
+    std::size_t decrypt(mutable_byte_span into) noexcept;
+    bool encrypt(byte_span bytes) noexcept;
+    bool encrypt_some(std::span<const byte_span>& pieces, std::size_t& skip, u64& taken) noexcept;
+    result<void> send_out(const tcp_socket& to) noexcept;
+    error broken() noexcept;
+
+    credentials keys_;
+    std::shared_ptr<const context> context_;
+    inner::handshake going_;
+    inner::held<SSL, SSL_free> ssl_;
+    bool dialled_;
+    std::string out_, early_;  // ciphertext for the socket; from it, for OpenSSL
+    std::size_t out_at_ = 0;
+    std::string_view input_;               // during a call
+    const tcp_socket* shaking_ = nullptr;  // during a step of the handshake
+    u32 reads_left_ = 0;
+    std::size_t shaken_bytes_ = 0;
+    u64 records_ = 0;
+    error ended_;
+};
+
+inline session::session(const credentials& keys, bool dialled, std::string name, std::string host)
+    : keys_(keys), context_(keys.in_force()), dialled_(dialled) {
+    going_.of = context_.get();
+    going_.asked = context_->asking();
+    going_.asked.as_server = dialled;
+    going_.asked.as_client = !dialled;
+    going_.asked.name = std::move(name);
+    going_.asked.host = std::move(host);
+    going_.asked.now = seconds_now();
+}
+
+// ---- the handshake
+
+inline BIO_METHOD* session::bio_method() noexcept {
+    static BIO_METHOD* const one = [] {
+        BIO_METHOD* made = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "raftkit");
+        if (made == nullptr) return made;
+        BIO_meth_set_write(made, [](BIO* to, const char* bytes, int size) {
+            static_cast<session*>(BIO_get_data(to))
+                ->out_.append(bytes, static_cast<std::size_t>(size));
+            return size;
+        });
+        BIO_meth_set_read(made, [](BIO* from, char* into, int room) {
+            const int given = static_cast<session*>(BIO_get_data(from))
+                                  ->give(into, static_cast<std::size_t>(room));
+            BIO_clear_retry_flags(from);
+            if (given == 0) BIO_set_retry_read(from);
+            return given == 0 ? -1 : given;
+        });
+        BIO_meth_set_ctrl(made,
+                          [](BIO*, int what, long, void*) { return long{what == BIO_CTRL_FLUSH}; });
+        return made;
+    }();
+    return one;
+}
+
+inline int session::give(char* into, std::size_t room) noexcept {
+    if (!input_.empty() || shaking_ == nullptr) {
+        const std::size_t given = input_.copy(into, room);
+        input_.remove_prefix(given);
+        return static_cast<int>(given);
+    }
+    if (reads_left_ == 0 || ended_) return 0;
+    --reads_left_;
+    const result<u64> got = receive_some(*shaking_, {reinterpret_cast<std::byte*>(into), room});
+    if (!got && got.why().code != errc::busy) ended_ = got.why();
+    shaken_bytes_ += got ? *got : 0;
+    return got ? static_cast<int>(*got) : 0;
+}
+
+inline SSL_SESSION* session::session_of(SSL* ssl, const shared_secret& which) noexcept {
+    const unsigned char aes_128_gcm_sha256[] = {0x13, 0x01};
+    const std::string_view key = which.key.reveal();
+    inner::held<SSL_SESSION, SSL_SESSION_free> made(SSL_SESSION_new());
+    const bool whole =
+        made != nullptr &&
+        SSL_SESSION_set1_master_key(made.get(), reinterpret_cast<const unsigned char*>(key.data()),
+                                    key.size()) == 1 &&
+        SSL_SESSION_set_cipher(made.get(), SSL_CIPHER_find(ssl, aes_128_gcm_sha256)) == 1 &&
+        SSL_SESSION_set1_id_context(made.get(), inner::sessions_name,
+                                    sizeof inner::sessions_name) == 1 &&
+        SSL_SESSION_set_protocol_version(made.get(), TLS1_3_VERSION) == 1;
+    static_cast<inner::handshake*>(SSL_get_ex_data(ssl, 0))->used = which;
+    return whole ? made.release() : nullptr;
+}
+
+inline int session::use_secret(SSL* ssl, const EVP_MD*, const unsigned char** name,
+                               std::size_t* size, SSL_SESSION** made) noexcept {
+    const shared_secret& first =
+        static_cast<inner::handshake*>(SSL_get_ex_data(ssl, 0))->of->secrets().front();
+    *name = reinterpret_cast<const unsigned char*>(first.name.data());
+    *size = first.name.size();
+    *made = session_of(ssl, first);
+    return *made != nullptr ? 1 : 0;
+}
+
+inline int session::find_secret(SSL* ssl, const unsigned char* name, std::size_t size,
+                                SSL_SESSION** made) noexcept {
+    *made = nullptr;
+    for (const shared_secret& each :
+         static_cast<inner::handshake*>(SSL_get_ex_data(ssl, 0))->of->secrets()) {
+        if (each.name == std::string_view(reinterpret_cast<const char*>(name), size))
+            *made = session_of(ssl, each);
+    }
+    return 1;
+}
+
+inline bool session::start() noexcept {
+    ssl_.reset(SSL_new(context_->native()));
+    BIO* const both = ssl_ != nullptr && bio_method() != nullptr ? BIO_new(bio_method()) : nullptr;
+    if (both == nullptr) return false;
+    BIO_set_data(both, this);
+    BIO_set_init(both, 1);
+    SSL_set_bio(ssl_.get(), both, both);
+    if (!context_->secrets().empty()) {
+        SSL_set_psk_use_session_callback(ssl_.get(), &use_secret);
+        SSL_set_psk_find_session_callback(ssl_.get(), &find_secret);
+    }
+    if (dialled_) {
+        SSL_set_verify(ssl_.get(), SSL_VERIFY_PEER, nullptr);
+        SSL_set_connect_state(ssl_.get());
+    } else {
+        SSL_set_accept_state(ssl_.get());
+    }
+    return SSL_set_ex_data(ssl_.get(), 0, &going_) == 1;
+}
+
+// Nothing is spent on a caller before it has begun a ClientHello, and OpenSSL reserves what that
+// claims to be long: u8 22 | u16 version | u16 bytes | u8 1 | u24 bytes | u16 version.
+inline result<void> session::look_at_caller(const tcp_socket& from) noexcept {
+    std::array<std::byte, first_bytes> more{};
+    const result<u64> got = receive_some(from, {more.data(), first_bytes - early_.size()});
+    if (!got) return got.why();
+    early_.append(as_text({more.data(), static_cast<std::size_t>(*got)}));
+    if (early_.size() < first_bytes) return error{errc::busy, 0, "tls: the handshake goes on"};
+    const auto at = [this](std::size_t which) { return static_cast<u8>(early_[which]); };
+    const bool begins = at(0) == 22 && at(1) == 3 && at(3) * 256 + at(4) >= 6 && at(5) == 1 &&
+                        at(6) == 0 && at(7) < 64 && at(9) == 3;
+    return begins ? result<void>() : error{errc::foreign, 0, "tls: not spoken by the caller"};
+}
+
+inline result<void> session::secure(const tcp_socket& over) noexcept {
+    if (ssl_ == nullptr) {
+        if (const auto seen = dialled_ ? result<void>() : look_at_caller(over); !seen) return seen;
+        if (!start()) return ended_ = {errc::no_space, 0, "tls: no memory"};
+    }
+    input_ = early_;
+    shaking_ = &over;
+    reads_left_ = reads_a_step;
+    ERR_clear_error();
+    const int done = SSL_do_handshake(ssl_.get());
+    const bool waits = done != 1 && SSL_get_error(ssl_.get(), done) == SSL_ERROR_WANT_READ;
+    shaking_ = nullptr;
+    early_ = std::string(std::exchange(input_, {}));
+    const error failed = done != 1 && !waits ? broken() : ended_;
+    const result<void> sent = send_out(over);  // an alert, too
+    if (failed && dialled_ && shaken_bytes_ == 0 && !failure()) {
+        fail({fault::plain,
+              "it hangs up on the first message of TLS, as one does that speaks "
+              "plain TCP alone: give it TLS, too"});
+    }
+    if (failed) return failed;
+    if (!sent) return sent;
+    if (shaken_bytes_ > handshake_bytes_max) return error{errc::too_large, 0, "tls: the handshake"};
+    if (waits) return error{errc::busy, 0, "tls: the handshake goes on"};
+    return still_trusted() ? result<void>() : error{errc::foreign, 0, "tls: not trusted any more"};
+}
+
+inline error session::broken() noexcept {
+    verdict said = inner::verdict_of_errors(context_->source());
+    fail(failure() ? going_.found : std::move(said));
+    return ended_ = {errc::io, 0, "tls: the connection is broken"};
+}
+
+// ---- records
+
+inline result<u64> session::read(const tcp_socket& from, mutable_byte_span into,
+                                 std::size_t take_max) noexcept {
+    if (!early_.empty() || SSL_pending(ssl_.get()) > 0) {
+        input_ = early_;
+        const std::size_t made = decrypt(into);
+        early_.erase(0, early_.size() - std::exchange(input_, {}).size());
+        if (made != 0) return u64{made};
+    }
+    if (ended_) return ended_;
+    auto& block = of_thread().input;
+    const result<u64> got = receive_some(
+        from, {reinterpret_cast<std::byte*>(block.data()), std::min(take_max, block.size())});
+    if (!got) return got;
+    input_ = {block.data(), static_cast<std::size_t>(*got)};
+    const std::size_t made = decrypt(into);
+    early_ = std::exchange(input_, {});
+    if (ended_) (void)send_out(from);
+    if (made != 0) return u64{made};
+    return ended_ ? ended_ : error{errc::busy, EAGAIN, "tls: a part of a record"};
+}
+
+inline std::size_t session::decrypt(mutable_byte_span into) noexcept {
+    std::size_t filled = 0;
+    ERR_clear_error();
+    while (filled < into.size() && !ended_) {
+        std::size_t got = 0;
+        if (SSL_read_ex(ssl_.get(), into.data() + filled, into.size() - filled, &got) == 1) {
+            filled += got;
+            continue;
+        }
+        const int why = SSL_get_error(ssl_.get(), 0);
+        if (why == SSL_ERROR_WANT_READ) break;
+        ended_ = why == SSL_ERROR_ZERO_RETURN
+                     ? error{errc::not_found, 0, "io/socket.receive: closed by the peer"}
+                     : broken();
+    }
+    if (ended_) input_ = {};
+    return filled;
+}
+
+inline bool session::encrypt(byte_span bytes) noexcept {
+    if (bytes.empty()) return true;
+    if (records_ >= records_a_key && SSL_version(ssl_.get()) == TLS1_3_VERSION) {
+        records_ = 0;
+        if (SSL_key_update(ssl_.get(), SSL_KEY_UPDATE_NOT_REQUESTED) != 1) return false;
+    }
+    records_ += (bytes.size() + record_bytes - 1) / record_bytes;
+    std::size_t taken = 0;
+    return SSL_write_ex(ssl_.get(), bytes.data(), bytes.size(), &taken) == 1;
+}
+
+// About a block of `pieces`, whose first one begins at `skip`; both move on.
+inline bool session::encrypt_some(std::span<const byte_span>& pieces, std::size_t& skip,
+                                  u64& taken) noexcept {
+    auto& joined = of_thread().joined;
+    std::size_t waiting = 0;
+    while (!pieces.empty() && out_.size() < block_bytes) {
+        const byte_span next = pieces.front().subspan(skip);
+        const byte_span part = next.first(std::min(next.size(), block_bytes));
+        const bool joins =
+            part.size() < small_piece || (waiting != 0 && part.size() <= record_bytes - waiting);
+        if (!joins || part.size() > record_bytes - waiting) {
+            if (!encrypt({joined.data(), std::exchange(waiting, 0)})) return false;
+        }
+        if (!joins && !encrypt(part)) return false;
+        if (joins && !part.empty()) std::memcpy(joined.data() + waiting, part.data(), part.size());
+        waiting += joins ? part.size() : 0;
+        taken += part.size();
+        skip = part.size() == next.size() ? 0 : skip + part.size();
+        if (skip == 0) pieces = pieces.subspan(1);
+    }
+    return encrypt({joined.data(), waiting});
+}
+
+inline result<u64> session::write(const tcp_socket& to,
+                                  std::span<const byte_span> pieces) noexcept {
+    u64 taken = 0;
+    result<void> sent = send_out(to);
+    // Only a connection whose socket is full keeps a block.
+    for (std::size_t skip = 0; sent && out_.empty() && !pieces.empty();) {
+        out_.swap(of_thread().output);
+        ERR_clear_error();
+        if (!encrypt_some(pieces, skip, taken)) return broken();
+        sent = send_out(to);
+        if (out_.empty()) out_.swap(of_thread().output);
+    }
+    if (sent) return taken;
+    // Who refuses a certificate has said why before it hung up.
+    std::array<std::byte, 64> unwanted{};
+    (void)read(to, unwanted);
+    return sent.why();
+}
+
+inline result<void> session::send_out(const tcp_socket& to) noexcept {
+    if (out_.empty()) return {};
+    const byte_span rest = as_bytes(std::string_view(out_).substr(out_at_));
+    const result<u64> sent = send_some(to, {&rest, 1});
+    if (!sent) return sent.why();
+    const bool waited = out_at_ != 0;
+    out_at_ += static_cast<std::size_t>(*sent);
+    if (out_at_ != out_.size()) return {};
+    out_at_ = 0;
+    out_.clear();
+    if (waited || records_ == 0) std::string().swap(out_);  // not the thread's block
+    return {};
+}
+
+inline void session::say_goodbye(const tcp_socket& to) noexcept {
+    if (ssl_ == nullptr || SSL_is_init_finished(ssl_.get()) != 1 || ended_.code == errc::io) return;
+    (void)SSL_shutdown(ssl_.get());
+    ERR_clear_error();
+    (void)send_out(to);
+}
+
+// ---- who it is
+
+inline bool session::has_name(const std::string& name) {
+    X509* const leaf = SSL_get0_peer_certificate(ssl_.get());
+    if (leaf == nullptr) return !going_.used.name.empty();  // a secret is that of every member
+    going_.asked.name = name;
+    fail(judge_name(leaf, going_.asked));
+    return !failure();
+}
+
+inline bool session::still_trusted() {
+    const std::shared_ptr<const context> now = keys_.in_force();
+    // A handshake asks when it is over.
+    if (now == context_ || ssl_ == nullptr || SSL_is_init_finished(ssl_.get()) != 1) return true;
+    if (X509* const leaf = SSL_get0_peer_certificate(ssl_.get())) {
+        going_.asked.now = 0;
+        fail(judge(now->trusted(), leaf, SSL_get_peer_cert_chain(ssl_.get()), going_.asked));
+        ERR_clear_error();
+    } else if (!going_.used.name.empty() && std::find(now->secrets().begin(), now->secrets().end(),
+                                                      going_.used) == now->secrets().end()) {
+        fail({fault::other_secret,
+              "the secret " + going_.used.name + " of this connection is not in " +
+                  now->source().secret_file + " any more: it is dialled again"});
+    }
+    return !failure();
+}
+
+inline i64 session::peer_not_after() const noexcept {
+    X509* const leaf = ssl_ != nullptr ? SSL_get0_peer_certificate(ssl_.get()) : nullptr;
+    return leaf != nullptr ? seconds_of(X509_get0_notAfter(leaf)) : 0;
+}
+
+}  // namespace tls
+
+RAFTKIT_NAMESPACE_END

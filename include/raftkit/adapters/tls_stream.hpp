@@ -1,0 +1,173 @@
+#pragma once
+// TLS 1.3 between nodes, by OpenSSL 3 (link with -lssl -lcrypto): the stream of a TCP transport. A
+// certificate speaks for one id of one cluster; addresses don't count. The frames inside are those
+// of the plain transport.
+//
+//   tls::credentials keys({.cert_file = "node-1.pem", .key_file = "node-1.key", .ca_file = "ca.pem"});
+//   if (const std::string why = keys.load(); !why.empty()) ...
+//   tls::transport wire(options, {keys, "node-{id}.orders"});
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include <raftkit/adapters/tls_session.hpp>
+#include <raftkit/transport/impl/tcp_transport.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace tls {
+
+using tcp_streams::mode;
+
+class stream;
+
+// `pattern` with {id} and {group} filled in.
+inline std::string name_of(std::string pattern, node_id id, u64 group) {
+    for (const auto& [place, value] : {std::pair("{id}", id.value), std::pair("{group}", group)}) {
+        for (std::size_t at = 0; (at = pattern.find(place, at)) != pattern.npos;)
+            pattern.replace(at, std::strlen(place), std::to_string(value));
+    }
+    return pattern;
+}
+
+// One that begins with a dot would stand for all names below it.
+inline bool is_name_pattern(const std::string& pattern) {
+    const std::string name = name_of(pattern, {1}, 1);
+    return !name.empty() && name.size() <= 200 && name.front() != '.' && name.back() != '.' &&
+           name.find("..") == name.npos &&
+           name.find_first_not_of(
+               "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.") == name.npos;
+}
+
+// What the connections of one transport share.
+class peers {
+public:
+    using stream_type = stream;
+
+    peers() = default;  // plain TCP
+    // `peer_name`: the DNS name that a member's certificate must have, such as "node-{id}.orders".
+    // Without {id} each member can speak for any other. A shared secret needs none.
+    peers(credentials keys, std::string peer_name, tls::mode how = mode::secure)
+        : keys_(std::move(keys)), peer_name_(std::move(peer_name)), mode_(how) {}
+
+    duration try_again = minutes(1);  // mode::both: TLS beside a link that is plain
+    u64 records_a_key = u64{1} << 23;
+
+    // For the transport.
+    tls::mode mode() const noexcept { return mode_; }
+    duration secure_again() const noexcept { return try_again; }
+    result<void> validate(const identity& who) noexcept {
+        if (mode_ == mode::plain) return {};
+        const auto used = keys_.in_force();
+        if (used == nullptr || used->source().for_clients)
+            return error{errc::invalid_option, 0, "tls::peers: load() credentials for nodes first"};
+        if (used->secrets().empty() && !is_name_pattern(peer_name_))
+            return error{errc::invalid_option, 0, "tls::peers: give a name like node-{id}.orders"};
+        if (try_again <= duration{}) return error{errc::invalid_option, 0, "tls::peers: try_again"};
+        keys_.set_own_name(name_of(peer_name_, who.self, who.group));
+        seen_ = keys_.generation();
+        return {};
+    }
+    bool changed() noexcept {
+        const u64 now = keys_.generation();
+        return std::exchange(seen_, now) != now;
+    }
+
+private:
+    friend stream;
+
+    credentials keys_;
+    std::string peer_name_;
+    tls::mode mode_ = mode::plain;
+    u64 seen_ = 0;
+};
+
+// transport/stream.hpp says what its members mean.
+class stream {
+public:
+    using setup = peers;
+    static constexpr bool secures = true;
+
+    void begin(const peers& all, const identity& self, node_id dialled) {
+        all_ = &all;
+        group_ = self.group;
+        dialled_ = bool(dialled);
+        tls_ = std::make_unique<session>(all.keys_, dialled_, dialled ? name_for(dialled) : "");
+        tls_->records_a_key = all.records_a_key;
+    }
+    result<void> secure(const tcp_socket& over) noexcept {
+        const result<void> done = tls_->secure(over);
+        const std::string_view first = done ? "" : tls_->not_tls();
+        constexpr std::size_t kind_at = 9;  // in a frame; a ClientHello has its version there
+        if (first.size() < session::first_bytes || first[kind_at] != char{1}) return done;
+        if (all_->mode() == mode::both) {
+            first_ = first;
+            tls_ = nullptr;
+            return {};
+        }
+        tls_->fail({fault::plain, std::string("it speaks plain TCP, and ") +
+                                      all_->keys_.in_force()->source().names.only_tls +
+                                      " wants TLS: if it is a member, give it TLS, too"});
+        return done;
+    }
+
+    result<u64> write(const tcp_socket& to, std::span<const byte_span> pieces) noexcept {
+        return tls_ != nullptr ? tls_->write(to, pieces) : send_some(to, pieces);
+    }
+    bool unsent() const noexcept { return tls_ != nullptr && tls_->unsent(); }
+    result<u64> read(const tcp_socket& from, mutable_byte_span into) noexcept {
+        if (tls_ != nullptr) return tls_->read(from, into);
+        if (first_.empty()) return receive_some(from, into);
+        const std::size_t given = first_.copy(reinterpret_cast<char*>(into.data()), into.size());
+        first_.erase(0, given);
+        return u64{given};
+    }
+    bool unread() const noexcept { return tls_ != nullptr ? tls_->unread() : !first_.empty(); }
+
+    bool secured() const noexcept { return tls_ != nullptr; }
+    bool speaks_for(node_id id) { return tls_ == nullptr || tls_->has_name(name_for(id)); }
+    bool still_trusted() { return tls_ == nullptr || tls_->still_trusted(); }
+    std::optional<tcp_streams::failure> failure() const;
+    // Of the certificate that the peer had when this began; 0: none.
+    i64 peer_not_after() const noexcept { return tls_ != nullptr ? tls_->peer_not_after() : 0; }
+
+private:
+    std::string name_for(node_id id) const { return name_of(all_->peer_name_, id, group_); }
+
+    const peers* all_ = nullptr;
+    u64 group_ = 0;
+    bool dialled_ = false;
+    std::unique_ptr<session> tls_;
+    std::string first_;  // of a plain caller: read to tell what it speaks
+};
+
+inline std::optional<tcp_streams::failure> stream::failure() const {
+    if (tls_ == nullptr || !tls_->failure()) return std::nullopt;
+    // A log holds back what comes again from one place: each cause has its own.
+    static constexpr const char* places[] = {"",
+                                             "transport: not proven: CA",
+                                             "transport: not proven: ended",
+                                             "transport: not proven: not begun",
+                                             "transport: not proven: name",
+                                             "transport: not proven: usage",
+                                             "transport: not proven: no certificate",
+                                             "transport: not proven: unsound",
+                                             "transport: not proven: secret",
+                                             "transport: not proven: plain",
+                                             "transport: not proven: protocol",
+                                             "transport: refused, not proven: alert"};
+    static_assert(std::size(places) == std::size(fault_names));
+    const verdict& why = tls_->failure();
+    const bool falls_back = dialled_ && all_->mode() == mode::both;
+    return tcp_streams::failure{
+        places[static_cast<u8>(why.cause)],
+        why.cause == fault::by_peer || (dialled_ && why.cause == fault::plain),
+        why.text + (falls_back ? " (plain TCP is used meanwhile)" : "")};
+}
+
+using transport = tcp_streams::basic_tcp_transport<stream>;
+
+}  // namespace tls
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,61 @@
+#pragma once
+// Reads a file of secrets, which nobody else may be able to read. The rule is PostgreSQL's: mode
+// 0600, or 0640 if root owns it, as it does what Kubernetes and systemd hand to a service. It is
+// asked of the open file, so that no other one can take its name in between.
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <array>
+#include <string>
+
+#include <raftkit/io/files.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+struct private_contents {
+    std::size_t bytes = 0;
+    bool repeatable = false;  // not a pipe: those are empty the second time, or wait for ever
+};
+
+enum class readers : u8 { owner, anybody };
+
+constexpr bool is_private(u32 mode, u32 owner) noexcept {
+    return (mode & (owner == 0 ? 037u : 077u)) == 0;
+}
+
+// Blocks. Straight into `into`, so that no buffer keeps a copy. A file that fills it may be longer.
+inline result<private_contents> read_private_file(const std::string& path, mutable_byte_span into,
+                                                  readers who = readers::owner) {
+    const posix_file file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY));
+    if (!file.is_open()) return path_error("io/files.open", errno, path);
+    struct stat facts {};
+    if (::fstat(file.fd(), &facts) != 0) return path_error("io/files.open", errno, path);
+    if (S_ISDIR(facts.st_mode))
+        return about({errc::invalid_option, 0, "io/private_file: a directory"}, path);
+    private_contents made{0, S_ISREG(facts.st_mode)};
+    // Nothing rests in a pipe, and a file without a name (memfd_create) is reached by no path.
+    const bool guarded = who == readers::owner && made.repeatable && facts.st_nlink != 0;
+    if (guarded && !is_private(facts.st_mode, facts.st_uid)) {
+        std::array<char, 16> mode{};
+        std::snprintf(mode.data(), mode.size(), " (mode %04o)", facts.st_mode & 0777u);
+        return about({errc::invalid_option, 0, "io/private_file: its mode"}, path + mode.data());
+    }
+    while (made.bytes < into.size()) {
+        const auto got = ::read(file.fd(), into.data() + made.bytes, into.size() - made.bytes);
+        if (got == 0) break;
+        if (got > 0) made.bytes += static_cast<std::size_t>(got);
+        if (got < 0 && errno != EINTR)
+            return about_numbered(file_error("io/files.read_at", errno, made.bytes), path);
+    }
+    return made;
+}
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,122 @@
+#pragma once
+// A stream without cryptography that does all that a stream may: handshakes of several steps,
+// records of any size, input that the poller can't see, output that waits, an end at any byte. So
+// the transport's rules are tested where OpenSSL is not. A record is u16 bytes | those, inverted.
+
+#include <optional>
+#include <string>
+
+#include <raftkit/base/prng.hpp>
+#include <raftkit/transport/stream.hpp>
+
+namespace stream_support {
+
+using namespace raftkit;
+
+struct odd_setup {
+    u64 seed = 1, steps = 2, record_max = 100;
+    u64 ends_within = 0;  // bytes that a connection reads at most; 0: it never ends
+    mutable u64 begun = 0;
+
+    static tcp_streams::mode mode() noexcept { return tcp_streams::mode::secure; }
+    static duration secure_again() noexcept { return minutes(1); }
+    static result<void> validate(const identity&) noexcept { return {}; }
+    static bool changed() noexcept { return false; }
+};
+
+class odd_stream {
+public:
+    using setup = odd_setup;
+    static constexpr bool secures = true;
+
+    void begin(const setup& all, const identity&, node_id dialled) {
+        dice_ = prng(all.seed * 1000 + all.begun++);
+        record_max_ = all.record_max;
+        steps_ = all.steps;
+        dialled_ = bool(dialled);
+        left_ = all.ends_within != 0 ? 1 + dice_.below(all.ends_within) : ~u64{0};
+        if (dialled_) out_ = "?";
+    }
+    // As in TLS 1.3 the dialler has the last word, and its hello may come with it.
+    result<void> secure(const tcp_socket& over) noexcept {
+        if (const result<void> got = fill(over); !got) return got;
+        for (; steps_ != 0 && !raw_.empty(); raw_.erase(0, 1)) {
+            if (dialled_ || heard_) --steps_;
+            heard_ = true;
+            if (dialled_ || steps_ != 0) out_ += '?';
+        }
+        if (steps_ == 0) return {};
+        if (const result<void> sent = send(over); !sent) return sent;
+        return error{errc::busy, 0, "odd"};
+    }
+
+    result<u64> write(const tcp_socket& to, std::span<const byte_span> pieces) noexcept {
+        if (const result<void> sent = send(to); !sent) return sent.why();
+        if (out_.size() > 1) return u64{0};
+        std::string all;
+        for (const byte_span each : pieces) all += as_text(each);
+        for (std::size_t at = 0; at < all.size();) {
+            const std::size_t size = std::min<u64>(1 + dice_.below(record_max_), all.size() - at);
+            out_.append({static_cast<char>(size & 0xff), static_cast<char>(size >> 8)});
+            for (const std::size_t end = at + size; at < end; ++at)
+                out_ += static_cast<char>(~all[at]);
+        }
+        if (const result<void> sent = send(to); !sent) return sent.why();
+        return u64{all.size()};
+    }
+    bool unsent() const noexcept { return !out_.empty(); }
+
+    result<u64> read(const tcp_socket& from, mutable_byte_span into) noexcept {
+        const result<void> got = unread() ? result<void>() : fill(from);
+        std::size_t at = 0;
+        for (; raw_.size() - at >= 2 && raw_.size() - at - 2 >= size_at(at);
+             at += 2 + size_at(at)) {
+            for (std::size_t k = 0; k < size_at(at); ++k)
+                plain_ += static_cast<char>(~raw_[at + 2 + k]);
+        }
+        raw_.erase(0, at);
+        if (plain_.empty()) return got ? error{errc::busy, 0, "odd"} : got.why();
+        const std::size_t wanted = dice_.below(2) == 0 ? into.size() : 1 + dice_.below(into.size());
+        const std::size_t given = plain_.copy(reinterpret_cast<char*>(into.data()), wanted);
+        plain_.erase(0, given);
+        return u64{given};
+    }
+    bool unread() const noexcept { return !plain_.empty(); }
+
+    static bool secured() noexcept { return true; }
+    static bool speaks_for(node_id) noexcept { return true; }
+    static bool still_trusted() noexcept { return true; }
+    static std::optional<tcp_streams::failure> failure() { return std::nullopt; }
+
+private:
+    std::size_t size_at(std::size_t at) const {
+        return load_le<u16>(reinterpret_cast<const std::byte*>(raw_.data() + at));
+    }
+    // Everything, so that the poller has nothing more to tell.
+    result<void> fill(const tcp_socket& from) {
+        for (std::array<std::byte, 16384> piece{};;) {
+            if (left_ == 0) return error{errc::io, 0, "odd: the end"};
+            const result<u64> got =
+                receive_some(from, {piece.data(), std::min<u64>(left_, piece.size())});
+            if (!got) return got.why().code == errc::busy ? result<void>() : got.why();
+            raw_ += as_text({piece.data(), *got});
+            left_ -= *got;
+        }
+    }
+    result<void> send(const tcp_socket& to) {
+        if (out_.empty()) return {};
+        const std::size_t size = dice_.below(3) != 0 ? out_.size() : 1 + dice_.below(out_.size());
+        const byte_span some = as_bytes(out_).first(size);
+        const result<u64> sent = send_some(to, {&some, 1});
+        if (!sent) return sent.why();
+        out_.erase(0, *sent);
+        return {};
+    }
+
+    prng dice_{1};
+    u64 record_max_ = 100, steps_ = 0, left_ = ~u64{0};
+    bool dialled_ = false, heard_ = false;
+    std::string raw_, plain_, out_;
+};
+
+}  // namespace stream_support

@@ -1,0 +1,89 @@
+// The TCP transport over a stream that does all that transport/stream.hpp allows.
+#include <raftkit/transport/stream.hpp>
+
+#include <doctest/doctest.h>
+
+#include <raftkit/base/time_share.hpp>
+#include <support/odd_stream.hpp>
+
+#include "transport/stream_support.hpp"
+
+using namespace stream_support;
+
+namespace {
+
+using odd_transport = tcp_streams::basic_tcp_transport<odd_stream>;
+
+struct odd_pair : basic_network<odd_transport> {
+    explicit odd_pair(const odd_setup& how) : a(add(who(1), {}, how)), b(add(who(2), {}, how)) {
+        connect(a, 2, b);
+    }
+    tcp_node& a;
+    tcp_node& b;
+};
+
+}  // namespace
+
+TEST_CASE("the transport conforms over a stream") {
+    check_conforms<odd_transport>(
+        [](u64 id) { return odd_setup{.seed = id, .record_max = 16384}; });
+}
+
+TEST_CASE("frames of any size arrive through records of any size, and none waits for the next") {
+    for (u64 seed = 1; seed <= 24; ++seed) {
+        CAPTURE(seed);
+        prng dice(seed);
+        odd_pair net({.seed = seed, .steps = 1 + seed % 4, .record_max = u64{1} << seed % 15});
+        REQUIRE(net.until([&] { return net.a.states == "2+" && net.b.states == "1+"; }));
+        for (int round = 0; round < 6; ++round) {
+            std::vector<u64> sizes(1 + dice.below(4));
+            for (u64& each : sizes) each = 1 + dice.below(u64{1} << dice.below(15));
+            if (round == 0) sizes[0] = block_bytes - 200 + dice.below(300);
+            check_arrives(net, round % 2 == 0 ? net.a : net.b, round % 2 == 0 ? 2 : 1,
+                          round % 2 == 0 ? net.b : net.a, sizes);
+        }
+        CHECK(net.a.states == "2+");
+    }
+}
+
+TEST_CASE("a stream that ends at any byte costs its connection, and changes no frame") {
+    odd_pair net({.ends_within = 1500});
+    const std::string text = text_of_size(200, 1);
+    REQUIRE(net.until([&] {
+        send_entry(net.a, 2, text);
+        return net.a.transport.counters().dials > 20 && net.b.mail.size() > 20;
+    }));
+    for (const seen_mail& each : net.b.mail) CHECK(each.text == "append " + text);
+    CHECK(net.b.transport.counters().garbage == 0);
+}
+
+TEST_CASE("handshakes that never end are strangers: 64 at most, and not for long") {
+    basic_network<odd_transport> net;
+    tcp_options quick;
+    quick.greeting_max = milliseconds(300);
+    auto& node = net.add(who(1), quick, odd_setup{});
+    std::vector<raw_peer> callers;
+    for (int each = 0; each < 70; ++each) callers.emplace_back(node);
+    const auto open = [&] {
+        return std::count_if(callers.begin(), callers.end(),
+                             [](raw_peer& each) { return each.listen(); });
+    };
+    REQUIRE(net.until([&] { return node.transport.counters().accepted == 70; }));
+    CHECK(open() <= 64);
+    CHECK(net.until([&] { return open() == 0; }));
+}
+
+TEST_CASE("a share of time is a burst after a rest, and then its part") {
+    detail::time_share tenth(10, milliseconds(5));
+    duration worked{};
+    const instant begin = instant{} + minutes(1);
+    for (instant now = begin; now < begin + seconds(1); now = now + milliseconds(1)) {
+        if (!tenth.has_some(now)) continue;
+        tenth.spend(now, now + milliseconds(1));
+        worked = worked + milliseconds(1);
+        if (worked == milliseconds(5)) CHECK(now == begin + milliseconds(4));
+    }
+    CHECK(worked == milliseconds(105));
+    tenth.spend(begin + seconds(2), begin + seconds(9));  // it was suspended
+    CHECK(tenth.has_some(begin + seconds(9)));
+}
