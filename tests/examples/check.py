@@ -64,6 +64,9 @@ def main(compiler, project, work):
     if subprocess.run(command + ["-"], input=b"#include <asio/version.hpp>", capture_output=True).returncode:
         print("left out: the programs that need Asio (apt install libasio-dev)")
         programs = [name for name in programs if "asio" not in found[name]]
+    if subprocess.run(command + ["-"], input=b"#include <sodium/version.h>", capture_output=True).returncode:
+        print("left out: the programs that need libsodium (apt install libsodium-dev)")
+        programs = [name for name in programs if "sodium" not in found[name]]
     units = [["-w", f"-I{project}/tests", f"-I{work}", surroundings]]
     units += [["-Wall", "-Wextra", "-Werror", "-DRAFTKIT_COMPILED", work / "example" / name] for name in programs]
     failed = sum(subprocess.run(command + unit, check=False).returncode != 0 for unit in units)

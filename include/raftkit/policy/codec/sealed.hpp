@@ -6,6 +6,7 @@
 //
 // Snapshots remember the id of their key (`detail` of such an error). To change keys, let the
 // cipher's key() name the new one, and keep the old ones until no snapshot needs them.
+// adapters/sodium_cipher.hpp is such a cipher.
 
 #include <array>
 #include <utility>
@@ -15,6 +16,13 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace codec {
+
+// A refinement: it knows better why seal() or open() said no, such as which file lacks the key. The
+// error is `unauthentic`, with the key's id as its `detail`.
+template <class C>
+concept explaining_cipher = chunk_cipher<C> && requires(const C& c, u64 key) {
+    { c.refusal(key) } noexcept -> std::same_as<error>;
+};
 
 template <chunk_cipher Cipher>
 class sealed {
@@ -32,21 +40,23 @@ public:
         if (size > into.size())
             return error{errc::too_large, 0, "codec::sealed: no room for a chunk", size};
         if (!cipher_.seal(at.key, bound_to(at), plain, into.first(size)))
-            return error{errc::unauthentic, 0, "codec::sealed: the cipher lacks this key", at.key};
+            return refusal(at.key, "codec::sealed: the cipher lacks this key");
         return static_cast<u32>(size);
     }
     result<u32> decode(const chunk_place& at, byte_span coded, mutable_byte_span into) noexcept {
         const std::size_t size = coded.size() - Cipher::overhead;
         if (coded.size() < Cipher::overhead || size > into.size())
             return error{errc::corrupt, 0, "codec::sealed: a chunk's length", coded.size()};
-        if (!cipher_.open(at.key, bound_to(at), coded, into.first(size))) {
-            return error{errc::unauthentic, 0, "codec::sealed: another key, or a forged chunk",
-                         at.key};
-        }
+        if (!cipher_.open(at.key, bound_to(at), coded, into.first(size)))
+            return refusal(at.key, "codec::sealed: another key, or a forged chunk");
         return static_cast<u32>(size);
     }
 
 private:
+    error refusal(u64 with, const char* otherwise) const noexcept {
+        if constexpr (explaining_cipher<Cipher>) return cipher_.refusal(with);
+        return {errc::unauthentic, 0, otherwise, with};
+    }
     static std::array<std::byte, 44> bound_to(const chunk_place& at) noexcept {
         std::array<std::byte, 44> bytes;
         byte_writer out(bytes);

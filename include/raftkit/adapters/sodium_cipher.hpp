@@ -1,0 +1,187 @@
+#pragma once
+// A cipher for codec::sealed, over libsodium 1.0.18 or later: link `-lsodium`. It is
+// XChaCha20-Poly1305, whose nonces are long enough to be drawn for ever. Its keys are those of a
+// file (policy/codec/key_file.hpp), which can be read again while it is in use.
+//
+//   a sealed chunk:   24 bytes of nonce | as many as the plain one has | 16 bytes of tag
+//
+// Copies are one cipher, and any thread may use them: keep one for reload(), and give the store
+// another. Keys and the file's text are only in memory of sodium_malloc(), which stays out of swap
+// and core dumps where the system allows it, and is wiped when its last user is done.
+
+#include <sodium.h>
+
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <raftkit/base/error_text.hpp>
+#include <raftkit/io/private_file.hpp>
+#include <raftkit/policy/codec/key_file.hpp>
+#include <raftkit/policy/codec/sealed.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace codec {
+
+class sodium_cipher {
+    static constexpr u32 nonce_bytes = crypto_aead_xchacha20poly1305_ietf_NPUBBYTES;
+    static constexpr std::size_t key_bytes = crypto_aead_xchacha20poly1305_ietf_KEYBYTES;
+    static_assert(key_file::key_digits == 2 * key_bytes);
+
+public:
+    static constexpr u32 id = 3;
+    static constexpr u32 overhead = nonce_bytes + crypto_aead_xchacha20poly1305_ietf_ABYTES;
+
+    // Blocks. A file that only its owner can read (io/private_file.hpp), or a pipe.
+    static result<sodium_cipher> from_file(const std::string& path);
+    // Blocks. Snapshots that are begun afterwards get the last line's key; one that is being
+    // written keeps its own. After an error the keys are as they were.
+    result<void> reload();
+
+    u64 key() const noexcept { return keys()->ids.back(); }
+    bool seal(u64 with, byte_span bound, byte_span plain, mutable_byte_span into) const noexcept;
+    bool open(u64 with, byte_span bound, byte_span sealed, mutable_byte_span into) const noexcept;
+    error refusal(u64 with) const noexcept;
+
+private:
+    struct wipes {
+        std::size_t bytes;
+        void operator()(std::byte* gone) const noexcept {
+            sodium_memzero(gone, bytes);
+            sodium_free(gone);
+        }
+    };
+    using secret_bytes = std::unique_ptr<std::byte, wipes>;
+
+    // One reading of the file. It never changes, so a chunk is sealed without a lock.
+    struct key_ring {
+        std::vector<u64> ids;
+        secret_bytes secrets;  // key_bytes for each id
+        bool repeatable;
+
+        const unsigned char* find(u64 wanted) const noexcept {
+            for (std::size_t at = 0; at < ids.size(); ++at) {
+                if (ids[at] == wanted) return raw(secrets.get() + at * key_bytes);
+            }
+            return nullptr;
+        }
+    };
+    using shared_ring = std::shared_ptr<const key_ring>;
+    struct home {
+        std::string path;
+        std::mutex reloading;  // held while the disk is waited for: no chunk needs it
+        std::mutex guard;      // of `ring`
+        shared_ring ring;
+    };
+
+    sodium_cipher() = default;
+    static result<shared_ring> read_keys(const std::string& path);
+    shared_ring keys() const noexcept {
+        const std::lock_guard held(home_->guard);
+        return home_->ring;
+    }
+    static secret_bytes allocate(std::size_t bytes) noexcept {
+        return {static_cast<std::byte*>(sodium_malloc(bytes)), wipes{bytes}};
+    }
+    static unsigned char* raw(std::byte* at) noexcept {
+        return reinterpret_cast<unsigned char*>(at);
+    }
+    static const unsigned char* raw(const std::byte* at) noexcept {
+        return reinterpret_cast<const unsigned char*>(at);
+    }
+
+    std::shared_ptr<home> home_ = std::make_shared<home>();
+};
+
+static_assert(explaining_cipher<sodium_cipher>);
+
+inline result<sodium_cipher> sodium_cipher::from_file(const std::string& path) {
+    if (sodium_init() < 0) return error{errc::io, 0, "libsodium can't start: install it again"};
+    // That there is no such file would be said with its name.
+    if (key_file::parse(path, "")) return error{errc::invalid_option, 0, "key_file: a key as name"};
+    result<shared_ring> found = read_keys(path);
+    if (!found) return found.why();
+    sodium_cipher made;
+    made.home_->path = path;
+    made.home_->ring = std::move(*found);
+    return made;
+}
+
+inline auto sodium_cipher::read_keys(const std::string& path) -> result<shared_ring> {
+    const error no_memory{errc::no_space, 0, "codec::sodium_cipher: no memory for keys"};
+    constexpr std::size_t room = key_file::bytes_max + 1;  // so that more is noticed
+    const secret_bytes text = allocate(room);
+    if (text == nullptr) return no_memory;
+    const auto file = raftkit::detail::read_private_file(path, {text.get(), room});
+    if (!file) return file.why();
+    const auto lines = key_file::parse(as_text(byte_span(text.get(), file->bytes)), path);
+    if (!lines) return lines.why();
+    key_ring made{{}, allocate(lines->size() * key_bytes), file->repeatable};
+    if (made.secrets == nullptr) return no_memory;
+    for (const key_line& each : *lines) {
+        const int failed =
+            sodium_hex2bin(raw(made.secrets.get() + made.ids.size() * key_bytes), key_bytes,
+                           each.digits.data(), each.digits.size(), nullptr, nullptr, nullptr);
+        RAFTKIT_ASSERT(failed == 0);
+        made.ids.push_back(each.id);
+    }
+    return shared_ring(std::make_shared<key_ring>(std::move(made)));
+}
+
+inline result<void> sodium_cipher::reload() {
+    const std::lock_guard alone(home_->reloading);
+    const std::string& path = home_->path;
+    const shared_ring before = keys();
+    if (!before->repeatable)
+        return raftkit::detail::about({errc::invalid_option, 0, "key_file: a pipe"}, path);
+    result<shared_ring> now = read_keys(path);
+    if (!now) return now.why();
+    // With two keys under one id, no file could open all snapshots any more.
+    for (const u64 each : before->ids) {
+        const unsigned char* const secret = (*now)->find(each);
+        if (secret == nullptr || sodium_memcmp(secret, before->find(each), key_bytes) == 0)
+            continue;
+        const error changed{errc::invalid_option, 0, "key_file: a changed key", each};
+        return raftkit::detail::about_numbered(changed, path);
+    }
+    const std::lock_guard held(home_->guard);
+    home_->ring = std::move(*now);
+    return {};
+}
+
+inline bool sodium_cipher::seal(u64 with, byte_span bound, byte_span plain,
+                                mutable_byte_span into) const noexcept {
+    RAFTKIT_ASSERT(into.size() == plain.size() + overhead);
+    const shared_ring ring = keys();
+    const unsigned char* const secret = ring->find(with);
+    if (secret == nullptr) return false;
+    randombytes_buf(into.data(), nonce_bytes);
+    return crypto_aead_xchacha20poly1305_ietf_encrypt(
+               raw(into.data()) + nonce_bytes, nullptr, raw(plain.data()), plain.size(),
+               raw(bound.data()), bound.size(), nullptr, raw(into.data()), secret) == 0;
+}
+
+inline bool sodium_cipher::open(u64 with, byte_span bound, byte_span sealed,
+                                mutable_byte_span into) const noexcept {
+    RAFTKIT_ASSERT(sealed.size() == into.size() + overhead);
+    const shared_ring ring = keys();
+    const unsigned char* const secret = ring->find(with);
+    return secret != nullptr &&
+           crypto_aead_xchacha20poly1305_ietf_decrypt(
+               raw(into.data()), nullptr, nullptr, raw(sealed.data()) + nonce_bytes,
+               sealed.size() - nonce_bytes, raw(bound.data()), bound.size(), raw(sealed.data()),
+               secret) == 0;
+}
+
+inline error sodium_cipher::refusal(u64 with) const noexcept {
+    const bool known = keys()->find(with) != nullptr;
+    const char* const why = known ? "key_file: another key" : "key_file: no such key";
+    return raftkit::detail::about_numbered({errc::unauthentic, 0, why, with}, home_->path);
+}
+
+}  // namespace codec
+
+RAFTKIT_NAMESPACE_END

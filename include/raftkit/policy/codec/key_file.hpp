@@ -1,0 +1,110 @@
+#pragma once
+// The text of a file of keys for codec::sealed. A line is ID:HEX, a number that snapshots remember
+// and the 64 hex digits of a key; the last line's is for new snapshots.
+//
+//   # since January
+//   1:6f1c...9a
+//   2:d03b...47
+//
+// What editors add means nothing: byte order marks, any line ends, blanks, empty lines, comments
+// from `#` on. No byte of the text is copied, or comes into an error: any may be one of a key.
+
+#include <charconv>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <raftkit/base/error_subject.hpp>
+#include <raftkit/base/result.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace codec {
+
+struct key_line {
+    u64 id = 0;
+    std::string_view digits;  // in the text
+    u32 line = 0;             // from 1
+};
+
+class key_file {
+public:
+    static constexpr std::size_t bytes_max = 64u << 10, key_digits = 64, id_digits_max = 18;
+
+    // At least one, each id once. `invalid_option` names `path` and the line.
+    static result<std::vector<key_line>> parse(std::string_view text, const std::string& path);
+
+private:
+    static std::string_view take_line(std::string_view& text) noexcept;
+    static std::string_view trimmed(std::string_view text) noexcept;
+    static result<key_line> key_in(std::string_view line, u32 number) noexcept;
+    static error wrong(const char* why) noexcept { return {errc::invalid_option, 0, why}; }
+};
+
+inline result<std::vector<key_line>> key_file::parse(std::string_view text,
+                                                     const std::string& path) {
+    using raftkit::detail::about;
+    if (text.size() > bytes_max) return about(wrong("key_file: too large"), path);
+    if (text.find('\0') != text.npos)  // as half of the bytes of UTF-16 are
+        return about(wrong("key_file: no text"), path);
+    std::vector<key_line> keys;
+    for (u32 number = 1; !text.empty(); ++number) {
+        const std::string_view whole = take_line(text);
+        const std::string_view line = trimmed(whole.substr(0, whole.find('#')));
+        if (line.empty()) continue;
+        const result<key_line> next = key_in(line, number);
+        if (!next) return about(next.why(), path + ", line " + std::to_string(number));
+        for (const key_line& each : keys) {
+            if (each.id != next->id) continue;
+            const std::string both = std::to_string(each.line) + " and " + std::to_string(number);
+            return about(wrong("key_file: an id twice"), path + ", lines " + both);
+        }
+        keys.push_back(*next);
+    }
+    if (keys.empty()) return about(wrong("key_file: empty"), path);
+    return keys;
+}
+
+inline std::string_view key_file::take_line(std::string_view& text) noexcept {
+    const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+    text.remove_prefix(line.size());
+    if (text.starts_with('\r')) text.remove_prefix(1);
+    if (text.starts_with('\n')) text.remove_prefix(1);
+    return line;
+}
+
+inline std::string_view key_file::trimmed(std::string_view text) noexcept {
+    // Files that were joined have byte order marks inside; web pages give spaces that don't break
+    // or have no width; `copy` of Windows ends a file with Ctrl-Z.
+    constexpr std::string_view unseen[] = {" ",        "\t",           "\xef\xbb\xbf",
+                                           "\xc2\xa0", "\xe2\x80\x8b", "\x1a"};
+    for (std::size_t before = text.npos; text.size() != before;) {
+        before = text.size();
+        for (const std::string_view each : unseen) {
+            if (text.starts_with(each)) text.remove_prefix(each.size());
+            if (text.ends_with(each)) text.remove_suffix(each.size());
+        }
+    }
+    return text;
+}
+
+inline result<key_line> key_file::key_in(std::string_view line, u32 number) noexcept {
+    const std::size_t colon = line.find(':');
+    if (colon == line.npos) return wrong("key_file: no colon");
+    const std::string_view id = trimmed(line.substr(0, colon));
+    key_line made{0, trimmed(line.substr(colon + 1)), number};
+    if (id.empty() || id.size() > id_digits_max || id.find_first_not_of("0123456789") != id.npos)
+        return wrong("key_file: the id");
+    std::from_chars(id.data(), id.data() + id.size(), made.id);
+    // What `>>` makes of a file whose last line has no end.
+    if (made.digits.find(':') != line.npos) return wrong("key_file: two colons");
+    if (made.digits.find_first_not_of("0123456789abcdefABCDEF") != line.npos)
+        return wrong("key_file: no hex");
+    if (made.digits.size() < key_digits) return wrong("key_file: a short key");
+    if (made.digits.size() > key_digits) return wrong("key_file: a long key");
+    return made;
+}
+
+}  // namespace codec
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,75 @@
+#include <doctest/doctest.h>
+
+#include <raftkit/base/error_text.hpp>
+#include <raftkit/policy/codec/key_file.hpp>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+using namespace raftkit;
+
+namespace {
+
+const std::string one = "0123456789abcdef" + std::string(48, 'c');
+const std::string two = "fedcba9876543210" + std::string(48, 'c');
+
+// The keys, written plainly, or the refusal.
+std::string read(const std::string& text) {
+    const auto keys = codec::key_file::parse(text, "my.keys");
+    if (!keys) return to_string(keys.why());
+    std::string plain;
+    for (const codec::key_line& each : *keys)
+        plain += std::to_string(each.id) + ":" + std::string(each.digits) + "\n";
+    return plain;
+}
+
+}  // namespace
+
+TEST_CASE("a key file gives the same keys, in its order, however an editor saved it") {
+    const std::string first = "9:" + one, second = "2:" + two, mark = "\xef\xbb\xbf";
+    const std::string clean = first + "\n" + second + "\n";
+    for (const std::string& text : {
+             clean,
+             first + "\n" + second,
+             first + "\r\n" + second + "\r\n",
+             first + "\r" + second + "\r",
+             mark + first + "\r\n" + mark + second + "\r\n\x1a",
+             "\n \t\n# 3:" + one + "\n" + first + "# old: keep\n\n  # Gr\xfc\xdf" + "e\n" + second,
+             "  09 :\t" + one + " \t\n2:\xc2\xa0" + two + "\xe2\x80\x8b\n\n",
+         }) {
+        CAPTURE(text);
+        CHECK(read(text) == clean);
+    }
+}
+
+TEST_CASE("a key file that is wrong is refused with its name, the line, the cause and no digits") {
+    const std::string good = "# keys\r\n1:" + one + "\r\n";
+    std::string utf16 = "\xff\xfe";
+    for (const char each : good) utf16 += {each, '\0'};
+    const std::vector<std::pair<std::string, std::string>> all = {
+        {"", "my.keys has no key. Add one"},
+        {"\xef\xbb\xbf\r\n# none\n", "my.keys has no key"},
+        {utf16, "my.keys is UTF-16, or no text. Save it as UTF-8"},
+        {good + std::string(codec::key_file::bytes_max, '\n'), "my.keys has more than 64 KiB"},
+        {good + two, "my.keys, line 3: the line is not ID:HEX. Put"},
+        {good + two + ":2", "my.keys, line 3: the id is no number. Write"},
+        {good + ":" + two, "line 3: the id is no number"},
+        {good + "-2:" + two, "line 3: the id is no number"},
+        {good + "18446744073709551617:" + two, "line 3: the id is no number"},
+        {good + "2:" + two + "3:" + two, "line 3: the line has two colons. Give"},
+        {good + "2:\"" + two + "\"", "line 3: the key has other characters"},
+        {good + "2:0x" + two.substr(2), "line 3: the key has other characters"},
+        {good + "2:", "line 3: the key has fewer than 64"},
+        {good + "2:" + two.substr(1), "line 3: the key has fewer than 64 hex digits. Copy"},
+        {good + "2:" + two + "0", "line 3: the key has more than 64"},
+        {good + "\n01:" + two, "my.keys, lines 2 and 4: two keys have the same id. Give"},
+    };
+    for (const auto& each : all) {
+        const std::string said = read(each.first);
+        CAPTURE(said);
+        CHECK(said.find(each.second) != std::string::npos);
+        for (const char* digits : {"0123", "fedc", "3210", "cccc"})
+            CHECK(said.find(digits) == std::string::npos);
+    }
+}
