@@ -36,6 +36,7 @@ if(CURL_FOUND)
     target_link_libraries(backup PRIVATE CURL::libcurl)
     target_compile_definitions(backup PRIVATE BACKUP_S3)
 endif()
+include(backup/keys.cmake)
 
 # A replicated SQLite, where its libraries are.
 find_package(SQLite3 QUIET)

@@ -5,13 +5,15 @@
 #include <algorithm>
 #include <cstdio>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <raftkit/node/restore_to.hpp>
 #include <raftkit/open.hpp>
-#include <raftkit/snapshot/store/object.hpp>
+
+#include "archive_store.hpp"
 
 namespace backup {
 
@@ -49,8 +51,7 @@ struct archive_watch {
     void on(const log_archived& now) noexcept {
         if (std::exchange(last, now.status.code) == now.status.code) return;
         if (now.status) {
-            std::fprintf(stderr, "backup: nothing is archived: %s\n",
-                         to_string(now.status).c_str());
+            std::fprintf(stderr, "backup: nothing is archived: %s\n", words_of(now.status).c_str());
         } else {
             std::fputs("backup: the log is archived again\n", stderr);
         }
@@ -61,16 +62,16 @@ struct archive_watch {
 template <class Bucket>
 struct policies : default_policies {
     trigger::entries trigger{1000};
-    log_archive<object_snapshots<Bucket>> archive;
+    log_archive<archive_store<Bucket>> archive;
     archive_watch observer;
 };
 
 // `begin_with`: a snapshot's directory, for the first start of a new cluster. `prefix`: of all
-// names in the bucket.
+// names in the bucket. `with`: what seals all that goes there.
 template <class Bucket>
 result<replicated<table>> open_node(const Bucket& bucket, const std::string& directory,
                                     const std::string& begin_with = "",
-                                    const std::string& prefix = "raftkit") {
+                                    const std::string& prefix = "raftkit", const keys& with = {}) {
     open_options options;
     options.node.who.self = {1};
     options.node.stamp_time = true;            // who wants to go back to a time needs it
@@ -78,8 +79,8 @@ result<replicated<table>> open_node(const Bucket& bucket, const std::string& dir
     options.directory = directory;
     options.addresses = {{{1}, "127.0.0.1:0"}};
     options.begin_with = begin_with;
-    log_archive<object_snapshots<Bucket>> archive{
-        object_snapshots<Bucket>(bucket, {.prefix = prefix}),
+    log_archive<archive_store<Bucket>> archive{
+        archive_store<Bucket>(bucket, {.prefix = prefix}, with),
         seconds(1)};  // what is lost with the disk
     return open<table>(options, {}, policies<Bucket>{{}, {1000}, std::move(archive), {}});
 }
@@ -88,8 +89,11 @@ result<replicated<table>> open_node(const Bucket& bucket, const std::string& dir
 template <class Bucket>
 struct past {
     identity whose;
-    object_snapshots<Bucket> store;
+    archive_store<Bucket> store;
     archive_contents all;
+    std::set<u64> key_ids{};   // that its snapshots and pieces are sealed with
+    std::size_t unsealed = 0;  // how many are not
+    error locked{};            // why they don't open; then `all` is empty
 
     index_t last() const { return all.logs.empty() ? index_t{} : all.logs.back().last.index; }
     i64 last_unix_ns() const {  // the last piece may have no command
@@ -99,19 +103,29 @@ struct past {
     }
 };
 
-// Newest first, by the time at which they end.
+// Newest first, by the time at which they end; those that are locked come last.
 template <class Bucket>
-result<std::vector<past<Bucket>>> find_pasts(Bucket bucket, const std::string& prefix = "raftkit") {
+result<std::vector<past<Bucket>>> find_pasts(Bucket bucket, const std::string& prefix = "raftkit",
+                                             const keys& with = {}) {
     const auto owners = object_snapshots<Bucket>::owners(bucket, prefix);
     if (!owners) return owners.why();
     std::vector<past<Bucket>> found;
     for (const identity& who : *owners) {
-        object_snapshots<Bucket> store(bucket, {.prefix = prefix, .read_only = true});
-        if (const auto ready = store.recover(who); !ready) return ready.why();
-        const auto listing = store.list();
-        if (!listing) return listing.why();
-        past<Bucket> one{who, std::move(store), contents_of(*listing)};
-        if (one.last_unix_ns() != 0) found.push_back(std::move(one));  // else nobody wrote anything
+        past<Bucket> one{who, {bucket, {.prefix = prefix, .read_only = true}, with}, {}};
+        if (const auto ready = one.store.recover(who); !ready) return ready.why();
+        const auto stored = one.store.list_as_stored();
+        if (!stored) return stored.why();
+        for (const snapshot_manifest& each : *stored) {
+            const std::optional<u64> key = key_of(each);
+            if (key) one.key_ids.insert(*key);
+            if (!key) ++one.unsealed;
+        }
+        const auto listing = one.store.list();
+        if (!listing && listing.why().code != errc::unauthentic) return listing.why();
+        one.locked = listing.why();
+        if (listing) one.all = contents_of(*listing);
+        const bool written = one.locked || one.last_unix_ns() != 0;
+        if (written) found.push_back(std::move(one));
     }
     std::sort(found.begin(), found.end(), [](const auto& one, const auto& other) {
         return one.last_unix_ns() > other.last_unix_ns();
@@ -125,6 +139,9 @@ result<std::vector<past<Bucket>>> find_pasts(Bucket bucket, const std::string& p
 template <class Bucket>
 result<std::string> restore(std::vector<past<Bucket>>& pasts, restore_target when,
                             const std::string& directory) {
+    for (const past<Bucket>& each : pasts) {
+        if (each.locked) return each.locked;  // it may be the newest: its times are sealed, too
+    }
     file_snapshots shelf(directory);
     if (const auto ready = shelf.recover({}); !ready) return ready.why();
     error why{errc::not_found, 0, "the bucket has no log"};

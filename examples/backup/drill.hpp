@@ -19,18 +19,20 @@ inline constexpr restore_target newest{.unix_ns = std::numeric_limits<i64>::max(
 template <class Bucket>
 class drill_run {
 public:
-    drill_run(Bucket bucket, std::string folder)
-        : bucket_(std::move(bucket)), folder_(std::move(folder)) {}
+    drill_run(Bucket bucket, std::string folder, keys with = {})
+        : bucket_(std::move(bucket)), folder_(std::move(folder)), keys_(std::move(with)) {}
 
     result<bool> run() {
         if (const error why = clean()) return why;
         std::filesystem::create_directories(folder_);
         const auto report = [this](const char* what, bool ok, const char*) { say(what, ok); };
         conform::check_object_client(bucket_, prefix + std::string("/"), report);
+        if (const error why = try_keys()) return why;
         if (const error why = live()) return why;
         std::filesystem::remove_all(folder_ + "/node");  // the disk is lost: log and snapshots
-        auto pasts = find_pasts(bucket_, prefix);
+        auto pasts = find_pasts(bucket_, prefix, keys_);
         if (!pasts) return pasts.why();
+        if (keys_.given()) say("all is sealed", !pasts->empty() && pasts->front().unsealed == 0);
         for (const moment& each : moments_) {
             if (const error why = begin_anew(*pasts, each)) return why;
         }
@@ -73,8 +75,17 @@ private:
         return from.read([](const table& now) { return now.rows; }, seconds(20));
     }
 
+    // Any key opens what it has just sealed. What counts is the real backup.
+    error try_keys() {
+        if (!keys_.given()) return {};
+        const auto real = find_pasts(bucket_, "raftkit", keys_);
+        if (!real || real->empty()) return real.why();
+        say("the keys open the pasts that the bucket has", !real->back().locked);
+        return real->back().locked;
+    }
+
     error live() {
-        auto here = open_node(bucket_, folder_ + "/node", "", prefix);
+        auto here = open_node(bucket_, folder_ + "/node", "", prefix, keys_);
         if (!here) return here.why();
         if (const error why = write(*here, 0, 1500, "right")) return why;
         auto right = read(*here);
@@ -89,7 +100,7 @@ private:
     }
     error wait_for_bucket(index_t wanted) {
         for (const instant end = monotonic_now() + minutes(1); monotonic_now() < end; nap()) {
-            const auto pasts = find_pasts(bucket_, prefix);
+            const auto pasts = find_pasts(bucket_, prefix, keys_);
             if (!pasts) return pasts.why();
             if (!pasts->empty() && pasts->front().last() >= wanted) return {};
         }
@@ -102,7 +113,7 @@ private:
         const auto snapshot = restore(pasts, of.when, shelf);
         if (!snapshot) return snapshot.why();
         {
-            auto here = open_node(bucket_, fresh, *snapshot, prefix);
+            auto here = open_node(bucket_, fresh, *snapshot, prefix, keys_);
             if (!here) return here.why();
             if (const error why = write(*here, 5000, 5001, "new")) return why;
             auto now = read(*here);
@@ -128,14 +139,15 @@ private:
 
     Bucket bucket_;
     std::string folder_;
+    keys keys_;
     std::vector<moment> moments_;
     bool sound_ = true;
 };
 
 // False: something came back that was not there, or did not come back.
 template <class Bucket>
-result<bool> drill(const Bucket& bucket, const std::string& folder) {
-    return drill_run<Bucket>(bucket, folder).run();
+result<bool> drill(const Bucket& bucket, const std::string& folder, const keys& with = {}) {
+    return drill_run<Bucket>(bucket, folder, with).run();
 }
 
 }  // namespace backup

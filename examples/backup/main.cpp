@@ -9,6 +9,7 @@
 #include "backup.hpp"
 #include "drill.hpp"
 #include "folder_bucket.hpp"
+#include "hangup.hpp"
 #ifdef BACKUP_S3
 #include "credentials.hpp"
 #endif
@@ -21,7 +22,7 @@ using words = std::vector<std::string>;
 constexpr const char* time_format = "%Y-%m-%dT%H:%M:%SZ";
 
 int complain(const error& why) {
-    std::fprintf(stderr, "backup: %s\n", to_string(why).c_str());
+    std::fprintf(stderr, "backup: %s\n", words_of(why).c_str());
     return 1;
 }
 std::string as_time(i64 unix_ns) {
@@ -45,8 +46,9 @@ result<restore_target> target_of(const std::string& text) {
 
 // A node that writes down what comes from stdin.
 template <class Bucket>
-int serve(const Bucket& bucket, const words& said) {
-    auto node = open_node(bucket, said[0], said.size() > 1 ? said[1] : "");
+int serve(const Bucket& bucket, const words& said, const keys& with) {
+    const reload_on_hangup reloads(with);
+    auto node = open_node(bucket, said[0], said.size() > 1 ? said[1] : "", "raftkit", with);
     if (!node) return complain(node.why());
     if (node->begin_with_ignored()) {
         std::fprintf(stderr, "backup: %s ignored: %s has a state already\n", said[1].c_str(),
@@ -60,27 +62,49 @@ int serve(const Bucket& bucket, const words& said) {
 }
 
 template <class Bucket>
-int list(const Bucket& bucket, const words&) {
-    const auto pasts = find_pasts(bucket);
-    if (!pasts) return complain(pasts.why());
-    for (const auto& each : *pasts) {
-        std::printf("node %" PRIu64 " of cluster %016" PRIx64 ": entries %" PRIu64 " to %" PRIu64
-                    ", %zu snapshots, until %s\n",
-                    each.whose.self.value, each.whose.cluster,
-                    each.all.logs.front().id.at.index.value, each.last().value,
-                    each.all.states.size(), as_time(each.last_unix_ns()).c_str());
-    }
-    return 0;
+std::string seals_of(const past<Bucket>& of) {
+    std::string text = of.key_ids.size() == 1 ? "sealed with key" : "sealed with keys";
+    for (const u64 each : of.key_ids)
+        text += (each == *of.key_ids.begin() ? " " : ", ") + std::to_string(each);
+    return of.unsealed == 0 ? text : text + " in part";
 }
 
 template <class Bucket>
-int restore(const Bucket& bucket, const words& said) {
+int list(const Bucket& bucket, const keys& with) {
+    const auto pasts = find_pasts(bucket, "raftkit", with);
+    if (!pasts) return complain(pasts.why());
+    for (const auto& each : *pasts) {
+        std::printf("node %" PRIu64 " of cluster %016" PRIx64 ": ", each.whose.self.value,
+                    each.whose.cluster);
+        if (!each.locked) {
+            std::printf("entries %" PRIu64 " to %" PRIu64 ", %zu snapshots, until %s%s",
+                        each.all.logs.front().id.at.index.value, each.last().value,
+                        each.all.states.size(), as_time(each.last_unix_ns()).c_str(),
+                        each.key_ids.empty() ? "" : ", ");
+        }
+        std::puts(each.key_ids.empty() ? "" : seals_of(each).c_str());
+    }
+    std::fflush(stdout);
+    return pasts->empty() || !pasts->back().locked ? 0 : complain(pasts->back().locked);
+}
+
+template <class Bucket>
+int restore(const Bucket& bucket, const words& said, const keys& with) {
     const auto when = said.size() > 1 ? target_of(said[1]) : result<restore_target>(newest);
     if (!when) return complain(when.why());
-    auto pasts = find_pasts(bucket);
+    auto pasts = find_pasts(bucket, "raftkit", with);
     if (!pasts) return complain(pasts.why());
     const auto made = restore(*pasts, *when, said[0]);
     if (!made) return complain(made.why());
+    std::size_t unsealed = 0;
+    for (const auto& each : *pasts) unsealed += each.unsealed;
+    if (with.given() && unsealed != 0) {
+        std::fprintf(
+            stderr,
+            "backup: %zu of the snapshots and pieces of log are not sealed, so whoever can "
+            "write to the bucket may have made them. backup list shows in which pasts\n",
+            unsealed);
+    }
     // A bucket may have got nothing for long.
     const auto id = snapshot_disk::published_id(made->substr(said[0].size() + 1));
     for (const auto& each : *pasts) {
@@ -98,22 +122,48 @@ constexpr const char* usage =
     "       backup list BUCKET\n"
     "       backup restore BUCKET DIRECTORY [INDEX | TIME]\n"
     "       backup drill BUCKET DIRECTORY\n"
+    "--key-file FILE, with any of them: seals the bucket with the keys in FILE, ID:HEX a line.\n"
     "BUCKET: a folder, or https://HOST/NAME. Its keys are in AWS_ACCESS_KEY_ID, "
     "AWS_SECRET_ACCESS_KEY\n"
     "and, for a role, AWS_SESSION_TOKEN, or in the file that AWS_SHARED_CREDENTIALS_FILE names.\n";
 
 template <class Bucket>
-int obey(const std::string& command, const Bucket& bucket, const words& said) {
-    if (command == "list" && said.empty()) return list(bucket, said);
+int obey(const std::string& command, const Bucket& bucket, const words& said, const keys& with) {
+    if (command == "list" && said.empty()) return list(bucket, with);
     const bool one_or_two = said.size() == 1 || said.size() == 2;
-    if (command == "serve" && one_or_two) return serve(bucket, said);
-    if (command == "restore" && one_or_two) return restore(bucket, said);
+    if (command == "serve" && one_or_two) return serve(bucket, said, with);
+    if (command == "restore" && one_or_two) return restore(bucket, said, with);
     if (command == "drill" && said.size() == 1) {
-        const auto passed = drill(bucket, said[0]);
+        const auto passed = drill(bucket, said[0], with);
         return passed ? !*passed : complain(passed.why());
     }
     std::fputs(usage, stderr);
     return 2;
+}
+
+struct command_line {
+    words plain;
+    std::optional<std::string> key_file;
+};
+
+// None: it has no meaning. An option that is misspelt must not pass for a directory, and leave the
+// bucket unsealed.
+std::optional<command_line> command_line_of(const words& all) {
+    const std::string option = "--key-file";
+    command_line made;
+    for (std::size_t at = 0; at < all.size(); ++at) {
+        if (!all[at].starts_with("--")) {
+            made.plain.push_back(all[at]);
+        } else if (!made.key_file && all[at] == option && at + 1 < all.size()) {
+            made.key_file = all[++at];
+        } else if (!made.key_file && all[at].starts_with(option + "=")) {
+            made.key_file = all[at].substr(option.size() + 1);
+        } else {
+            return std::nullopt;
+        }
+    }
+    if (made.plain.size() < 2 || made.key_file == "") return std::nullopt;
+    return made;
 }
 
 }  // namespace
@@ -121,22 +171,25 @@ int obey(const std::string& command, const Bucket& bucket, const words& said) {
 }  // namespace backup
 
 int main(int count, char** values) {
-    if (count < 3) return std::fputs(backup::usage, stderr), 2;
-    const std::string bucket = values[2];
-    const std::vector<std::string> said(values + 3, values + count);
+    const auto line = backup::command_line_of({values + 1, values + count});
+    if (!line) return std::fputs(backup::usage, stderr), 2;
+    const auto keys = line->key_file ? backup::keys::from_file(*line->key_file) : backup::keys();
+    if (!keys) return backup::complain(keys.why()), 2;
+    const std::string &command = line->plain[0], &bucket = line->plain[1];
+    const std::vector<std::string> said(line->plain.begin() + 2, line->plain.end());
 #ifdef BACKUP_S3
     if (bucket.starts_with("http")) {
         const std::size_t slash = bucket.rfind('/');
         return backup::obey(
-            values[1],
+            command,
             raftkit::s3_client({.endpoint = bucket.substr(0, slash),
                                 .bucket = bucket.substr(slash + 1),
                                 .access_key = "",
                                 .secret_key = "",
                                 .region = backup::from_environment("AWS_REGION", "us-east-1"),
                                 .credentials = backup::login_now}),
-            said);
+            said, *keys);
     }
 #endif
-    return backup::obey(values[1], backup::folder_bucket(bucket), said);
+    return backup::obey(command, backup::folder_bucket(bucket), said, *keys);
 }

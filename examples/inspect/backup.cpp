@@ -137,7 +137,7 @@ private:
 }  // namespace
 
 error extract(const request& asked) {
-    auto from = open_snapshot(asked.words[0]);
+    auto from = unsealed(open_snapshot(asked.words[0]));
     if (!from) return from.why();
     posix_files files;
     const std::string& folder = asked.words[1];
@@ -225,7 +225,13 @@ error write_file(snapshot_reader_t& from, const std::string& path, const request
 
 error take_out(const request& asked) {
     auto from = open_snapshot(asked.words[0]);
+    // Who only carries a snapshot elsewhere needs no key.
+    if (has_keys() || asked.level_1) from = unsealed(std::move(from));
     if (!from) return from.why();
+    if (const auto key = key_of(from->manifest())) {
+        remark("the export stays sealed with key " + std::to_string(*key) +
+               ". With --key-file it is the plain state");
+    }
     const std::string& path = asked.words[1];
     if (path == "-") return write_stream(*from, stdout, asked);
     if (const error why = write_file(*from, path, asked)) return why;

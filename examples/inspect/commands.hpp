@@ -6,6 +6,7 @@
 
 #include <raftkit/snapshot/store/file_published.hpp>
 
+#include "sealed.hpp"
 #include "words.hpp"
 
 namespace inspect {
@@ -17,13 +18,15 @@ struct request {
     std::vector<std::string> learners;  // --learner ID=ADDRESS
     bool durable_machine = false;       // --durable-machine
     bool level_1 = false;               // --level 1
+    std::string key_file;               // --key-file FILE
 };
 
-using snapshot_reader_t = snapshot_disk::file_snapshot_reader<posix_files>;
-
 // The snapshot in that directory; a store's newest; or a node's state: as it is now if a server
-// answers there, else its newest snapshot, and stderr says what that leaves out.
+// answers there, else its newest snapshot, and stderr says what that leaves out. Or one of an
+// archive. As it is stored: unsealed() opens it.
 result<snapshot_reader_t> open_snapshot(const std::string& place);
+// The one in that directory, and nothing else.
+result<snapshot_reader_t> open_directory(const std::string& path);
 // Where the snapshots of `place` are: its own directory, or the one of its store.
 std::string store_of(const std::string& place);
 

@@ -3,8 +3,10 @@
 #include <raftkit/storage/identity.hpp>
 #include <raftkit/storage/wal/scan.hpp>
 
+#include <algorithm>
 #include <cstdio>
 
+#include "archive.hpp"
 #include "commands.hpp"
 
 namespace inspect {
@@ -181,6 +183,8 @@ error show(const request& asked) {
     const std::string& place = asked.words[0];
     const auto names = files.list(place);
     if (!names && names.why().os != ENOTDIR) return names.why();
+    const bool of_node = names && std::any_of(names->begin(), names->end(), is_of_log);
+    if (!of_node && archived_in(place)) return list(asked);
     if (!names) {
         print_file(files, place, asked);
         return {};

@@ -51,6 +51,9 @@ void print_usage(std::FILE* to) {
         "  --durable-machine           after DIR: the state machine's own files have what is "
         "before the log\n",
         to);
+    std::fputs(
+        "  --key-file FILE             opens sealed snapshots, also in the folder of a bucket\n",
+        to);
 }
 
 int bad_arguments(const std::string& why) {
@@ -74,6 +77,11 @@ bool take_word(request& into, int count, char** words, int& at) {
         ++at;
     } else if (std::strcmp(word, "--learner") == 0 && at + 1 < count) {
         into.learners.push_back(words[++at]);
+    } else if (std::strcmp(word, "--key-file") == 0 && at + 1 < count && *words[at + 1] != '\0') {
+        into.key_file = words[++at];
+    } else if (const std::string_view joined = "--key-file=";
+               std::string_view(word).starts_with(joined) && word[joined.size()] != '\0') {
+        into.key_file = word + joined.size();
     } else if (word[0] != '-' || word[1] == '\0') {
         into.words.push_back(word);
     } else {
@@ -83,11 +91,13 @@ bool take_word(request& into, int count, char** words, int& at) {
 }
 
 int exit_code_of(error (*command)(const request&), const request& asked) {
+    if (const error bad = asked.key_file.empty() ? error{} : use_key_file(asked.key_file))
+        return remark(words_of(bad)), 3;
     const error why = command(asked);
     std::fflush(stdout);
     if (!why) return has_complained() ? 1 : has_left_out() ? 3 : 0;
     const std::string of = why.code == errc::corrupt ? asked.words[0] + ": " : "";
-    if (*why.where != '\0') remark(of + to_string(why));  // else the command has said it
+    if (*why.where != '\0') remark(of + words_of(why));  // else the command has said it
     return why.code == errc::corrupt ? 1 : 3;
 }
 
@@ -131,6 +141,8 @@ int main(int count, char** words) {
         const std::string word = words[at];
         if (word == "--help" || word == "-h") return print_usage(stdout), 0;
         if (take_word(asked, count, words, at)) continue;
+        if (word == "--key-file" || word == "--key-file=")
+            return bad_arguments("--key-file needs a value, the name of a file");
         if (word == "--level")
             return bad_arguments("--level needs the value 1, the only older level");
         return bad_arguments(word == "--learner" ? "--learner needs a value, ID=ADDRESS"

@@ -9,6 +9,7 @@
 
 #include <serving/snapshot_client.hpp>
 
+#include "archive.hpp"
 #include "commands.hpp"
 
 namespace inspect {
@@ -26,15 +27,35 @@ result<snapshot_reader_t> open_pinned(const std::string& path) {
     directories.emplace_back(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     const std::string fixed = "/proc/self/fd/" + std::to_string(directories.back().fd());
     posix_files files;
-    return open_published(files, files.list(fixed) ? fixed : path);
+    return open_directory(files.list(fixed) ? fixed : path);
 }
 
 result<snapshot_reader_t> open_newest(const std::string& store) {
     posix_files files;
     const auto all = published_in(files, store);
     if (!all) return all.why();
-    if (all->empty()) return refuse(store + " has no snapshot");
-    return open_published(files, all->front());
+    for (const std::string& each : *all) {
+        auto opened = open_directory(each);
+        if (!opened || !is_unfinished(opened->manifest())) return opened;
+    }
+    return refuse(store + " has no snapshot");
+}
+
+// Which of several pasts is the newest only their logs tell.
+result<snapshot_reader_t> open_archived(const std::string& place, std::vector<archived>& all) {
+    if (all.size() == 1 && snapshot_disk::id_in(place.substr(place.rfind('/') + 1), ""))
+        return std::move(all[0].stored);
+    const auto past_of = [](const archived& of) { return of.path.substr(0, of.path.rfind('/')); };
+    if (!all.empty() && past_of(all.front()) != past_of(all.back()))
+        return refuse(place + " has several pasts: name one snapshot (inspect list " + place + ")");
+    for (archived& each : all) {
+        if (!each.stored || is_piece_of_log(each.stored->manifest())) continue;
+        remark(place + ": this is its newest snapshot, index " +
+               std::to_string(each.stored->manifest().meta.id.at.index.value) +
+               ", without the log behind it, which backup restore adds");
+        return std::move(each.stored);
+    }
+    return refuse(place + " has no snapshot of a state: backup restore makes one of its log");
 }
 
 result<snapshot_reader_t> open_stopped(const std::string& node, const std::string& why) {
@@ -82,13 +103,18 @@ std::string store_of(const std::string& place) {
     return missing ? place : inner;  // one that may not be read is there
 }
 
+result<snapshot_reader_t> open_directory(const std::string& path) {
+    return snapshot_reader_t::of(open_published(posix_files(), path));
+}
+
 result<snapshot_reader_t> open_snapshot(const std::string& place) {
     posix_files files;
-    if (files.open(place + "/" + snapshot_disk::manifest_name, {}))
-        return open_published(files, place);
+    if (files.open(place + "/" + snapshot_disk::manifest_name, {})) return open_directory(place);
     const auto names = files.list(place);
     const bool of_node = names && std::any_of(names->begin(), names->end(), is_of_log);
-    return of_node ? open_state(place) : open_newest(store_of(place));
+    if (of_node) return open_state(place);
+    if (auto all = archived_in(place)) return *all ? open_archived(place, **all) : all->why();
+    return open_newest(store_of(place));
 }
 
 }  // namespace inspect

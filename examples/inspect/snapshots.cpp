@@ -1,7 +1,9 @@
 // list: what a store has published.
 
+#include <algorithm>
 #include <cstdio>
 
+#include "archive.hpp"
 #include "commands.hpp"
 
 namespace inspect {
@@ -17,13 +19,45 @@ const char* name_of(snapshot_origin origin) {
     return "?";
 }
 
+// With the keys what it is, else what can be seen from outside.
+snapshot_manifest as_far_as_known(const std::string& path, const snapshot_manifest& stored) {
+    if (!has_keys()) return stored;
+    result<snapshot_manifest> plain = unsealed(stored);
+    if (plain) return std::move(*plain);
+    complain(path, plain.why());
+    return stored;
+}
+
+struct row {
+    std::string path;
+    result<snapshot_manifest> stored;
+};
+
+result<std::vector<row>> rows_in(const std::string& place) {
+    std::vector<row> rows;
+    const auto add = [&](const std::string& path, const result<snapshot_reader_t>& one) {
+        rows.push_back({path, one ? result<snapshot_manifest>(one->manifest()) : one.why()});
+    };
+    const auto all = published_in(posix_files(), store_of(place));
+    if (const auto archive = all && !all->empty() ? std::nullopt : archived_in(place)) {
+        if (!*archive) return archive->why();
+        for (const archived& each : **archive) add(each.path, each.stored);
+        return rows;
+    }
+    if (!all) return all.why();
+    for (const std::string& each : *all) add(each, open_directory(each));
+    return rows;
+}
+
 }  // namespace
 
 void print_manifest(posix_files& files, const std::string& path) {
     const auto bytes = read_whole(files, path);
     if (!bytes) return complain(path, bytes.why());
-    const auto manifest = decode_manifest(*bytes);
+    auto manifest = decode_manifest(*bytes);
     if (!manifest) return complain(path, manifest.why());
+    const auto key = key_of(*manifest);
+    *manifest = as_far_as_known(path, *manifest);
     const snapshot_meta& meta = manifest->meta;
     std::printf(
         "  %s: at=%llu/%llu nonce=%016llx bytes=%llu sections=%u chunk=%u format=%u %s%s "
@@ -34,6 +68,10 @@ void print_manifest(posix_files& files, const std::string& path) {
     std::printf("    saved=%s took=%.3fs\n", time_of(manifest->created_at_unix_ms).c_str(),
                 static_cast<double>(manifest->took.ns) / 1e9);
     std::printf("    %s\n", text_of(meta.members).c_str());
+    const bool shut = key_of(*manifest).has_value();
+    if (key)
+        std::printf("    sealed with key %llu%s\n", n(*key), shut ? ": --key-file opens it" : "");
+    if (shut) return;
     for (const section_meta& each : manifest->sections) {
         std::printf("    section %s bytes=%llu digest=%016llx%016llx\n", each.name.c_str(),
                     n(each.bytes), n(each.digest[0]), n(each.digest[1]));
@@ -41,22 +79,30 @@ void print_manifest(posix_files& files, const std::string& path) {
 }
 
 error list(const request& asked) {
-    posix_files files;
-    const auto all = published_in(files, store_of(asked.words[0]));
-    if (!all) return all.why();
-    std::printf("%12s %8s %14s %-20s %-9s  %s\n", "index", "term", "bytes", "saved", "",
-                "directory");
-    for (const std::string& place : *all) {
-        const auto one = open_published(files, place);
-        if (!one) {
-            complain(place, one.why());
+    const auto rows = rows_in(asked.words[0]);
+    if (!rows) return rows.why();
+    const bool any_sealed = std::any_of(rows->begin(), rows->end(), [](const row& each) {
+        return each.stored && key_of(*each.stored);
+    });
+    const auto end_line = [&](const std::string& key, const std::string& path) {
+        if (any_sealed) std::printf(" %10s", key.c_str());
+        std::printf("  %s\n", path.c_str());
+    };
+    std::printf("%12s %8s %14s %-20s %-9s", "index", "term", "bytes", "saved", "");
+    end_line("key", "directory");
+    for (const auto& [path, stored] : *rows) {
+        if (!stored) {
+            complain(path, stored.why());
             continue;
         }
-        const snapshot_manifest& what = one->manifest();
-        std::printf("%12llu %8llu %14llu %-20s %-9s  %s\n", n(what.meta.id.at.index.value),
+        const snapshot_manifest what = as_far_as_known(path, *stored);
+        const bool log = is_piece_of_log(what);
+        std::printf("%12llu %8llu %14llu %-20s %-9s", n(what.meta.id.at.index.value),
                     n(what.meta.id.at.term.value), n(what.meta.bytes),
-                    time_of(what.created_at_unix_ms).c_str(), name_of(what.meta.origin),
-                    place.c_str());
+                    log ? "-" : time_of(what.created_at_unix_ms).c_str(),
+                    log ? "log" : name_of(what.meta.origin));
+        const auto key = key_of(*stored);
+        end_line(key ? std::to_string(*key) : "-", path);
     }
     return {};
 }

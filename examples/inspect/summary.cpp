@@ -68,10 +68,12 @@ void print_snapshots(posix_files& files, const std::string& place) {
             continue;
         }
         const snapshot_manifest& of = one->manifest();
+        const auto key = key_of(of);
         line("snapshot", "index " + number(of.meta.id.at.index.value) + ", term " +
                              number(of.meta.id.at.term.value) + ", " +
                              serving::size_text(of.meta.bytes) + ", saved " +
-                             time_of(of.created_at_unix_ms));
+                             time_of(of.created_at_unix_ms) +
+                             (key ? ", sealed with key " + number(*key) : ""));
     }
 }
 

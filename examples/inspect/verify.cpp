@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "archive.hpp"
 #include "log_state.hpp"
 
 namespace inspect {
@@ -50,28 +51,49 @@ std::string broken_file(posix_files& files, const std::string& place) {
     return place;  // something elsewhere, to which it refers
 }
 
-// Every chunk of it.
+// Every chunk of it: `at` is where that failed. Without its key the checksums can still be
+// compared, and stderr says what was left out.
+error read_all(const std::string& place, snapshot_reader_t stored, read_place& at) {
+    const bool whole = !is_unfinished(stored.manifest());
+    const error shut = whole ? unsealed(stored.manifest()).why() : error{};
+    result<snapshot_reader_t> one = std::move(stored);
+    if (whole && !shut) one = unsealed(std::move(one));
+    if (!one) return one.why();
+    if (const error why = one->read_from_disk().why()) return why;
+    progress bar("reading");
+    for (u64 bytes = 0; !at.ended;) {
+        const auto read = read_on(*one, at, one->manifest().chunk_bytes);
+        if (!read) return read.why();
+        bar(bytes += *read, one->manifest().meta.bytes);
+    }
+    std::printf("  %s: %s, %llu bytes\n", place.c_str(), shut ? "right checksums" : "sound",
+                n(one->manifest().meta.bytes));
+    if (shut) complain(place, shut);
+    return {};
+}
+
 void verify_snapshot(posix_files& files, const std::string& place) {
-    auto one = open_published(files, place);
+    auto one = open_directory(place);
     if (!one) {
         const std::string path = broken_file(files, place);
         if (files.list(place)) complain(path, one.why());
         return;  // else a node that runs has removed it
     }
-    error why = one->read_from_disk().why();
+    const bool sealed = key_of(one->manifest()).has_value();  // its files are not its sections
     read_place at;
-    progress bar("reading");
-    for (u64 bytes = 0; !at.ended && !why;) {
-        const auto read = read_on(*one, at, one->manifest().chunk_bytes);
-        why = read.why();
-        bytes += read ? *read : 0;
-        bar(bytes, one->manifest().meta.bytes);
+    const error why = read_all(place, std::move(*one), at);
+    if (why && files.list(place))
+        complain(sealed ? place : place + "/" + snapshot_disk::section_file_name(at.section), why);
+}
+
+error verify_archive(posix_files& files, result<std::vector<archived>>& all) {
+    if (!all) return all.why();
+    for (auto& [path, stored] : *all) {
+        read_place at;
+        const error why = stored ? read_all(path, std::move(*stored), at) : stored.why();
+        if (why && files.open(path, {})) complain(path, why);  // else a running node has merged it
     }
-    if (!why) {
-        std::printf("  %s: sound, %llu bytes\n", place.c_str(), n(one->manifest().meta.bytes));
-    } else if (files.list(place)) {
-        complain(place + "/" + snapshot_disk::section_file_name(at.section), why);
-    }
+    return {};
 }
 
 }  // namespace
@@ -81,6 +103,8 @@ error verify(const request& asked) {
     std::string place = asked.words[0];
     while (place.size() > 1 && place.ends_with('/')) place.pop_back();
     const auto names = files.list(place);
+    if (auto archive = names && has_log(*names) ? std::nullopt : archived_in(place))
+        return verify_archive(files, *archive);
     if (!names) return names.why();
     if (is_snapshot(place, *names)) return verify_snapshot(files, place), error{};
     const std::string store = store_of(place);

@@ -41,7 +41,7 @@ void complain(const std::string& path, const error& why) {
         damaged = true;
         return;
     }
-    const std::string text = to_string(why);
+    const std::string text = words_of(why);
     remark((text.find(path) != text.npos ? "" : path + ": ") + text);
     left_out = true;
 }

@@ -28,6 +28,8 @@ void remark(const std::string& text);
 // The command ends, and this is all that it says.
 error refuse(const std::string& text);
 
+// to_string(), and the option that a sealed snapshot needs.
+std::string words_of(const error& why);  // sealed.cpp
 std::string text_of(const configuration& members);
 std::string time_of(i64 unix_ms);
 // One line, whatever is in it.

@@ -1,0 +1,54 @@
+#pragma once
+// SIGHUP reads the key file again. On a thread that waits for it: a handler may not read files, and
+// the main thread waits for stdin.
+
+#include <pthread.h>
+#include <signal.h>
+
+#include <atomic>
+#include <cinttypes>
+#include <cstdio>
+#include <thread>
+
+#include "keys.hpp"
+
+namespace backup {
+
+class reload_on_hangup {
+public:
+    // Requires: no other thread runs yet. Later ones inherit that the signal is not theirs.
+    explicit reload_on_hangup(const keys& with) : keys_(with) {
+        if (!keys_.given()) return;
+        sigemptyset(&hangup_);
+        sigaddset(&hangup_, SIGHUP);
+        ::pthread_sigmask(SIG_BLOCK, &hangup_, nullptr);
+        thread_ = std::thread([this] {
+            for (int which = 0; ::sigwait(&hangup_, &which) == 0 && !ends_;) reload();
+        });
+    }
+    reload_on_hangup(reload_on_hangup&&) = delete;
+    ~reload_on_hangup() {
+        if (!thread_.joinable()) return;
+        ends_ = true;
+        ::pthread_kill(thread_.native_handle(), SIGHUP);
+        thread_.join();
+    }
+
+private:
+    void reload() {
+        if (const result<void> read = keys_.reload(); !read) {
+            std::fprintf(stderr, "backup: the keys stay as they were: %s\n",
+                         words_of(read.why()).c_str());
+            return;
+        }
+        std::fprintf(stderr, "backup: keys read again: key %" PRIu64 " seals from now on\n",
+                     keys_.key());
+    }
+
+    keys keys_;
+    sigset_t hangup_{};
+    std::atomic<bool> ends_{false};
+    std::thread thread_;
+};
+
+}  // namespace backup

@@ -1,0 +1,89 @@
+#pragma once
+// What `--key-file` gives: the keys of a file, or none. Without keys, and without libsodium
+// (BACKUP_SODIUM), it is a cipher all the same, which opens nothing: so a sealed snapshot is known
+// for one, and is neither taken for damaged nor passed over.
+
+#include <optional>
+#include <string>
+
+#include <raftkit/base/error_text.hpp>
+#include <raftkit/policy/codec/sealed.hpp>
+#include <raftkit/snapshot/store/coded.hpp>
+#ifdef BACKUP_SODIUM
+#include <raftkit/adapters/sodium_cipher.hpp>
+#endif
+
+namespace backup {
+
+using namespace raftkit;
+
+inline constexpr char no_key_file[] = "no --key-file";
+inline constexpr char no_sodium[] =
+    "--key-file: built without libsodium (apt install libsodium-dev)";
+
+#ifdef BACKUP_SODIUM
+using cipher = codec::sodium_cipher;
+#else
+struct cipher {
+    static result<cipher> from_file(const std::string&) { return refusal(0); }
+    static result<void> reload() { return refusal(0); }
+    static u64 key() noexcept { return 0; }
+    static bool seal(u64, byte_span, byte_span, mutable_byte_span) noexcept { return false; }
+    static bool open(u64, byte_span, byte_span, mutable_byte_span) noexcept { return false; }
+    static error refusal(u64) noexcept { return {errc::invalid_option, 0, no_sodium}; }
+};
+#endif
+
+// Copies are the same keys.
+class keys {
+public:
+    static constexpr u32 id = 3, overhead = 40;
+#ifdef BACKUP_SODIUM
+    static_assert(id == cipher::id && overhead == cipher::overhead);
+#endif
+
+    static result<keys> from_file(const std::string& path) {
+        const result<cipher> found = cipher::from_file(path);
+        if (!found) return found.why();
+        keys made;
+        made.cipher_ = *found;
+        return made;
+    }
+    bool given() const noexcept { return cipher_.has_value(); }
+    result<void> reload() { return given() ? cipher_->reload() : result<void>(); }
+
+    u64 key() const noexcept { return given() ? cipher_->key() : 0; }
+    bool seal(u64 with, byte_span bound, byte_span plain, mutable_byte_span into) const noexcept {
+        return given() && cipher_->seal(with, bound, plain, into);
+    }
+    bool open(u64 with, byte_span bound, byte_span sealed, mutable_byte_span into) const noexcept {
+        return given() && cipher_->open(with, bound, sealed, into);
+    }
+    error refusal(u64 with) const noexcept {
+        return given() ? cipher_->refusal(with) : error{errc::unauthentic, 0, no_key_file, with};
+    }
+
+private:
+    std::optional<cipher> cipher_;
+};
+static_assert(codec::explaining_cipher<keys>);
+
+// The id of the key that a snapshot is sealed with, which is no secret. `stored`: as the store
+// inside of `coded` lists it.
+inline std::optional<u64> key_of(const snapshot_manifest& stored) {
+    u32 last = stored.codec;  // of a chain, which has a byte for each codec
+    while (last > 0xff) last >>= 8;
+    if (last != keys::id) return std::nullopt;
+    const result<coded_snapshot::head> head = coded_snapshot::head_of(stored);
+    return head ? std::optional(head->key) : std::nullopt;
+}
+
+// to_string(), and what only a program can say: the name of its option.
+inline std::string words_of(const error& why) {
+    if (why.where == &no_sodium[0]) return no_sodium;
+    if (why.where != &no_key_file[0]) return to_string(why);
+    return "a snapshot is sealed with key " + std::to_string(why.detail) +
+           ". Name the file that has this key with --key-file";
+}
+
+}  // namespace backup

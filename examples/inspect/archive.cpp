@@ -1,0 +1,112 @@
+#include "archive.hpp"
+
+#include <filesystem>
+
+#include <raftkit/snapshot/archived_log.hpp>
+#include <raftkit/snapshot/store/object.hpp>
+
+#include <backup/folder_bucket.hpp>
+
+namespace inspect {
+
+namespace {
+
+namespace fs = std::filesystem;
+using paths = std::vector<std::string>;
+
+constexpr const char* prefix = "past";
+
+// The folder of one past as a bucket with nothing else in it: what lies around it is not walked.
+class past_bucket {
+public:
+    past_bucket(const std::string& folder, const identity& whose)
+        : inner_(folder), lead_(prefix + ("/" + snapshot_objects::owner_name(whose)) + "/") {}
+
+    result<void> put(const std::string&, byte_span) { return read_only; }
+    result<void> erase(const std::string&) { return read_only; }
+    result<u64> get(const std::string& name, u64 offset, mutable_byte_span into) {
+        return inner_.get(inside(name), offset, into);
+    }
+    result<paths> list(const std::string& begin, const std::string& after) {
+        result<paths> names = inner_.list(inside(begin), inside(after));
+        if (!names) return names;
+        for (std::string& each : *names) each.insert(0, lead_);
+        return names;
+    }
+
+private:
+    static constexpr error read_only{errc::invalid_option, 0, "inspect changes no archive"};
+    std::string inside(const std::string& name) const {
+        return name.starts_with(lead_) ? name.substr(lead_.size()) : "";
+    }
+
+    backup::folder_bucket inner_;
+    std::string lead_;
+};
+
+// Also of `.`, and of a link to one.
+std::optional<identity> owner_of(const fs::path& past) {
+    std::error_code unknown;
+    return snapshot_objects::owner_in(fs::canonical(past, unknown).filename().string());
+}
+
+paths pasts_in(const std::string& place) {
+    posix_files files;
+    paths level{place}, found;
+    for (int depth = 0; depth < 3 && found.empty(); ++depth) {  // itself, a prefix, a bucket
+        paths below;
+        for (const std::string& each : level) {
+            const auto names = files.list(each);
+            if (!names) continue;
+            if (owner_of(each)) found.push_back(each);
+            for (const std::string& name : *names) below.push_back(fs::path(each) / name);
+        }
+        level = std::move(below);
+    }
+    return found;
+}
+
+error read_past(const std::string& past, std::vector<archived>& into) {
+    const identity whose = *owner_of(past);
+    object_snapshots<past_bucket> store({past, whose}, {.prefix = prefix, .read_only = true});
+    const auto report = store.recover(whose);
+    if (!report) return report.why();
+    const auto listing = store.list();
+    if (!listing) return listing.why();
+    const auto path_of = [&](const std::string& object) {
+        return (fs::path(past) / "manifest" / fs::path(object).filename()).string();
+    };
+    for (const snapshot_manifest& each : *listing) {
+        const snapshot_id id = each.meta.id;
+        into.push_back({path_of(store.file_of(id, 0)), snapshot_reader_t::of(store.open(id))});
+    }
+    for (const damage& each : report->found)
+        into.push_back({path_of(each.file), error{errc::corrupt, 0, each.where}});
+    return {};
+}
+
+}  // namespace
+
+std::optional<result<std::vector<archived>>> archived_in(const std::string& place) {
+    const fs::path path = place;
+    const bool one = path.parent_path().filename() == "manifest";
+    const std::string above = path.parent_path().parent_path().string();
+    const paths pasts = pasts_in(!one ? place : above.empty() ? "." : above);
+    if (pasts.empty()) return std::nullopt;
+    std::vector<archived> all;
+    for (const std::string& each : pasts) {
+        if (const error why = read_past(each, all)) return why;
+    }
+    if (!one) return all;
+    std::erase_if(all, [&](const archived& each) {
+        return fs::path(each.path).filename() != path.filename();
+    });
+    if (all.empty()) return refuse(place + " is not in the archive: inspect list shows what is");
+    return all;
+}
+
+bool is_piece_of_log(const snapshot_manifest& of) {
+    return (of.meta.id.nonce & archived_log_nonce) != 0;
+}
+
+}  // namespace inspect

@@ -1,0 +1,79 @@
+#pragma once
+// One reader for the commands, wherever a snapshot is: in a directory or a bucket, sealed or not.
+
+#include <algorithm>
+#include <memory>
+#include <span>
+#include <utility>
+
+#include <raftkit/concepts/snapshot_store.hpp>
+#include <raftkit/snapshot/read_through.hpp>
+
+#include "words.hpp"
+
+namespace inspect {
+
+class snapshot_reader_t {
+public:
+    template <class Reader>
+    static result<snapshot_reader_t> of(result<Reader> opened) {
+        if (!opened) return opened.why();
+        snapshot_reader_t made;
+        made.inner_ = std::make_unique<holder<Reader>>(std::move(*opened));
+        return made;
+    }
+
+    const snapshot_manifest& manifest() const noexcept { return inner_->manifest(); }
+    result<chunk> read(u32 section, u64 offset, u32 bytes_max) {
+        return inner_->read(section, offset, bytes_max);
+    }
+    result<void> digests(u32 section, u64 first, std::span<digest128> into) {
+        return inner_->digests(section, first, into);
+    }
+    result<void> read_from_disk() noexcept { return inner_->read_from_disk(); }
+
+private:
+    struct any {
+        virtual ~any() = default;
+        virtual const snapshot_manifest& manifest() const noexcept = 0;
+        virtual result<chunk> read(u32 section, u64 offset, u32 bytes_max) = 0;
+        virtual result<void> digests(u32 section, u64 first, std::span<digest128> into) = 0;
+        virtual result<void> read_from_disk() noexcept = 0;
+    };
+    template <class Reader>
+    struct holder final : any {
+        explicit holder(Reader opened) : from(std::move(opened)) {}
+        const snapshot_manifest& manifest() const noexcept override { return from.manifest(); }
+        result<chunk> read(u32 section, u64 offset, u32 bytes_max) override {
+            result<chunk> got = from.read(section, offset, bytes_max);
+            // The key has opened the manifest, so it is the right one.
+            if (got.why().code != errc::unauthentic) return got;
+            return error{errc::corrupt, 0, "snapshot: a chunk was changed after it was sealed"};
+        }
+        result<void> digests(u32 section, u64 first, std::span<digest128> into) override {
+            if constexpr (digesting_reader<Reader>) {
+                return from.digests(section, first, into);
+            } else {
+                const snapshot_manifest& whole = manifest();
+                for (digest128& each : into) {
+                    const u64 offset = first++ * whole.chunk_bytes;
+                    const u64 left = whole.sections[section].bytes - offset;
+                    const u32 size = static_cast<u32>(std::min<u64>(left, whole.chunk_bytes));
+                    const result<buffer> bytes = raftkit::read_whole(from, section, offset, size);
+                    if (!bytes) return bytes.why();
+                    each = digest_of(bytes->bytes());
+                }
+                return {};
+            }
+        }
+        result<void> read_from_disk() noexcept override { return from.read_from_disk(); }
+
+        Reader from;
+    };
+
+    snapshot_reader_t() = default;
+
+    std::unique_ptr<any> inner_;
+};
+
+}  // namespace inspect

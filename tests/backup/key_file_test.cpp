@@ -1,0 +1,189 @@
+// --key-file of backup, and inspect on its buckets, as a shell runs them.
+
+#include <doctest/doctest.h>
+
+#include <fstream>
+#include <string>
+
+#include "shell.hpp"
+
+using backup_tests::shell;
+
+#ifdef BACKUP_SODIUM
+
+using backup_tests::has;
+
+namespace {
+
+// The first key is text, so that its bytes can be looked for like its hex and its base64.
+const std::string first = "1:63616e6172792d6b65792d6f662d7468697274792d74776f2d62797465732121";
+const std::string second = "2:" + std::string(64, 'b');
+
+// Has the file `keys`, and remembers all that was said.
+struct keeper : shell {
+    keeper() { (void)run("umask 077; echo " + first + " > keys"); }
+    ~keeper() {
+        std::ofstream(place / "said") << said;
+        CHECK(shell::run("grep -rlsiF -e canary-key -e 63616e6172792d6b -e Y2FuYXJ5LWtleS1v "
+                         "-e bbbbbbbbbbbbbbbb said bucket shelf")
+                  .empty());
+    }
+
+    std::string run(const std::string& command) {
+        std::string now = shell::run(command);
+        said += now;
+        return now;
+    }
+    bool says(const std::string& command, int wanted, const std::string& part) {
+        const std::string now = run(command);
+        const bool right = status == wanted && has(now, part);
+        if (!right) MESSAGE(now << "[" << status << "]");
+        return right;
+    }
+    // By grep: a log's files are large. `part` is a pattern.
+    bool holds(const std::string& folder, const std::string& part) {
+        (void)shell::run("LC_ALL=C grep -rqzE '" + part + "' " + folder);
+        CHECK(status <= 1);
+        return status == 0;
+    }
+
+    std::string said;
+};
+
+// A node that reads what is written to descriptor 3, until `stop`.
+const std::string serving =
+    "mkfifo in; backup serve bucket one --key-file keys <in 2>log & node=$!; exec 3>in\n"
+    "await() { for _ in $(seq 1200); do eval \"$1\" && return; sleep 0.05; done; echo no: $1; }\n"
+    "stop() { exec 3>&-; wait $node; cat log; }\n";
+
+}  // namespace
+
+TEST_CASE("neither a value nor a key is in a sealed bucket, and all comes back with the key") {
+    keeper here;
+    CHECK(here.run(serving + "seq 1100 | sed 's/$/=canary-value/' >&3\n" +
+                   "await 'backup list bucket --key-file keys | grep -q \"1 snapshots\"'; stop")
+              .empty());
+    CHECK(here.holds("one", "canary-value"));  // the search can find
+    CHECK(here.says("backup list bucket --key-file=keys", 0, "entries 1 to 1101, 1 snapshots"));
+    CHECK(here.says("cat keys | backup --key-file /dev/fd/0 restore bucket shelf", 0, "shelf/"));
+    CHECK(here.holds("shelf", "1100=canary-value"));
+    CHECK(here.says("inspect verify bucket --key-file keys", 0, ": sound"));
+    CHECK(here.says("inspect extract bucket files --key-file keys", 0, "its newest snapshot"));
+    CHECK(here.holds("files", "900=canary-value"));
+    CHECK(here.says("inspect diff bucket shelf --key-file keys", 0, "chunks of"));
+    const std::string newest_piece = "$(inspect list bucket | awk '/ log / && !n++ { print $NF }')";
+    CHECK(here.says("inspect extract " + newest_piece + " piece --key-file keys", 0, "piece/log"));
+    CHECK(here.holds("piece", "1100=canary-value"));
+    CHECK(!here.holds("bucket", "canary-value"));
+    CHECK(!has(here.said, "canary-value"));
+}
+
+TEST_CASE("without its key a bucket is not damaged: the message names the key and the way") {
+    keeper here;
+    CHECK(here.run("echo a=1 | backup serve bucket one --key-file keys").empty());
+    const std::string option = "sealed with key 1. Name the file that has this key with --key-file";
+    CHECK(here.says("backup restore bucket shelf", 1, option));
+    CHECK(
+        here.says("backup list bucket", 1, ": sealed with key 1\nbackup: a snapshot is " + option));
+    CHECK(here.says("inspect verify bucket", 3, option));
+    CHECK(here.says("inspect list bucket", 0, "log                1  bucket/raftkit/"));
+
+    (void)here.run("umask 077; echo " + second + " > other; sed s/^2/1/ other > wrong");
+    for (const std::string command : {"backup restore bucket shelf", "backup list bucket",
+                                      "backup drill bucket drill", "inspect verify bucket"}) {
+        const int status = command.starts_with("backup") ? 1 : 3;
+        CHECK(here.says(command + " --key-file other", status, "key 1, which is not in other"));
+        CHECK(here.says(command + " --key-file wrong", status, "key 1 in wrong does not open"));
+    }
+    CHECK(!has(here.said, "amaged"));
+    CHECK(!has(here.said, "DAMAGED"));
+}
+
+TEST_CASE("a byte that was changed in a sealed bucket is damage, and nothing is restored") {
+    keeper here;
+    CHECK(here.run("echo a=1 | backup serve bucket one --key-file keys").empty());
+    (void)here.run(
+        "for each in bucket/*/*/data/*/*; do printf changed | "
+        "dd of=$each bs=1 seek=40 conv=notrunc; done");
+    CHECK(here.says("inspect verify bucket --key-file keys", 1, "  DAMAGED bucket/raftkit/"));
+    CHECK(here.says("backup restore bucket shelf --key-file keys", 1, "damaged"));
+}
+
+TEST_CASE("a past that is sealed does not go on unsealed when the option is forgotten") {
+    keeper here;
+    CHECK(here.run("echo a=1 | backup serve bucket one --key-file keys").empty());
+    CHECK(here.says("{ echo a=canary-value; sleep 1; } | backup serve bucket one", 0,
+                    "nothing is archived: a snapshot is sealed with key 1. Name the file"));
+    CHECK(here.says("backup serve bucket --keyfile keys </dev/null", 2, "usage: "));
+    CHECK(!here.holds("bucket", "canary-value"));
+}
+
+TEST_CASE("a past that began without keys goes on with them, and restore says so") {
+    keeper here;
+    CHECK(here.run("echo a=1 | backup serve bucket one").empty());
+    CHECK(here.says("inspect verify bucket", 0, ": sound"));
+    CHECK(here.run("echo b=canary-value | backup serve bucket one --key-file keys").empty());
+    CHECK(here.says("backup list bucket --key-file keys", 0, "sealed with key 1 in part"));
+    CHECK(here.says("backup restore bucket shelf --key-file keys", 0, "are not sealed"));
+    CHECK(here.holds("shelf", "a=1.b=canary-value"));
+    CHECK(!here.holds("bucket", "canary-value"));
+}
+
+TEST_CASE("SIGHUP changes the key of a node that runs, and a bad file changes nothing") {
+    keeper here;
+    const std::string said = here.run(
+        serving + "echo a=1 >&3; await 'backup list bucket --key-file keys | grep -q entries'\n" +
+        "cp keys good; echo " + second + "b >> keys; kill -HUP $node; await 'grep -q stay log'\n" +
+        "echo " + second + " >> good; mv good keys; kill -HUP $node; await 'grep -q seals log'\n" +
+        "echo b=2 >&3; stop");
+    CHECK(said ==
+          "backup: the keys stay as they were: the key file keys, line 2: the key has more than 64 "
+          "hex digits. Copy it again, or make a new one with openssl rand -hex 32\n"
+          "backup: keys read again: key 2 seals from now on\n");
+    CHECK(here.says("backup list bucket --key-file keys", 0, "sealed with keys 1, 2\n"));
+    CHECK(here.says("backup restore bucket shelf --key-file keys", 0, "shelf/"));
+    CHECK(here.holds("shelf", "a=1.b=2"));
+}
+
+TEST_CASE("an archive that lacks an old key waits for it, and loses nothing") {
+    keeper here;
+    CHECK(here.run("echo a=1 | backup serve bucket one --key-file keys").empty());
+    CHECK(here.says("cp keys all; echo " + second + " | tee -a all > keys\n" + serving +
+                        "echo b=2 >&3; await 'grep -q needs log'; mv all keys; kill -HUP $node\n" +
+                        "await 'grep -q \"archived again\" log'; stop",
+                    0, "nothing is archived: a snapshot needs key 1, which is not in keys"));
+    CHECK(!has(here.said, "no: "));
+    CHECK(here.says("backup restore bucket shelf --key-file keys", 0, "shelf/"));
+    CHECK(here.holds("shelf", "a=1.b=2"));
+}
+
+TEST_CASE("the drill passes with keys, and tries them on the real backup") {
+    keeper here;
+    CHECK(here.run("echo a=1 | backup serve bucket one --key-file keys").empty());
+    CHECK(here.says("backup drill bucket drill --key-file keys", 0,
+                    "ok    the keys open the pasts that the bucket has\nok    all is sealed\n"));
+}
+
+TEST_CASE("a key file that can't be used ends the program before anything is written") {
+    keeper here;
+    CHECK(here.says("chmod 644 keys; backup serve bucket one --key-file keys </dev/null", 2,
+                    "backup: keys (mode 0644) is open to others"));
+    CHECK(here.says("inspect list . --key-file none", 3, "inspect: can't open none"));
+    CHECK(here.says("inspect list . --key-file", 2, "--key-file needs a value"));
+    for (const char* option : {"--key-file", "--key-file ''", "--key-file=a --key-file=b"})
+        CHECK(here.says(std::string("backup serve bucket one </dev/null ") + option, 2, "usage: "));
+    CHECK(here.run("ls") == "keys\n");
+}
+
+#else
+
+TEST_CASE("without libsodium --key-file says what is missing") {
+    shell here;
+    for (const std::string program : {"backup", "inspect"}) {
+        CHECK(here.run(program + " list . --key-file keys") ==
+              program + ": --key-file: built without libsodium (apt install libsodium-dev)\n");
+        CHECK(here.status != 0);
+    }
+}
+
+#endif

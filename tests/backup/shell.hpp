@@ -1,0 +1,47 @@
+#pragma once
+// Runs the example programs as their users do.
+
+#include <doctest/doctest.h>
+
+#include <cstdio>
+#include <filesystem>
+#include <string>
+
+#include <unistd.h>
+
+namespace backup_tests {
+
+namespace fs = std::filesystem;
+
+// A directory of its own, in which commands run.
+struct shell {
+    shell() : place(fs::temp_directory_path() / ("raftkit-backup-" + std::to_string(getpid()))) {
+        fs::remove_all(place);
+        fs::create_directory(place);
+    }
+    shell(shell&&) = delete;
+    ~shell() { fs::remove_all(place); }
+
+    // The output of both kinds; the status is kept.
+    std::string run(const std::string& command) {
+        const std::string line = "cd '" + place.string() +
+                                 "' && PATH='" RAFTKIT_BINARY_DIRECTORY "/bin':$PATH && { " +
+                                 command + "; } 2>&1";
+        std::FILE* const output = ::popen(line.c_str(), "r");
+        REQUIRE(output != nullptr);
+        std::string text;
+        for (int next = std::fgetc(output); next != EOF; next = std::fgetc(output))
+            text += static_cast<char>(next);
+        status = ::pclose(output) >> 8;
+        return text;
+    }
+
+    fs::path place;
+    int status = 0;
+};
+
+inline bool has(const std::string& text, const std::string& part) {
+    return text.find(part) != std::string::npos;
+}
+
+}  // namespace backup_tests

@@ -1,0 +1,94 @@
+// inspect on a directory of sealed snapshots. Buckets: tests/backup/key_file_test.cpp.
+
+#include <doctest/doctest.h>
+
+#include <raftkit/adapters/sodium_cipher.hpp>
+#include <raftkit/policy/codec/chain.hpp>
+#include <raftkit/policy/codec/zero_runs.hpp>
+#include <raftkit/snapshot/store/coded.hpp>
+#include <raftkit/snapshot/store/file.hpp>
+#include <raftkit/testing/conform/snapshot_store.hpp>
+
+#include <backup/shell.hpp>
+
+using namespace raftkit;
+using backup_tests::has;
+using backup_tests::shell;
+
+namespace {
+
+// Changes the chunks that it has sealed, before the store makes its checksums: as a forger would.
+struct forger : codec::sealed<codec::sodium_cipher> {
+    using sealed::sealed;
+    result<u32> encode(const chunk_place& at, byte_span plain, mutable_byte_span into) noexcept {
+        const result<u32> size = sealed::encode(at, plain, into);
+        if (forges && at.section == 0) into[30] ^= std::byte{1};
+        return size;
+    }
+    bool forges = false;
+};
+
+// Adds a key to the file `keys`, and with it a snapshot to `store`.
+void save(shell& here, u64 index, u64 key, bool forged) {
+    (void)here.run("umask 077; printf '%d:%064d\\n' " + std::to_string(key) + " " +
+                   std::to_string(key) + " >> keys");
+    const auto cipher = codec::sodium_cipher::from_file(here.place / "keys");
+    REQUIRE(cipher);
+    forger seal(*cipher);
+    seal.forges = forged;
+    using both = codec::chain<codec::zero_runs, forger>;
+    coded<file_snapshots, both> store(file_snapshots(here.place / "store"), both({}, seal));
+    REQUIRE(store.recover({}));
+    const std::string text = "the state at " + std::to_string(index);
+    const conform::contents all{{as_bytes(text).begin(), as_bytes(text).end()}};
+    REQUIRE(conform::save(store, conform::captured_manifest(index, 1, index, 64), all, 64));
+}
+
+}  // namespace
+
+TEST_CASE("the key of each snapshot is listed without a key file") {
+    shell here;
+    save(here, 3, 41, false);
+    save(here, 6, 42, false);
+    CHECK(here.run("inspect list store | awk '{ print $1, $(NF - 1) }'") ==
+          "index key\n6 42\n3 41\n");
+    CHECK(has(here.run("inspect show store"), "sealed with key 41: --key-file opens it\n"));
+    CHECK(has(here.run("inspect show store --key-file keys"), "section state-0 bytes=14 "));
+    CHECK(here.status == 0);
+}
+
+TEST_CASE("a sealed snapshot is read with the key file, and names that option without it") {
+    shell here;
+    save(here, 6, 42, false);
+    for (const std::string command : {"verify store", "diff store store", "extract store files",
+                                      "export store old --level 1"}) {
+        CAPTURE(command);
+        CHECK(has(here.run("inspect " + command), "key 42. Name the file that has this key with"));
+        CHECK(here.status == 3);
+        (void)here.run("inspect " + command + " --key-file keys");
+        CHECK(here.status == 0);
+    }
+    CHECK(here.run("cat files/*") == "the state at 6");
+}
+
+TEST_CASE("an export is plain with the key file, and stays sealed without it") {
+    shell here;
+    save(here, 6, 42, false);
+    CHECK(has(here.run("inspect export store - --key-file keys"), "the state at 6"));
+    CHECK(has(here.run("inspect export store shut"), "stays sealed with key 42. With --key-file"));
+    CHECK(!has(here.run("cat shut"), "the state"));
+    CHECK(has(here.run("inspect import shut back && inspect verify back --key-file keys"),
+              ": sound, 14 bytes"));
+}
+
+TEST_CASE("a chunk that was changed, with right checksums, is damage for who has the key") {
+    shell here;
+    save(here, 6, 42, true);
+    CHECK(has(here.run("inspect verify store"), ": right checksums"));
+    const std::string said = here.run("inspect verify store --key-file keys");
+    CHECK(here.status == 1);
+    CHECK(said.starts_with("  DAMAGED store/snap-"));
+    CHECK(said.ends_with(": a chunk was changed after it was sealed\n"));
+    (void)here.run("inspect export store out --key-file keys");
+    CHECK(here.status == 1);
+}
