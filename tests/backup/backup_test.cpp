@@ -99,7 +99,7 @@ TEST_CASE("the keys for S3 are in the environment, or in the file that AWS's too
         "python3 '" RAFTKIT_SOURCE_DIRECTORY
         "/tests/adapters/sigv4.py' >port & judge=$!\n"
         "trap 'kill $judge' EXIT\n"
-        "until grep -q : port; do kill -0 $judge || exit 9; sleep 0.1; done\n"
+        "until grep -qs : port; do kill -0 $judge || exit 9; sleep 0.1; done\n"
         "look() { backup list http://127.0.0.1:$(sed 's/.*://' port)/b && echo $1; }\n"
         "export AWS_ACCESS_KEY_ID=ASIA1 AWS_SECRET_ACCESS_KEY=right\n"
         "AWS_SESSION_TOKEN=role look environment\n"

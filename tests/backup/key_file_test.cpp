@@ -52,7 +52,7 @@ struct keeper : shell {
 
 // A node that reads what is written to descriptor 3, until `stop`.
 const std::string serving =
-    "mkfifo in; backup serve bucket one --key-file keys <in 2>log & node=$!; exec 3>in\n"
+    "mkfifo in; :>log; backup serve bucket one --key-file keys <in 2>log & node=$!; exec 3>in\n"
     "await() { for _ in $(seq 1200); do eval \"$1\" && return; sleep 0.05; done; echo no: $1; }\n"
     "stop() { exec 3>&-; wait $node; cat log; }\n";
 
