@@ -16,12 +16,13 @@ address split_address(const std::string& text) {
 }
 
 address session::address_of(raftkit::node_id member) const {
-    const std::string known = server_->client_address(member, socket_);
+    const std::string known = server_->client_address(member, link_);
     return known.empty() ? address{"?", "0"} : split_address(known);
 }
 
 std::string session::own_port() const {
-    return split_address(serving::address_for(socket_, server_->values().client)).port;
+    if (link_.secured()) return std::to_string(server_->values().protection.tls_port);
+    return split_address(serving::address_for(link_.socket(), server_->values().client)).port;
 }
 
 std::string session::moved(raftkit::node_id leader, unsigned slot) const {

@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include <serving/role.hpp>
+
 #include "resp.hpp"
 
 namespace kvd {
@@ -45,6 +47,7 @@ struct command_row {
     const char* group;
     void (*data)(data_call&);
     void (*local)(session&, words);
+    serving::role needs;  // a subcommand has its own
 };
 
 std::span<const command_row> command_table();
@@ -54,6 +57,14 @@ bool arity_fits(int arity, std::size_t count);
 bool arity_fits(const command_row& row, std::size_t count);
 // The same of a container's subcommands, in Redis's words; empty if these words fit.
 std::string subcommand_error(const command_row& row, words args);
+struct permission {
+    serving::role role;
+    std::string_view command, subcommand;
+    std::string name() const {
+        return std::string(command) + (subcommand.empty() ? "" : "|") + std::string(subcommand);
+    }
+};
+permission permission_for(const command_row& row, words args);
 // The reply to CONFIG HELP and its like; empty: these words are something else.
 std::string help_of(const command_row& row, words args, int protocol);
 

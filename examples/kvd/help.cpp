@@ -10,51 +10,67 @@ namespace kvd {
 
 namespace {
 
+using serving::role;
+
 struct subcommand_row {
     std::string_view container, name;
     int arity;  // with the container; negative: at least
+    role needs;
     const char *arguments, *what;
 };
 constexpr subcommand_row subcommands[] = {
-    {"client", "getname", 2, "", "The name of this connection."},
-    {"client", "id", 2, "", "The number of this connection."},
-    {"client", "setinfo", 4, " <option> <value>", "Accepted from client libraries, and not kept."},
-    {"client", "setname", 3, " <name>", "Give this connection a name."},
-    {"command", "count", 2, "", "How many commands this server has."},
-    {"command", "docs", -2, " [<command> ...]", "Nothing: the README lists the commands."},
-    {"command", "info", -2, " [<command> ...]", "Arity, flags and keys of these commands."},
-    {"config", "get", -3, " <pattern> [<pattern> ...]", "Settings whose names match."},
-    {"config", "set", 4, " client-peers <list>",
+    {"acl", "whoami", 2, role::read, "",
+     "The user of this connection. Users are in the --users-file."},
+    {"client", "getname", 2, role::read, "", "The name of this connection."},
+    {"client", "id", 2, role::read, "", "The number of this connection."},
+    {"client", "setinfo", 4, role::read, " <option> <value>",
+     "Accepted from client libraries, and not kept."},
+    {"client", "setname", 3, role::read, " <name>", "Give this connection a name."},
+    {"command", "count", 2, role::read, "", "How many commands this server has."},
+    {"command", "docs", -2, role::read, " [<command> ...]",
+     "Nothing: the README lists the commands."},
+    {"command", "info", -2, role::read, " [<command> ...]",
+     "Arity, flags and keys of these commands."},
+    {"config", "get", -3, role::read, " <pattern> [<pattern> ...]", "Settings whose names match."},
+    {"config", "set", 4, role::admin, " client-peers|tls-client-peers <list>",
      "Where clients reach the members, 1=HOST:PORT,2=..., until the next start."},
-    {"cluster", "info", 2, "", "Whether a leader is known, and its term."},
-    {"cluster", "keyslot", 3, " <key>", "The hash slot of a key."},
-    {"cluster", "myid", 2, "", "The name of this node."},
-    {"cluster", "nodes", 2, "", "The members, a line each."},
-    {"cluster", "shards", 2, "", "The members and their health."},
-    {"cluster", "slots", 2, "", "The leader and its replicas, as client libraries ask for them."},
-    {"sentinel", "ckquorum", 3, " <cluster>", "Whether a next leader could be elected."},
-    {"sentinel", "get-master-addr-by-name", 3, " <cluster>", "Where clients reach the leader."},
-    {"sentinel", "master", 3, " <cluster>", "The leader."},
-    {"sentinel", "masters", 2, "", "The leader, as a list."},
-    {"sentinel", "myid", 2, "", "The name of this node."},
-    {"sentinel", "replicas", 3, " <cluster>", "The members that do not lead."},
-    {"sentinel", "sentinels", 3, " <cluster>", "The other members: each is a sentinel as well."},
-    {"sentinel", "slaves", 3, " <cluster>", "The old name of REPLICAS."},
-    {"raft", "add", -4, " <id> <host:port> [VOTER]",
+    {"cluster", "info", 2, role::read, "", "Whether a leader is known, and its term."},
+    {"cluster", "keyslot", 3, role::read, " <key>", "The hash slot of a key."},
+    {"cluster", "myid", 2, role::read, "", "The name of this node."},
+    {"cluster", "nodes", 2, role::read, "", "The members, a line each."},
+    {"cluster", "shards", 2, role::read, "", "The members and their health."},
+    {"cluster", "slots", 2, role::read, "",
+     "The leader and its replicas, as client libraries ask for them."},
+    {"sentinel", "ckquorum", 3, role::read, " <cluster>",
+     "Whether a next leader could be elected."},
+    {"sentinel", "get-master-addr-by-name", 3, role::read, " <cluster>",
+     "Where clients reach the leader."},
+    {"sentinel", "master", 3, role::read, " <cluster>", "The leader."},
+    {"sentinel", "masters", 2, role::read, "", "The leader, as a list."},
+    {"sentinel", "myid", 2, role::read, "", "The name of this node."},
+    {"sentinel", "replicas", 3, role::read, " <cluster>", "The members that do not lead."},
+    {"sentinel", "sentinels", 3, role::read, " <cluster>",
+     "The other members: each is a sentinel as well."},
+    {"sentinel", "slaves", 3, role::read, " <cluster>", "The old name of REPLICAS."},
+    {"raft", "add", -4, role::admin, " <id> <host:port> [VOTER]",
      "Add a learner by its peer address. VOTER: promote it when it has caught up."},
-    {"raft", "leader", 2, "", "The id of the leader, 0 if none is known."},
-    {"raft", "level", -2, " [<level>]",
+    {"raft", "leader", 2, role::read, "", "The id of the leader, 0 if none is known."},
+    {"raft", "level", -2, role::admin, " [<level>]",
      "The cluster's level; or raise it, and shut older programs out."},
-    {"raft", "members", 2, "", "The members: id, role, peer address, client address."},
-    {"raft", "metrics", 2, "", "What Prometheus reads."},
-    {"raft", "promote", -3, " <id> [FORCE]", "Let a member vote that has caught up."},
-    {"raft", "remove", -3, " <id> [FORCE]",
+    {"raft", "members", 2, role::read, "", "The members: id, role, peer address, client address."},
+    {"raft", "metrics", 2, role::read, "", "What Prometheus reads."},
+    {"raft", "promote", -3, role::admin, " <id> [FORCE]", "Let a member vote that has caught up."},
+    {"raft", "reload", 2, role::admin, "", "Read certificates and users again, on this node."},
+    {"raft", "remove", -3, role::admin, " <id> [FORCE]",
      "Remove a member. FORCE: also if the others could not write then."},
-    {"raft", "replace", -4, " <id> <new id> [<host:port>]",
+    {"raft", "replace", -4, role::admin, " <id> <new id> [<host:port>]",
      "Let a new member catch up, and take the place of another."},
-    {"raft", "snapshot", 2, "", "Save a snapshot now; the answer is its index."},
-    {"raft", "status", 2, "", "Role, term, indexes and members, as this node knows them."},
-    {"raft", "transfer", -2, " [<id>]", "Let another member lead: this one, or the best."},
+    {"raft", "snapshot", 2, role::admin, "", "Save a snapshot now; the answer is its index."},
+    {"raft", "status", 2, role::read, "",
+     "Role, term, indexes and members, as this node knows them."},
+    {"raft", "tls", 2, role::admin, "", "Certificates, and with which members this node has TLS."},
+    {"raft", "transfer", -2, role::admin, " [<id>]",
+     "Let another member lead: this one, or the best."},
 };
 
 // What Redis has and kvd has not. Names that stand here are no misspelt ones: HGET is not GET.
@@ -94,7 +110,6 @@ constexpr missing_row missing[] = {
     {" wait waitaof ", "a majority has every write on disk before it is answered"},
     {" failover ", "use RAFT TRANSFER"},
     {" psync replconf replicaof slaveof sync ", "members are changed with RAFT ADD, RAFT REMOVE"},
-    {" acl auth ", "there are no users and no passwords here: connect without"},
     {" publish pubsub spublish ssubscribe sunsubscribe ",
      "SUBSCRIBE tells of new leaders here, and of nothing else"},
     {" debug latency memory monitor slowlog ", "see INFO and RAFT METRICS"},
@@ -181,6 +196,15 @@ std::string subcommand_error(const command_row& row, words args) {
     return "ERR unknown subcommand '" + std::string(args[1].substr(0, 128)) + "'. " +
            (near.found().empty() ? "" : "Did you mean " + near.found() + "? ") + "Try " +
            upper(row.name) + " HELP.";
+}
+
+permission permission_for(const command_row& row, words args) {
+    if (row.local == nullptr || args.size() < 2) return {row.needs, row.name, {}};
+    for (const subcommand_row& each : subcommands) {
+        if (each.container == row.name && same_text(each.name, args[1]))
+            return {each.needs, row.name, each.name};
+    }
+    return {row.needs, row.name, {}};
 }
 
 std::string help_of(const command_row& row, words args, int protocol) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <serving/metrics_port.hpp>
 #include <serving/overview_page.hpp>
 
 #include "session.hpp"
@@ -10,16 +11,12 @@ namespace kvd {
 
 namespace {
 
+using serving::http_text;
+
 constexpr std::size_t headers_max = 64 * 1024;
 
-std::string http_text(const char* status, const char* type, const std::string& body,
-                      const std::string& more_headers = "") {
-    return std::string("HTTP/1.1 ") + status + "\r\nContent-Type: " + type +
-           "\r\nConnection: close\r\nContent-Length: " + std::to_string(body.size()) + "\r\n" +
-           more_headers + "\r\n" + body;
-}
-
 std::string plain_answer(const server& of, std::string_view path) {
+    if (path == "/readyz") return serving::ready_text(of.ready());
     if (path != "/metrics") {
         return http_text("404 Not Found", "text/plain",
                          "try /overview for people, or /metrics for Prometheus\n");
@@ -32,7 +29,7 @@ bool is_page(std::string_view path) {
     return wanted == serving::overview_path || wanted == serving::overview_data_path;
 }
 
-std::string page_answer(const server& of, const raftkit::tcp_socket& asks, std::string_view path,
+std::string page_answer(const server& of, const serving::channel& asks, std::string_view path,
                         const serving::sender& by) {
     path = path.substr(0, path.find('?'));
     const serving::refusal why =
@@ -50,7 +47,7 @@ std::string page_answer(const server& of, const raftkit::tcp_socket& asks, std::
 }  // namespace
 
 session::flow session::answer_http(std::string_view path) {
-    if (is_page(path)) {
+    if (is_page(path) || (who.needs_login() && path != "/readyz")) {
         page_ = std::make_unique<page_request>();
         page_->path = path;
         return flow::on;
@@ -76,12 +73,32 @@ bool session::take_headers() {
         const std::size_t colon = std::min(line.find(':'), line.size());
         const std::string_view value = line.substr(std::min(colon + 1, line.size()));
         page_->by.note(line.substr(0, colon), value.substr(0, serving::header_bytes_kept));
+        if (same_text(line.substr(0, colon), "authorization"))
+            page_->authorization = serving::secret(value);
         return true;
     }
-    const std::unique_ptr<page_request> asked = std::move(page_);
-    answer().raw(page_answer(*server_, socket_, asked->path, asked->by));
-    close_after_replies();
+    const bool known = who.log_in_by(page_->authorization.reveal(), [this] {
+        answer_page();
+        finished();
+    });
+    if (known) answer_page();
     return true;
+}
+
+void session::answer_page() {
+    const std::unique_ptr<page_request> asked = std::move(page_);
+    if (who.may() < serving::role::read) {
+        answer().raw(
+            http_text("401 Unauthorized", "text/plain",
+                      "log in as a user of the --users-file (curl -u NAME); --metrics opens a "
+                      "port for Prometheus that needs no login\n",
+                      "WWW-Authenticate: Basic realm=\"kvd\", charset=\"UTF-8\"\r\n"));
+    } else if (is_page(asked->path)) {
+        answer().raw(page_answer(*server_, link_, asked->path, asked->by));
+    } else {
+        answer().raw(plain_answer(*server_, asked->path));
+    }
+    close_after_replies();
 }
 
 }  // namespace kvd

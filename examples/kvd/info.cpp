@@ -252,16 +252,26 @@ void raft_lines(server& of, lines& out) {
     }
 }
 
+void protection_section(server& of, lines& out) {
+    out.title("Protection");
+    for (const auto& [name, value] : of.protection()) out.add(name.c_str(), value);
+}
+
 struct section {
     const char* name;
     void (*write)(server&, lines&);
 };
-constexpr section sections[] = {
-    {"server", server_section},     {"clients", clients_section},
-    {"memory", memory_section},     {"persistence", persistence_section},
-    {"stats", stats_section},       {"replication", replication_section},
-    {"cpu", processor_section},     {"cluster", cluster_section},
-    {"keyspace", keyspace_section}, {"raft", raft_lines}};
+constexpr section sections[] = {{"server", server_section},
+                                {"clients", clients_section},
+                                {"memory", memory_section},
+                                {"persistence", persistence_section},
+                                {"stats", stats_section},
+                                {"replication", replication_section},
+                                {"cpu", processor_section},
+                                {"cluster", cluster_section},
+                                {"keyspace", keyspace_section},
+                                {"protection", protection_section},
+                                {"raft", raft_lines}};
 
 }  // namespace
 

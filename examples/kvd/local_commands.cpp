@@ -98,14 +98,16 @@ void replace_member(session& self, words args) {
 
 // Members come and go while nodes run, so where clients reach them may be told to those, too.
 void set_config(session& self, std::string_view name, const std::string& value) {
-    if (!same_text(name, "client-peers")) {
-        return self.answer().error("ERR CONFIG SET takes client-peers alone, not '" +
-                                   std::string(name.substr(0, 128)) +
-                                   "': a node gets its other settings when it starts, and kvd "
-                                   "--help lists them");
+    const bool tls = same_text(name, "tls-client-peers");
+    if (!tls && !same_text(name, "client-peers")) {
+        return self.answer().error(
+            "ERR CONFIG SET takes client-peers alone, and tls-client-peers, not '" +
+            std::string(name.substr(0, 128)) +
+            "': a node gets its other settings when it starts, and kvd "
+            "--help lists them");
     }
-    const std::string why = self.host().change_client_peers(value);
-    if (!why.empty()) return self.answer().error("ERR client-peers: " + why);
+    const std::string why = self.host().change_client_peers(value, tls);
+    if (!why.empty()) return self.answer().error("ERR " + lower(name) + ": " + why);
     self.answer().status("OK");
 }
 
@@ -124,6 +126,7 @@ void do_reset(session& self, words) {
 void do_hello(session& self, words args) {
     int protocol = self.protocol;
     std::string name = self.name;
+    words login;
     std::size_t at = 1;
     if (args.size() > 1) {
         std::int64_t wanted = 0;
@@ -139,14 +142,26 @@ void do_hello(session& self, words args) {
         if (same_text(args[at], "setname") && at + 1 < args.size()) {
             name = std::string(args[++at]);
             if (const char* why = name_error(name)) return self.answer().error(why);
+        } else if (same_text(args[at], "auth") && at + 2 < args.size()) {
+            login = args.subspan(at + 1, 2);
+            at += 2;
         } else {
             return self.answer().error("ERR Syntax error in HELLO option '" +
                                        std::string(args[at]) + "'");
         }
     }
-    self.protocol = protocol;
-    self.name = name;
-    hello_reply(self);
+    const auto greet = [&self, protocol, name] {
+        self.protocol = protocol;
+        self.name = name;
+        hello_reply(self);
+    };
+    if (!login.empty()) return self.log_in(login[0], login[1], greet);
+    if (self.who.may() != serving::role::none) return greet();
+    self.answer().error(
+        "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
+        "AUTH "
+        "<user> <pass> option can be used to authenticate the client and select the RESP protocol "
+        "version at the same time");
 }
 
 void do_readonly(session& self, words) {
@@ -200,13 +215,16 @@ void do_command(session& self, words args) {
 
 void do_config(session& self, words args) {
     if (same_text(args[1], "set")) return set_config(self, args[2], std::string(args[3]));
-    std::string client_peers;
-    for (const auto& [id, place] : self.host().values().client_peers)
-        client_peers += (client_peers.empty() ? "" : ",") + std::to_string(id.value) + "=" + place;
+    const auto list_of = [](const std::map<raftkit::node_id, std::string>& places) {
+        std::string text;
+        for (const auto& [id, place] : places)
+            text += (text.empty() ? "" : ",") + std::to_string(id.value) + "=" + place;
+        return text;
+    };
     const std::pair<std::string, std::string> known[] = {
         {"appendonly", "yes"},
         {"appendfsync", "always"},
-        {"client-peers", client_peers},
+        {"client-peers", list_of(self.host().values().client_peers)},
         {"databases", "1"},
         {"maxclients", std::to_string(self.host().clients_max())},
         {"maxmemory", std::to_string(self.host().values().max_memory)},
@@ -214,7 +232,8 @@ void do_config(session& self, words args) {
         {"proto-max-bulk-len", std::to_string(self.host().values().value_bytes_max)},
         {"save", ""},
         {"tcp-keepalive", std::to_string(self.host().values().keepalive_seconds)},
-        {"timeout", std::to_string(self.host().values().idle_seconds)}};
+        {"timeout", std::to_string(self.host().values().idle_seconds)},
+        {"tls-client-peers", list_of(self.host().values().protection.client_peers)}};
     std::vector<const std::pair<std::string, std::string>*> found;
     for (const auto& each : known) {
         for (const std::string_view pattern : args.subspan(2)) {
@@ -315,6 +334,11 @@ void do_raft(session& self, words args) {
     const raftkit::node_status now = self.host().status();
     if (same_text(args[1], "status")) return self.answer().verbatim(raft_section(self));
     if (same_text(args[1], "metrics")) return self.answer().verbatim(self.host().metrics());
+    if (same_text(args[1], "reload")) return self.begin_reload();
+    if (same_text(args[1], "tls")) {
+        const std::string_view section = "protection";
+        return self.answer().verbatim(info_text(self, {&section, 1}));
+    }
     if (same_text(args[1], "leader")) {
         return self.answer().integer(static_cast<std::int64_t>(now.leader.value));
     }

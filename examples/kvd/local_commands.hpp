@@ -8,6 +8,8 @@ namespace kvd {
 void do_quit(session&, words);
 void do_reset(session&, words);
 void do_hello(session&, words);
+void do_auth(session&, words);
+void do_acl(session&, words);
 void do_readonly(session&, words);
 void do_readwrite(session&, words);
 void do_client(session&, words);

@@ -11,6 +11,7 @@ namespace {
 constexpr std::size_t inline_bytes_max = 64 * 1024;
 constexpr std::int64_t arguments_max = 1024 * 1024;
 constexpr std::int64_t bulk_bytes_max = 512ll * 1024 * 1024;
+constexpr std::int64_t stranger_arguments_max = 10, stranger_bulk_bytes_max = 16384;
 constexpr std::size_t name_bytes_kept = 128;  // of a request that is read past
 
 bool parse_integer(std::string_view text, std::int64_t& value) {
@@ -55,6 +56,8 @@ request_parser::step request_parser::begin() {
         if (!parse_integer(line.substr(1), count) || count > arguments_max) {
             return broken("Protocol error: invalid multibulk length");
         }
+        if (for_stranger && count > stranger_arguments_max)
+            return broken("Protocol error: unauthenticated multibulk length");
         start_ = scanned_ = at_;
         if (count <= 0) continue;  // an empty request asks nothing
         left_ = count;
@@ -107,6 +110,8 @@ request_parser::step request_parser::read_arguments() {
             if (!parse_integer(line.substr(1), length) || length < 0 || length > bulk_bytes_max) {
                 return broken("Protocol error: invalid bulk length");
             }
+            if (for_stranger && length > stranger_bulk_bytes_max)
+                return broken("Protocol error: unauthenticated bulk length");
             bulk_ = length;
             bytes_ += static_cast<std::size_t>(length) + line.size() + 4;
             skipping_ |= bytes_ > request_max_;

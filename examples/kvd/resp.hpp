@@ -25,6 +25,9 @@ public:
 
     explicit request_parser(std::size_t request_bytes_max) : request_max_(request_bytes_max) {}
 
+    // Before a login a request has few words, and short ones, as in Redis.
+    bool for_stranger = false;
+
     // Room for the socket to read into, and how much of it was filled.
     char* space(std::size_t bytes) {
         // It never shrinks: to grow it again would fill all of it with zeros for each request.

@@ -78,13 +78,21 @@ std::string server::removal_text() const {
 bool server::removed() const { return host_->removed; }
 bool server::serving() const { return host_->serving; }
 bool server::leading() const { return host_->leading; }
+bool server::ready() const { return host_->ready(); }
+serving::gate& server::door() { return host_->guard.door; }
+void server::reload(std::function<void(const std::string& why)> then) {
+    host_->guard.reload(std::move(then));
+}
+std::vector<std::pair<std::string, std::string>> server::protection() const {
+    return host_->guard.facts(host_->node.transport());
+}
 raftkit::u64 server::connections() const { return host_->connections(); }
 raftkit::u64 server::connections_seen() const { return host_->connections_seen; }
 raftkit::u64 server::connections_refused() const { return host_->connections_refused; }
 raftkit::u64 server::connections_evicted() const { return host_->connections_evicted; }
 int server::clients_max() const { return host_->clients_max(); }
 std::string server::metrics() const { return host_->metrics(); }
-serving::overview server::overview(const raftkit::tcp_socket& asks) const {
+serving::overview server::overview(const serving::channel& asks) const {
     return host_->overview_for(asks);
 }
 raftkit::node_status server::status() const { return host_->status(); }
@@ -156,11 +164,12 @@ raftkit::duration server::since_leader_changed() const {
 }
 
 std::string server::peer_address(raftkit::node_id of) const { return host_->peer_address(of); }
-std::string server::client_address(raftkit::node_id of, const raftkit::tcp_socket& asks) const {
+std::string server::client_address(raftkit::node_id of, const serving::channel& asks) const {
     return host_->client_address(of, asks);
 }
-std::string server::change_client_peers(const std::string& list) {
-    return serving::change_client_peers(options_, list);
+std::string server::change_client_peers(const std::string& list, bool tls) {
+    return tls ? serving::change_tls_client_peers(options_, list)
+               : serving::change_client_peers(options_, list);
 }
 
 bool server::crowded() const { return host_->memory().crowded(); }

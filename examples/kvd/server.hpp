@@ -12,7 +12,9 @@
 #include <raftkit/io/socket.hpp>
 #include <raftkit/node/status.hpp>
 #include <raftkit/port/operation.hpp>
+#include <serving/channel.hpp>
 #include <serving/overview.hpp>
+#include <serving/visitor.hpp>
 
 #include "growth.hpp"
 #include "keyspace.hpp"
@@ -50,10 +52,14 @@ public:
     // And when this node is no member any more, also for its clients.
     std::string removal_text() const;
     bool removed() const;
-    std::string metrics() const;                                        // as Prometheus reads them
-    serving::overview overview(const raftkit::tcp_socket& asks) const;  // for one of its clients
+    std::string metrics() const;                                     // as Prometheus reads them
+    serving::overview overview(const serving::channel& asks) const;  // for one of its clients
     bool serving() const;
     bool leading() const;
+    bool ready() const;  // for probes
+    serving::gate& door();
+    void reload(std::function<void(const std::string& why)> then);
+    std::vector<std::pair<std::string, std::string>> protection() const;
     const keyspace& data() const;
     raftkit::instant deadline() const;
     void propose(raftkit::byte_span entry, raftkit::operation& done);
@@ -78,9 +84,9 @@ public:
     raftkit::duration since_leader_changed() const;  // or since there is none
     std::string peer_address(raftkit::node_id of) const;
     // For one of its clients; empty: not known.
-    std::string client_address(raftkit::node_id of, const raftkit::tcp_socket& asks) const;
-    // --client-peers from now on; why not, or empty.
-    std::string change_client_peers(const std::string& list);
+    std::string client_address(raftkit::node_id of, const serving::channel& asks) const;
+    // --client-peers or --tls-client-peers from now on; why not, or empty.
+    std::string change_client_peers(const std::string& list, bool tls);
     raftkit::u64 connections() const;
     raftkit::u64 connections_seen() const;
     raftkit::u64 connections_refused() const;

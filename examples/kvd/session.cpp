@@ -13,15 +13,17 @@ namespace {
 constexpr std::size_t read_bytes = 64 * 1024;
 constexpr std::size_t requests_max = 4096;   // of one connection, under way
 constexpr std::size_t out_pause = 4u << 20;  // above it no more input is processed
+constexpr std::size_t stranger_requests_max = 64, stranger_out_pause = 64u << 10;
 
 }  // namespace
 
-session::session(server& of, raftkit::tcp_socket socket, raftkit::u64 id)
-    : server_(&of),
-      socket_(std::move(socket)),
+session::session(server& of, serving::channel link, raftkit::u64 id)
+    : who(of.door(), [this] { leave(); }),
+      server_(&of),
+      link_(std::move(link)),
       id_(id),
       parser_(of.values().value_bytes_max + (1u << 20)) {
-    fd = socket_.fd();
+    fd = link_.socket().fd();
     ready = [](raftkit::watcher& self, raftkit::u32 events) noexcept {
         static_cast<session&>(self).on_ready(events);
     };
@@ -50,14 +52,17 @@ void session::take_input() {
     // All share it: thousands of clients with a short request each need no more than that.
     static thread_local std::array<char, read_bytes> piece;
     const raftkit::result<raftkit::u64> got =
-        raftkit::receive_some(socket_, {reinterpret_cast<std::byte*>(piece.data()), read_bytes});
+        link_.read({reinterpret_cast<std::byte*>(piece.data()), read_bytes});
     if (!got) {
         if (got.why().code == raftkit::errc::busy) return;
         if (got.why().code != raftkit::errc::not_found) return leave();
         end_of_input_ = true;  // it said all it had to say; what it asked is still answered
     } else {
         active = true;
-        parser_.add({piece.data(), static_cast<std::size_t>(*got)});
+        const auto size = static_cast<std::size_t>(*got);
+        if (!who.count_input(size)) return leave();
+        parser_.add({piece.data(), size});
+        if (who.is_stranger()) raftkit::detail::wipe(piece.data(), size);
     }
     process();
     server_->count_bytes(*this);
@@ -67,7 +72,7 @@ void session::take_input() {
 void session::process() {
     if (processing_ || gone_) return;
     processing_ = true;
-    while (!closing_ || parsed_) {
+    while ((!closing_ || parsed_) && !asked_apart()) {
         if (page_ != nullptr) {
             if (take_headers()) continue;
             closing_ |= end_of_input_;
@@ -75,6 +80,8 @@ void session::process() {
         }
         if (!parsed_) {
             if (requests_.size() >= requests_max || full() || server_->busy()) break;
+            parser_.for_stranger = who.is_stranger();
+            if (parser_.for_stranger && requests_.size() >= stranger_requests_max) break;
             const request_parser::step step = parser_.next();
             if (step == request_parser::step::more) {
                 closing_ |= end_of_input_;
@@ -124,6 +131,7 @@ session::flow session::dispatch(words args) {
         fail("EXECABORT Transaction discarded because of: " + wrong_arity("exec").substr(4));
         return flow::on;
     }
+    if (fits && !permits(*row, args)) return flow::on;
     const bool once = fits && args.size() > 2 && row->local == &do_once;
     if (once && (subscribed.empty() || protocol != 2)) return dispatch_once(args);
     if (transaction_ && !ends_transaction) {
@@ -234,7 +242,9 @@ void session::finished() {
     server_->flush_later(*this);
 }
 
-bool session::full() const { return out_.size() - out_at_ > out_pause; }
+bool session::full() const {
+    return out_.size() - out_at_ > (who.is_stranger() ? stranger_out_pause : out_pause);
+}
 
 // Replies leave in the order of their requests.
 void session::finish_head() {
@@ -271,6 +281,7 @@ void session::reset() {
     readonly = false;
     subscribed = {};
     name.clear();
+    who.log_out();
 }
 
 // Reads are carried out here, when their replies can leave: they see at least what they were
@@ -291,18 +302,18 @@ void session::flush() {
         if (!send_out()) return leave();
     } while (out_.empty() && next_read() && server_->has_time());
     if (next_read()) server_->next_turn(*this, served);
-    if (out_.empty() && closing_ && requests_.empty()) return leave();
+    if (out_.empty() && !link_.unsent() && closing_ && requests_.empty()) return leave();
     process();
     server_->count_bytes(*this);
-    if (sent_away_ && idle() && !serving::has_input(socket_)) return leave();
+    if (sent_away_ && idle() && !serving::has_input(link_.socket())) return leave();
     update_interest(false);
 }
 
 // As much as the socket takes; false: the connection is broken.
 bool session::send_out() {
-    while (out_at_ < out_.size()) {
+    while (out_at_ < out_.size() || link_.unsent()) {
         const raftkit::byte_span rest = raftkit::as_bytes(std::string_view(out_).substr(out_at_));
-        const raftkit::result<raftkit::u64> sent = raftkit::send_some(socket_, {&rest, 1});
+        const raftkit::result<raftkit::u64> sent = link_.write(rest);
         if (!sent) return false;
         if (*sent == 0) break;
         active = true;
@@ -325,9 +336,10 @@ void session::update_interest(bool flush_follows) {
     if (gone_) return;
     if ((held_back_ || no_room()) && !std::exchange(parked_, true)) server_->park(*this);
     const bool later = parsed_ || closing_ || end_of_input_ || requests_.size() >= requests_max ||
-                       full() || no_room();
+                       full() || no_room() || asked_apart();
     const bool left_for_later = !requests_.empty() && requests_.front()->confirmed && !held_back_;
-    const bool waits_to_send = (out_at_ < out_.size() || left_for_later) && !flush_follows;
+    const bool waits_to_send =
+        (out_at_ < out_.size() || link_.unsent() || left_for_later) && !flush_follows;
     const raftkit::u32 wanted =
         (later ? 0 : raftkit::poll_in) | (waits_to_send ? raftkit::poll_out : 0);
     if (wanted == interest_) return;
@@ -337,11 +349,11 @@ void session::update_interest(bool flush_follows) {
 
 bool session::idle() const {
     return requests_.empty() && out_.empty() && !parsed_ && !transaction_ && page_ == nullptr &&
-           parser_.held() == 0;
+           parser_.held() == 0 && !link_.unsent() && !asked_apart();
 }
 
 std::size_t session::held() const {
-    return parser_.memory() + entry_.memory() + out_.capacity() + reply_bytes_;
+    return parser_.memory() + entry_.memory() + out_.capacity() + reply_bytes_ + link_.memory();
 }
 
 void session::release_buffers() {
@@ -371,7 +383,7 @@ void session::leader_changed(raftkit::node_id from, raftkit::node_id to) {
     }
     if (from != server_->values().id || readonly || !subscribed.empty()) return;
     sent_away_ = true;
-    if (idle() && !serving::has_input(socket_)) leave();
+    if (idle() && !serving::has_input(link_.socket())) leave();
 }
 
 // MOVED is for those who follow it. Who goes on asking here does not, and has to look for the

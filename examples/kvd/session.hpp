@@ -12,7 +12,9 @@
 #include <raftkit/io/socket.hpp>
 #include <raftkit/port/operation.hpp>
 #include <serving/browser_rules.hpp>
+#include <serving/channel.hpp>
 #include <serving/client_sockets.hpp>
+#include <serving/visitor.hpp>
 
 #include "addresses.hpp"
 #include "commands.hpp"
@@ -70,10 +72,12 @@ struct request : raftkit::any_member::read {
 
 class session : public raftkit::watcher {
 public:
-    session(server& of, raftkit::tcp_socket socket, raftkit::u64 id);
+    session(server& of, serving::channel link, raftkit::u64 id);
     session(session&&) = delete;
     ~session();
     static constexpr const char* when_full = "-ERR max number of clients reached\r\n";
+    static constexpr const char* when_plain =
+        "-ERR this port speaks TLS: connect with it (redis-cli --tls, rediss://)\r\n";
 
     // For the server: the socket is ready; a request finished; the turn ends.
     void on_ready(raftkit::u32 events);
@@ -84,7 +88,8 @@ public:
     void end() { leave(); }
     // For an answer, or for news. Who does not read its replies waits for nothing.
     bool waits() const {
-        return !subscribed.empty() || (!requests_.empty() && !requests_.front()->confirmed);
+        return !subscribed.empty() || asked_apart() ||
+               (!requests_.empty() && !requests_.front()->confirmed);
     }
     void release_buffers();
     std::size_t held() const;
@@ -95,6 +100,8 @@ public:
     bool gone() const { return gone_; }
     bool flush_queued = false;  // the server's
     raftkit::u64 id() const { return id_; }
+    serving::channel& link() { return link_; }
+    serving::visitor who;
 
     // For local commands.
     server& host() { return *server_; }
@@ -113,6 +120,9 @@ public:
     void begin_transaction();
     void drop_transaction();
     void run_transaction();
+    // Answers WRONGPASS, or calls `when_right`. Commands behind it wait.
+    void log_in(std::string_view user, std::string_view password, std::function<void()> when_right);
+    void begin_reload();
     void begin_snapshot();
     void begin_transfer(raftkit::node_id to);
     void begin_raise();
@@ -125,7 +135,10 @@ private:
 
     void take_input();
     flow dispatch(words args);
+    bool permits(const command_row& row, words args);
+    bool asked_apart() const { return who.is_checked() || reloading_ != nullptr; }
     flow answer_http(std::string_view path);
+    void answer_page();
     bool take_headers();  // false: more have to come
     flow dispatch_data(const command_row& row, words args);
     flow dispatch_once(words args);
@@ -156,7 +169,7 @@ private:
     }
 
     server* server_;
-    raftkit::tcp_socket socket_;
+    serving::channel link_;
     raftkit::u64 id_;
     request_parser parser_;
     std::deque<request*> requests_;  // oldest first
@@ -177,9 +190,11 @@ private:
     struct page_request {
         std::string path;
         serving::sender by;
+        serving::secret authorization;
         std::size_t bytes = 0;  // of the headers
     };
     std::unique_ptr<page_request> page_;  // one whose headers are being read
+    std::shared_ptr<bool> reloading_;
 };
 
 }  // namespace kvd

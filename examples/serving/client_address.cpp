@@ -46,4 +46,23 @@ std::string address_for(const raftkit::tcp_socket& client, const std::string& li
            (any_port ? used.port : given.port);
 }
 
+std::string tls_listen_address(const options& told) {
+    return parts_of(told.client).host + ":" + std::to_string(told.protection.tls_port);
+}
+
+// Where this node has one port for clients, so have the others, each its own.
+std::string tls_address_of(const options& told, raftkit::node_id member) {
+    const auto given = told.protection.client_peers.find(member);
+    if (given != told.protection.client_peers.end()) return given->second;
+    const auto plain = told.client_peers.find(member);
+    if (plain == told.client_peers.end()) return member == told.id ? tls_listen_address(told) : "";
+    if (is_tls_only(told)) return plain->second;
+    return parts_of(plain->second).host + ":" + std::to_string(told.protection.tls_port);
+}
+
+std::string host_in(const std::string& address) {
+    const std::string host = address.substr(0, address.rfind(':'));
+    return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
+}
+
 }  // namespace serving

@@ -4,7 +4,7 @@
 //
 //   open() -> exit code, and why on stderr     run() -> exit code     ask_to_stop(): any thread
 //
-// `Session` is a watcher made of (Server&, socket, number), with
+// `Session` is a watcher made of (Server&, channel, number), with
 //   flush()    once a turn, after it was named to flush_later()
 //   unpark()   when there is room again, after park()
 //   gone(), flush_queued
@@ -12,6 +12,8 @@
 //   release_buffers()  if it does not need them; end()
 //   active     set when something came or left; waits() for an answer, or for news
 //   when_full: what a client is told in its protocol when there are too many
+//   when_plain: and when it speaks without TLS where that is wanted
+//   who: its visitor; link(): its channel
 
 #include <algorithm>
 #include <cstring>
@@ -29,16 +31,17 @@
 #include <raftkit/policy/observe/tee.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/storage/wal/wal.hpp>
-#include <raftkit/transport/tcp_transport.hpp>
 
 #include "client_address.hpp"
 #include "client_limit.hpp"
 #include "client_memory.hpp"
 #include "client_sockets.hpp"
 #include "cluster_view.hpp"
+#include "metrics_port.hpp"
 #include "numbers.hpp"
 #include "options.hpp"
 #include "overview.hpp"
+#include "protection.hpp"
 #include "recent_lines.hpp"
 #include "save_trigger.hpp"
 #include "server_lines.hpp"
@@ -58,8 +61,7 @@ struct policies : raftkit::default_policies {
 // long as a sync does.
 using log = raftkit::basic_wal<raftkit::posix_files, raftkit::thread_runner>;
 template <class Machine, class Policies = policies>
-using node_of =
-    raftkit::node<log, raftkit::tcp_transport, Machine, raftkit::file_snapshots, Policies>;
+using node_of = raftkit::node<log, peer_transport, Machine, raftkit::file_snapshots, Policies>;
 
 // Why a server does not start or go on, as printf(), after the time. --log does not hide it.
 [[gnu::format(printf, 1, 2)]] void say(const char* format, ...) noexcept;
@@ -83,7 +85,8 @@ public:
           options_(&of),
           numbers_(node_numbers(of, command_bytes_max)),
           memory_(of.client_memory),
-          node(numbers_, log(log_numbers(of)), raftkit::tcp_transport(wire_numbers(of, numbers_)),
+          guard(of),
+          node(numbers_, log(log_numbers(of)), guard.tls.transport(wire_numbers(of, numbers_)),
                std::move(machine), raftkit::file_snapshots(of.data + "/snap"),
                with_options(std::move(rules))),
           loop(node) {}
@@ -97,18 +100,23 @@ public:
     }
     std::string metrics() {
         std::string text;
-        std::get<1>(node.policies().observer.observers).write(text, status());
-        return text;
+        auto& about = std::get<1>(node.policies().observer.observers);
+        about.write(text, status());
+        const std::string labels = "group=\"" + std::to_string(about.self.group) + "\",node=\"" +
+                                   std::to_string(options_->id.value) + '"';
+        return text + guard.metrics(labels, node.transport());
     }
+    bool ready() { return serving && !removed && status().leader; }
+    const loop_calls& calls() const { return calls_; }
 
-    overview overview_for(const raftkit::tcp_socket& asks);  // for one of the clients
+    overview overview_for(const channel& asks);  // for one of the clients
 
     cluster_view& view() { return std::get<2>(node.policies().observer.observers); }
     int clients_max() const { return limit_.clients_max(); }
 
     std::string peer_address(raftkit::node_id of) const;
     // Where clients reach a member, for one of them; empty: this node was not told.
-    std::string client_address(raftkit::node_id of, const raftkit::tcp_socket& asks) const;
+    std::string client_address(raftkit::node_id of, const channel& asks) const;
 
     // For sessions. One that wants to write says so once a turn.
     void flush_later(Session& who) {
@@ -144,9 +152,16 @@ private:
     };
     typename Node::policies_type with_options(typename Node::policies_type rules);
     raftkit::presets::log_lines& lines() { return std::get<0>(node.policies().observer.observers); }
-    void accept();
+    struct client_port : calling_watcher {
+        raftkit::tcp_socket listener;
+        bool secured = false, listening = false;
+    };
+    void bind_calls();
+    int listen_for_clients();
+    void accept(client_port& at);
+    void welcome(channel client);
+    void listen(client_port& at, bool wanted);
     void tell_refused(int os);
-    void watch_listener() { listening_ = bool(loop.watch(accepts_, raftkit::poll_in)); }
     void stop_now();
     void turn_end();
     void tell_ignored();
@@ -164,16 +179,19 @@ private:
     recent_lines problems_;
     const raftkit::instant begun_ = raftkit::monotonic_now();
     snapshot_port<Node> snapshots_;  // before the node, which may still finish what was asked there
+    loop_calls calls_;
 
 public:
+    protection guard;
     Node node;
     raftkit::drive::loop<Node> loop;
 
 private:
-    raftkit::tcp_socket listener_;
-    hearing accepts_, stops_;
+    client_port ports_[2];  // plain, and with TLS
+    metrics_port metrics_;
+    hearing stops_;
     raftkit::waker stop_asked_;
-    bool stopping_ = false, listening_ = false, waits_ = false;
+    bool stopping_ = false, waits_ = false;
     raftkit::instant accept_again_{}, work_until_{}, refusals_told_{};
     client_limit limit_;
     raftkit::u64 refused_ = 0;  // since that was told
@@ -212,6 +230,10 @@ int host<Node, Server, Session>::open() {
         say("%s: can't start: %s\n", program_, to_string(done.why()).c_str());
         return 1;
     }
+    if (const std::string why = guard.load(); !why.empty()) {
+        say("%s: %s\n", program_, why.c_str());
+        return 2;
+    }
     limit_.open();
     // The node makes its directory, but not the ones above.
     std::error_code ignored;
@@ -238,18 +260,9 @@ int host<Node, Server, Session>::open() {
     }
     if (!begins) tell_ignored();
     if (!options_->advice.empty()) lines().line("%s", options_->advice.c_str());
-    auto listener = raftkit::detail::listen_at(options_->client);
-    if (!listener) {
-        say("%s: --client %s: %s\n", program_, options_->client.c_str(),
-            to_string(listener.why()).c_str());
-        return 1;
-    }
-    listener_ = std::move(*listener);
-    accepts_.of = stops_.of = this;
-    accepts_.fd = listener_.fd();
-    accepts_.ready = [](raftkit::watcher& self, raftkit::u32) noexcept {
-        static_cast<hearing&>(self).of->accept();
-    };
+    bind_calls();
+    if (const int refused = listen_for_clients(); refused != 0) return refused;
+    stops_.of = this;
     stops_.fd = stop_asked_.fd();
     stops_.ready = [](raftkit::watcher& self, raftkit::u32) noexcept {
         static_cast<hearing&>(self).of->stop_now();
@@ -258,7 +271,6 @@ int host<Node, Server, Session>::open() {
         say("%s: can't start: %s\n", program_, to_string(done.why()).c_str());
         return 1;
     }
-    watch_listener();
     if (const auto done = snapshots_.open(node, loop, options_->data, options_->request); !done) {
         lines().line(
             "%s/%s: can't listen (%s: %s): inspect export won't get more than the newest "
@@ -267,12 +279,66 @@ int host<Node, Server, Session>::open() {
             std::strerror(done.why().os));
     }
     loop.on_turn_end([](void* with) noexcept { static_cast<host*>(with)->turn_end(); }, this);
-    const auto bound = raftkit::local_address(listener_);
+    const auto bound = raftkit::local_address(ports_[is_tls_only(*options_) ? 1 : 0].listener);
     const std::string& peer =
         options_->listen.empty() ? options_->cluster.at(options_->id) : options_->listen;
     say_ready(options_->id, bound ? raftkit::text_of(*bound) : options_->client, peer);
     log_first_start();
+    guard.say_at_start();
     return 0;
+}
+
+template <class Node, class Server, class Session>
+void host<Node, Server, Session>::bind_calls() {
+    using raftkit::watcher, raftkit::u32;
+    calls_.watch = [this](watcher& who, u32 events) { return bool(loop.watch(who, events)); };
+    calls_.change = [this](watcher& who, u32 events) { (void)loop.change(who, events); };
+    calls_.unwatch = [this](watcher& who) { loop.unwatch(who); };
+    calls_.warn = [this](const std::string& text) { lines().line("%s", text.c_str()); };
+    calls_.tell = [this](const std::string& text) {
+        const auto keep = std::exchange(lines().keep, nullptr);
+        if (options_->log == log_level::all) lines().line("%s", text.c_str());
+        lines().keep = keep;
+    };
+}
+
+template <class Node, class Server, class Session>
+int host<Node, Server, Session>::listen_for_clients() {
+    const auto failed = [this](const char* option, const std::string& value,
+                               const raftkit::error& why) {
+        say("%s: %s %s: %s\n", program_, option, value.c_str(), to_string(why).c_str());
+        return 1;
+    };
+    const protection_options& told = options_->protection;
+    for (client_port& each : ports_) {
+        each.secured = &each != ports_;
+        if (each.secured ? told.tls_port == 0 : is_tls_only(*options_)) continue;
+        auto made = raftkit::detail::listen_at(each.secured ? tls_listen_address(*options_)
+                                                            : options_->client);
+        if (!made && each.secured)
+            return failed("--tls-port", std::to_string(told.tls_port), made.why());
+        if (!made) return failed("--client", options_->client, made.why());
+        each.listener = std::move(*made);
+        each.fd = each.listener.fd();
+        each.call = [this, &each](raftkit::u32) { accept(each); };
+        listen(each, true);
+    }
+    if (!told.metrics.empty()) {
+        const auto done = metrics_.open(
+            calls_, told.metrics, [this] { return metrics(); }, [this] { return ready(); });
+        if (!done) return failed("--metrics", told.metrics, done.why());
+    }
+    const auto users_changed = [this] {
+        each_session([](Session& each) {
+            if (!each.who.is_still_a_user()) each.end();
+        });
+    };
+    if (guard.open(calls_, users_changed) &&
+        guard.tls.open(calls_, guard.door.waiting, Session::when_plain,
+                       [this](channel client) { welcome(std::move(client)); }))
+        return 0;
+    say("%s: can't start: %s\n", program_, std::strerror(errno));
+    return 1;
 }
 
 template <class Node, class Server, class Session>
@@ -309,14 +375,18 @@ std::string host<Node, Server, Session>::peer_address(raftkit::node_id of) const
 
 template <class Node, class Server, class Session>
 std::string host<Node, Server, Session>::client_address(raftkit::node_id of,
-                                                        const raftkit::tcp_socket& asks) const {
+                                                        const channel& asks) const {
+    if (asks.secured()) {
+        const std::string listed = tls_address_of(*options_, of);
+        return listed.empty() ? "" : address_for(asks.socket(), listed);
+    }
     const auto found = options_->client_peers.find(of);
-    if (found != options_->client_peers.end()) return address_for(asks, found->second);
-    return of == options_->id ? address_for(asks, options_->client) : "";
+    if (found != options_->client_peers.end()) return address_for(asks.socket(), found->second);
+    return of == options_->id ? address_for(asks.socket(), options_->client) : "";
 }
 
 template <class Node, class Server, class Session>
-overview host<Node, Server, Session>::overview_for(const raftkit::tcp_socket& asks) {
+overview host<Node, Server, Session>::overview_for(const channel& asks) {
     const auto& [lines, metrics, view, sends] = node.policies().observer.observers;
     overview made;
     made.program = program_;
@@ -328,6 +398,7 @@ overview host<Node, Server, Session>::overview_for(const raftkit::tcp_socket& as
     made.without_leader = view.since_leader_changed();
     made.unix_ms = raftkit::unix_ms();
     made.removed = removed;
+    made.secured = asks.secured();
     made.warnings.assign(problems_.all().rbegin(), problems_.all().rend());
     const raftkit::configuration* const members = node.members();
     for (std::size_t at = 0; members != nullptr && at < members->members.size(); ++at) {
@@ -340,6 +411,7 @@ overview host<Node, Server, Session>::overview_for(const raftkit::tcp_socket& as
         who.silent = view.is_silent(each.id, made.now);
     }
     made.add_progress(sends);
+    guard.describe(node.transport(), made);
     return made;
 }
 
@@ -355,6 +427,7 @@ void host<Node, Server, Session>::stop_now() {
 template <class Node, class Server, class Session>
 void host<Node, Server, Session>::forget(Session& who) {
     loop.unwatch(who);
+    who.who.leave();
     const auto found = std::find_if(sessions_.begin(), sessions_.end(),
                                     [&](const auto& each) { return each.get() == &who; });
     if (found == sessions_.end()) return;
@@ -366,28 +439,46 @@ void host<Node, Server, Session>::forget(Session& who) {
 }
 
 template <class Node, class Server, class Session>
-void host<Node, Server, Session>::accept() {
+void host<Node, Server, Session>::listen(client_port& at, bool wanted) {
+    if (wanted == at.listening || !at.listener.is_open()) return;
+    if (!wanted) loop.unwatch(at);
+    at.listening = wanted && loop.watch(at, raftkit::poll_in);
+}
+
+template <class Node, class Server, class Session>
+void host<Node, Server, Session>::welcome(channel client) {
+    auto made = std::make_unique<Session>(*server_, std::move(client), ++connections_seen);
+    if (loop.watch(*made, raftkit::poll_in)) sessions_.push_back(std::move(made));
+}
+
+template <class Node, class Server, class Session>
+void host<Node, Server, Session>::accept(client_port& at) {
+    const bool strange = at.secured || guard.door.passwords.known() != nullptr;
     for (int burst = 0; burst < 64; ++burst) {
-        auto next = raftkit::accept_tcp(listener_);
+        if (strange && !guard.door.waiting.has_room(raftkit::monotonic_now()))
+            return listen(at, false);
+        auto next = raftkit::accept_tcp(at.listener);
         if (!next) {
             // Descriptors ran out. The connection still waits: look away for a moment instead of
             // turning in circles.
             tell_refused(next.why().os);
-            loop.unwatch(accepts_);
-            listening_ = false;
+            listen(at, false);
             accept_again_ = raftkit::monotonic_now() + raftkit::milliseconds(100);
             return;
         }
         if (!next->is_open()) return;
         if (limit_.passed_by(*next)) {
-            limit_.refuse(std::move(*next), Session::when_full);
+            limit_.refuse(std::move(*next), at.secured ? "" : Session::when_full);
             tell_refused(0);
             continue;
         }
         (void)raftkit::set_nodelay(*next);
         keep_alive(*next, options_->keepalive_seconds);
-        auto made = std::make_unique<Session>(*server_, std::move(*next), ++connections_seen);
-        if (loop.watch(*made, raftkit::poll_in)) sessions_.push_back(std::move(made));
+        if (at.secured) {
+            guard.tls.shake_hands(std::move(*next));
+        } else {
+            welcome(channel(std::move(*next)));
+        }
     }
 }
 
@@ -452,6 +543,10 @@ void host<Node, Server, Session>::look_after_clients(raftkit::instant now) {
         if (next_looked_after_ == 0) next_looked_after_ = sessions_.size();
         next_looked_after_ = std::min(next_looked_after_, sessions_.size()) - 1;
         Session& each = *sessions_[next_looked_after_];
+        if (!each.link().still_trusted()) {
+            each.end();
+            continue;
+        }
         if (std::exchange(each.active, false) || each.waits()) {
             each.idle_since = now;
             continue;
@@ -561,7 +656,13 @@ void host<Node, Server, Session>::turn_end() {
         unparking_.clear();
     }
     const raftkit::instant clock = raftkit::monotonic_now();
-    if (!listening_ && clock >= accept_again_) watch_listener();
+    guard.door.waiting.end_late_ones(clock);
+    guard.tls.turn_end();
+    metrics_.turn_end(clock);
+    for (client_port& each : ports_) {
+        if (!each.listening && clock >= accept_again_ && guard.door.waiting.has_room(clock))
+            listen(each, true);
+    }
     look_after_clients(clock);
     snapshots_.turn_end();
 }

@@ -13,6 +13,7 @@
 #include <raftkit/io/error_output.hpp>
 
 #include "data_place.hpp"
+#include "new_user.hpp"
 #include "options.hpp"
 #include "signals.hpp"
 
@@ -34,6 +35,9 @@ int main_of(const program& of, const parsed& asked, const Options& values) {
         case wish::help: std::fputs(usage(of).c_str(), stdout); return 0;
         case wish::version: std::printf("%s %s\n", name, RAFTKIT_VERSION_STRING); return 0;
         case wish::wrong: std::fprintf(stderr, "%s: %s\n", name, asked.message.c_str()); return 2;
+        case wish::new_user:
+        case wish::new_token:
+            return print_new_user(name, asked.message, asked.want == wish::new_token);
         case wish::run: break;
     }
     if (const std::string why = why_no_data_directory(values.data); !why.empty()) {

@@ -24,6 +24,12 @@ bool number(const std::string& text, u64& value) {
     return why == std::errc{} && end == text.data() + text.size() && !text.empty();
 }
 
+std::string check_address(const std::string& text) {
+    if (raftkit::detail::may_be_address(text) && text.size() <= raftkit::address_bytes_max)
+        return {};
+    return "give an address as HOST:PORT, " + not_this(text);
+}
+
 }  // namespace
 
 std::string without_blanks_around(const std::string& text) {
@@ -46,25 +52,6 @@ std::string take_number(const std::string& text, u64 low, u64 high, u64& into) {
     }
     into = value;
     return {};
-}
-
-namespace {
-
-constexpr u64 milliseconds_max = 600'000;
-constexpr u64 seconds_max = 1'000'000'000;  // 31 years
-
-std::string take_milliseconds(const std::string& text, u64 low, raftkit::duration& into,
-                              u64 high = milliseconds_max) {
-    u64 value = 0;
-    std::string why = take_number(text, low, high, value);
-    if (why.empty()) into = raftkit::milliseconds(static_cast<raftkit::i64>(value));
-    return why;
-}
-
-std::string check_address(const std::string& text) {
-    if (raftkit::detail::may_be_address(text) && text.size() <= raftkit::address_bytes_max)
-        return {};
-    return "give an address as HOST:PORT, " + not_this(text);
 }
 
 std::string take_addresses(const std::string& text, std::map<raftkit::node_id, std::string>& into) {
@@ -92,6 +79,36 @@ std::string take_addresses(const std::string& text, std::map<raftkit::node_id, s
     return {};
 }
 
+std::string take_text(const std::string& text, std::string& into) {
+    if (text.empty()) return "must not be empty: give a value, or leave the option out";
+    into = text;
+    return {};
+}
+
+std::string take_address(const std::string& text, std::string& into) {
+    into = text;
+    return check_address(text);
+}
+
+std::string take_yes_or_no(const std::string& text, bool& into) {
+    if (text != "yes" && text != "no") return "give yes or no, " + not_this(text);
+    into = text == "yes";
+    return {};
+}
+
+namespace {
+
+constexpr u64 milliseconds_max = 600'000;
+constexpr u64 seconds_max = 1'000'000'000;  // 31 years
+
+std::string take_milliseconds(const std::string& text, u64 low, raftkit::duration& into,
+                              u64 high = milliseconds_max) {
+    u64 value = 0;
+    std::string why = take_number(text, low, high, value);
+    if (why.empty()) into = raftkit::milliseconds(static_cast<raftkit::i64>(value));
+    return why;
+}
+
 std::string take_range(options& into, const std::string& given) {
     const std::string text = plain(given);  // a dash that a word processor made longer
     const std::size_t dash = text.find('-');
@@ -104,12 +121,6 @@ std::string take_range(options& into, const std::string& given) {
     if (low >= high) return "MIN must be below MAX in '" + text + "'";
     into.election_min = low;
     into.election_max = high;
-    return {};
-}
-
-std::string take_text(const std::string& text, std::string& into) {
-    if (text.empty()) return "must not be empty: give a value, or leave the option out";
-    into = text;
     return {};
 }
 
@@ -153,11 +164,6 @@ std::string take_directory(const std::string& text, std::string& into) {
     return {};
 }
 
-std::string take_address(const std::string& text, std::string& into) {
-    into = text;
-    return check_address(text);
-}
-
 std::string take_names(const std::string& text, std::vector<std::string>& into) {
     into.clear();
     for (std::size_t at = 0; at <= text.size();) {
@@ -187,12 +193,6 @@ std::string take_level(const std::string& text, log_level& into) {
     into = text == "all"        ? log_level::all
            : text == "problems" ? log_level::problems
                                 : log_level::nothing;
-    return {};
-}
-
-std::string take_yes_or_no(const std::string& text, bool& into) {
-    if (text != "yes" && text != "no") return "give yes or no, " + not_this(text);
-    into = text == "yes";
     return {};
 }
 
@@ -275,7 +275,7 @@ constexpr option_row common[] = {
 };
 
 const option_row* find(const program& of, const std::string& name) {
-    for (const auto& rows : {std::span<const option_row>(common), of.rows}) {
+    for (const auto& rows : {std::span<const option_row>(common), of.rows, protection_rows()}) {
         for (const option_row& each : rows) {
             if (name == each.name) return &each;
         }
@@ -288,7 +288,7 @@ std::string take(const option_row& row, options& into, const std::string& value)
     const bool control = std::any_of(value.begin(), value.end(), [](char each) {
         return (each >= 0 && each < ' ' && each != '\t') || each == '\x7f';
     });
-    if (control && !is_directory(value)) {
+    if (control && !is_directory(value) && row.name != std::string_view("requirepass")) {
         const std::string what = misleading(value);
         return "there is " + (what.empty() ? "a control character: leave it out" : what) +
                ", in '" + shown(value) + "'";
@@ -333,6 +333,7 @@ std::string take_older_directory(const config_line& line, options& into, bool& t
 void take_cluster_name(const option_row& row, options& into, const config_line& line,
                        const std::string& where) {
     const std::string why = line.why.empty() ? take(row, into, line.value) : line.why;
+    into.cluster_name_given = true;
     into.cluster_name_refused = why.empty() ? "" : where + why;
     const bool same = why.empty() && line.as_written == line.value;
     into.older_cluster_name = same ? "" : line.as_written;
@@ -468,12 +469,14 @@ parsed parse_options(const program& of, options& into, int count, char** words) 
             name.erase(equals);
         }
         const option_row* known = find(of, name);
-        if (known == nullptr && name != "config")
+        const bool new_user = name == "new-user" || name == "new-token";
+        if (known == nullptr && name != "config" && !new_user)
             return wrong(unknown_word("unknown option '", "--" + name));
         if (!inline_value) {
             if (k + 1 == count) return wrong("--" + name + " needs a value; see --help");
             value = words[++k];
         }
+        if (new_user) return {name == "new-user" ? wish::new_user : wish::new_token, value};
         if (!seen.insert(name).second) return wrong("--" + name + " is there twice; give it once");
         if (known == nullptr) {
             file = value;
@@ -496,6 +499,7 @@ parsed parse_options(const program& of, options& into, int count, char** words) 
     }
     if (std::string why = check(into); !why.empty()) return wrong(std::move(why));
     if (std::string why = settle_cluster_name(into); !why.empty()) return wrong(std::move(why));
+    if (std::string why = check_protection(into); !why.empty()) return wrong(std::move(why));
     made.want = wish::run;
     return made;
 }
@@ -507,12 +511,19 @@ std::string change_client_peers(options& into, const std::string& list) {
     return why;
 }
 
+std::string change_tls_client_peers(options& into, const std::string& list) {
+    options changed;
+    std::string why = take(*find({}, "tls-client-peers"), changed, list);
+    if (why.empty()) into.protection.client_peers = std::move(changed.protection.client_peers);
+    return why;
+}
+
 std::string usage(const program& of) {
     std::string text =
         of.name + std::string(": ") + of.about + "\nusage: " + of.name +
         " --id 1 --cluster 1=HOST:PORT,2=HOST:PORT,3=HOST:PORT --client HOST:PORT --data "
         "DIR\n\n";
-    for (const auto& rows : {std::span<const option_row>(common), of.rows}) {
+    for (const auto& rows : {std::span<const option_row>(common), of.rows, protection_rows()}) {
         for (const option_row& each : rows) {
             std::string left = "  --" + std::string(each.name) + " " + each.value;
             left.resize(std::max<std::size_t>(left.size() + 1, 28), ' ');
@@ -522,6 +533,11 @@ std::string usage(const program& of) {
     text +=
         "  --config FILE             the same as key = value lines, # comments; the command line "
         "wins\n";
+    text +=
+        "  --new-user NAME:ROLE      ask for a password, print a line for --users-file; read, "
+        "write, "
+        "admin\n"
+        "  --new-token NAME:ROLE     the same with a drawn secret, which is told on stderr\n";
     text +=
         "  --version                 print the version\n  --help                    print this\n\n";
     text +=

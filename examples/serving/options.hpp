@@ -16,6 +16,25 @@ namespace serving {
 
 enum class log_level { nothing, problems, all };
 
+struct protection_options {
+    bool protected_mode = false;
+    std::string users_file, metrics;
+    raftkit::u64 tls_port = 0;  // 0: none
+    std::string cert_file, key_file, ca_file;
+    std::string auth_clients = "yes";                      // or no, or optional
+    std::map<raftkit::node_id, std::string> client_peers;  // for clients with TLS
+    std::string tls_cluster = "no";                        // or both, or yes
+    std::string cluster_cert_file, cluster_key_file, cluster_ca_file, cluster_secret_file;
+    std::string peer_name;  // with {id}
+    raftkit::u64 reload_seconds = 60;
+
+    bool names_tls_files() const {
+        return !(cert_file + key_file + ca_file + cluster_cert_file + cluster_key_file +
+                 cluster_ca_file + cluster_secret_file)
+                    .empty();
+    }
+};
+
 struct options {
     raftkit::node_id id;
     std::map<raftkit::node_id, std::string> cluster;       // peer addresses
@@ -42,6 +61,8 @@ struct options {
     raftkit::u64 disk_format = 2, priority = 100;
     bool heal = false, stand_by = false;
     raftkit::u64 replace_after_seconds = 0, level_after_seconds = 86'400;
+    bool cluster_name_given = false;
+    protection_options protection;
 };
 
 struct option_row {
@@ -57,22 +78,37 @@ struct program {
     std::span<const option_row> rows;  // beside those that every server has
 };
 
-enum class wish { run, help, version, wrong };
+enum class wish { run, help, version, wrong, new_user, new_token };
 
 struct parsed {
     wish want = wish::wrong;
-    std::string message;  // wrong: what to do about it
+    std::string message;  // wrong: what to do about it; new_user, new_token: NAME:ROLE
 };
 
 parsed parse_options(const program& of, options& into, int count, char** words);
 std::string usage(const program& of);
 // While the server runs: why not, or empty. A list that is refused changes nothing.
 std::string change_client_peers(options& into, const std::string& list);
+std::string change_tls_client_peers(options& into, const std::string& list);
+
+// Sentences about ports that are not on the loopback; empty: nothing to say.
+struct open_ports {
+    std::string peers, both, clients;  // whoever comes may do everything
+    std::string passwords;             // whoever listens learns them
+};
+open_ports open_ports_of(const options& values);
+bool is_tls_only(const options& values);  // for clients
+std::span<const option_row> protection_rows();
+std::string check_protection(options& values);  // why not, or empty
 
 // For rows.
 inline constexpr raftkit::u64 no_limit = std::numeric_limits<raftkit::u64>::max();
 std::string take_number(const std::string& text, raftkit::u64 low, raftkit::u64 high,
                         raftkit::u64& into);
+std::string take_yes_or_no(const std::string& text, bool& into);
+std::string take_text(const std::string& text, std::string& into);
+std::string take_address(const std::string& text, std::string& into);
+std::string take_addresses(const std::string& text, std::map<raftkit::node_id, std::string>& into);
 std::string without_blanks_around(const std::string& text);  // an element of a list
 std::string not_this(const std::string& text);  // "not 'TEXT'", and what in it only looks right
 

@@ -254,6 +254,8 @@ verdict judge(const overview& of) {
         add(health::warning, "The disk is nearly full: " + size_text(of.free_bytes) +
                                  " are left, and the next snapshots need room. ");
     }
+    for (const std::string& each : of.protection.pressing)
+        add(health::warning, "Protection: " + each + ". ");
     if (made.how == health::ok) {
         made.text = of.members.size() < 2
                         ? "This node answers. It is the only member: nothing "
@@ -338,6 +340,13 @@ std::string overview_json(const overview& of) {
     out.close(']').close();
     out.open("disk").say("directory", of.directory).add("free_bytes", or_null(of.free_bytes));
     out.add("log_bytes", number(now.log_bytes)).close();
+    out.open("protection").say("peers", of.protection.peers).say("clients", of.protection.clients);
+    out.open("certificates", '[');
+    for (const auto& [file, ends] : of.protection.certificates)
+        out.open().say("file", file).say("ends", ends).close();
+    out.close(']').open("open_to_all", '[');
+    for (const std::string& each : of.protection.open) out.say(nullptr, each);
+    out.close(']').close();
     out.open("warnings", '[');
     for (const std::string& each : of.warnings) out.say(nullptr, each);
     return out.close(']').close().text + "\n";

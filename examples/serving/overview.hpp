@@ -40,6 +40,13 @@ struct overview {
     raftkit::i64 unix_ms = 0;
     std::vector<std::string> warnings;  // lines of the log, the newest first
     bool removed = false;               // this node is no member any more
+    bool secured = false;               // who asks came with TLS
+    struct protected_by {
+        std::string peers, clients;
+        std::vector<std::pair<std::string, std::string>> certificates;  // file, and its end
+        std::vector<std::string> open;                                  // ports, a sentence each
+        std::vector<std::string> pressing;  // what will shut somebody out
+    } protection;
 
     const member* find(raftkit::node_id id) const;
     // How far logs and snapshots are: of `now`, the members that are known, and the reports.

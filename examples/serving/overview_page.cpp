@@ -151,8 +151,8 @@ std::string link_to(const overview& of, const overview::member& who) {
     std::string name = "node " + number(who.id.value);
     if (who.id == of.now.self) return name + " (here)";
     if (who.client_address.empty()) return name;
-    return "<a href=\"http://" + html_text(who.client_address) + std::string(overview_path) +
-           "\">" + name + "</a>";
+    return (of.secured ? "<a href=\"https://" : "<a href=\"http://") +
+           html_text(who.client_address) + std::string(overview_path) + "\">" + name + "</a>";
 }
 
 std::string members_part(const overview& of) {
@@ -244,6 +244,18 @@ std::string disk_part(const overview& of) {
            fact("Directory", html_text(of.directory), " class=\"whole\"") + "</dl>\n";
 }
 
+std::string protection_part(const overview& of) {
+    const overview::protected_by& how = of.protection;
+    std::string text = "<h2>Protection</h2>\n<dl>\n" + fact("Between nodes", html_text(how.peers)) +
+                       fact("With clients", html_text(how.clients));
+    for (const auto& [file, ends] : how.certificates)
+        text +=
+            fact("Certificate", html_text(file) + " ends " + html_text(ends), " class=\"whole\"");
+    for (const std::string& each : how.open)
+        text += fact("Open to all", "<b>" + html_text(each) + "</b>", " class=\"whole\"");
+    return text + "</dl>\n";
+}
+
 std::string warnings_part(const overview& of) {
     std::string text = "<h2>Last warnings of this node's log</h2>\n";
     if (of.warnings.empty()) return text + "<p class=\"quiet\">None since it was started.</p>\n";
@@ -298,8 +310,8 @@ std::string overview_page(const overview& of, const std::string& nonce) {
             "</span></h1><span class=\"quiet\">as of <time>" + time + "</time></span></header>\n";
     text += "<p class=\"state " + state + "\" role=\"status\"><b>" + state + "</b>" +
             html_text(found.text) + "</p>\n";
-    text +=
-        members_part(of) + snapshots_part(of) + node_part(of) + disk_part(of) + warnings_part(of);
+    text += members_part(of) + snapshots_part(of) + node_part(of) + disk_part(of) +
+            protection_part(of) + warnings_part(of);
     text += "</main>\n<footer>";
     text +=
         "<label hidden><input type=\"checkbox\" id=\"goes\" checked> Keep it up to date</label> ";

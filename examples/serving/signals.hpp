@@ -1,10 +1,13 @@
 #pragma once
 // What signals do to a server. One that asks it to end gives the node time to hand over the lead;
-// the others change nothing: a closed terminal, a log that was rotated, a client that went away.
+// SIGHUP has certificates and users read again; the others change nothing.
 
 #include <signal.h>
 
 #include <atomic>
+#include <cerrno>
+
+#include <raftkit/io/waker.hpp>
 
 namespace serving {
 
@@ -19,8 +22,9 @@ inline constexpr signal_row ending_signals[] = {
     {SIGPROF, "SIGPROF"}, {SIGVTALRM, "SIGVTALRM"}, {SIGPOLL, "SIGPOLL"}};
 // The log goes to stderr, so there is no file to open again. SIGXFSZ: a limit on the size of files
 // is an error of the call then.
-inline constexpr int ignored_signals[] = {SIGHUP, SIGUSR1, SIGUSR2, SIGPIPE, SIGXFSZ};
+inline constexpr int ignored_signals[] = {SIGUSR1, SIGUSR2, SIGPIPE, SIGXFSZ};
 
+inline std::atomic<raftkit::waker*> hangup_wakes{nullptr};
 inline std::atomic<int> last_ending_signal{SIGTERM};
 
 inline const char* ending_signal_name() noexcept {
@@ -39,6 +43,11 @@ inline void set_signal(int number, void (*action)(int)) noexcept {
 
 inline void set_signals(void (*end)(int)) noexcept {
     for (const int each : ignored_signals) set_signal(each, SIG_IGN);
+    set_signal(SIGHUP, [](int) {
+        const int before = errno;
+        if (raftkit::waker* const to_wake = hangup_wakes.load()) to_wake->wake();
+        errno = before;
+    });
     for (const signal_row& each : ending_signals) set_signal(each.number, end);
     for (int each = SIGRTMIN; each <= SIGRTMAX; ++each) set_signal(each, end);
 }

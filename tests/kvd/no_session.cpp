@@ -9,6 +9,8 @@ namespace kvd {
 void do_quit(session&, words) { std::abort(); }
 void do_reset(session&, words) { std::abort(); }
 void do_hello(session&, words) { std::abort(); }
+void do_auth(session&, words) { std::abort(); }
+void do_acl(session&, words) { std::abort(); }
 void do_readonly(session&, words) { std::abort(); }
 void do_readwrite(session&, words) { std::abort(); }
 void do_client(session&, words) { std::abort(); }

@@ -225,6 +225,9 @@ inline result<void> session::look_at_caller(const tcp_socket& from) noexcept {
     const result<u64> got = receive_some(from, {more.data(), first_bytes - early_.size()});
     if (!got) return got.why();
     early_.append(as_text({more.data(), static_cast<std::size_t>(*got)}));
+    // A client's request may be shorter than that, and then it waits for its answer.
+    const bool clearly_not = context_->source().for_clients && early_[0] != 22;
+    if (clearly_not) return error{errc::foreign, 0, "tls: not spoken by the caller"};
     if (early_.size() < first_bytes) return error{errc::busy, 0, "tls: the handshake goes on"};
     const auto at = [this](std::size_t which) { return static_cast<u8>(early_[which]); };
     const bool begins = at(0) == 22 && at(1) == 3 && at(3) * 256 + at(4) >= 6 && at(5) == 1 &&

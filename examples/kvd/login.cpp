@@ -1,0 +1,65 @@
+// AUTH, HELLO with AUTH, and what a role may do, in the words of Redis 7.0.
+
+#include <raftkit/io/secret.hpp>
+
+#include "local_commands.hpp"
+#include "session.hpp"
+
+namespace kvd {
+
+void do_auth(session& self, words args) {
+    if (args.size() > 3) return self.answer().error("ERR syntax error");
+    if (args.size() == 2 && !self.who.needs_login()) {
+        return self.answer().error(
+            "ERR AUTH <password> called without any password configured for the default user. Are "
+            "you sure your configuration is correct?");
+    }
+    self.log_in(args.size() == 3 ? args[1] : "default", args.back(),
+                [&self] { self.answer().status("OK"); });
+}
+
+void do_acl(session& self, words) { self.answer().bulk(self.who.name()); }  // WHOAMI
+
+void session::log_in(std::string_view user, std::string_view password,
+                     std::function<void()> when_right) {
+    const auto decide = [this, when_right = std::move(when_right)](bool right) {
+        right ? when_right()
+              : fail("WRONGPASS invalid username-password pair or user is disabled.");
+    };
+    serving::login given{std::string(user), serving::secret(password)};
+    raftkit::detail::wipe(const_cast<char*>(password.data()), password.size());  // the parser's
+    if (!who.needs_login()) return decide(user == "default");
+    who.log_in(std::move(given), [this, decide](bool right) {
+        decide(right);
+        finished();
+    });
+}
+
+// False: it was refused. What is no command, or has the wrong number of words, is told first.
+bool session::permits(const command_row& row, words args) {
+    if (who.may() == serving::role::admin) return true;
+    const permission needed = permission_for(row, args);
+    if (who.may() >= needed.role || !subcommand_error(row, args).empty()) return true;
+    const std::string why =
+        who.may() == serving::role::none
+            ? "NOAUTH Authentication required."
+            : "NOPERM this user has no permissions to run the '" + needed.name() + "' command";
+    transaction_failed_ = true;
+    const bool exec = row.local == &do_exec;
+    if (exec || (row.local == &do_once && same_text(args.back(), "exec"))) drop_transaction();
+    fail(exec ? "EXECABORT Transaction discarded because of: " + why : why);
+    return false;
+}
+
+// Nothing behind it is looked at meanwhile, so that its answer keeps its place.
+void session::begin_reload() {
+    reloading_ = std::make_shared<bool>();
+    server_->reload([this, lives = std::weak_ptr(reloading_)](const std::string& why) {
+        if (lives.expired() || gone_) return;
+        reloading_ = nullptr;
+        why.empty() ? answer().status("OK") : fail("ERR reload refused, " + why);
+        finished();
+    });
+}
+
+}  // namespace kvd

@@ -1,0 +1,98 @@
+#include "handshakes.hpp"
+
+#include <array>
+
+namespace serving {
+
+using raftkit::instant, raftkit::monotonic_now;
+
+bool handshakes::open(const loop_calls& loop, strangers& among, const char* when_plain,
+                      std::function<void(channel)> welcome) {
+    loop_ = &loop;
+    among_ = &among;
+    when_plain_ = when_plain;
+    welcome_ = std::move(welcome);
+    if (!timer_.open()) return false;
+    alarm_.fd = timer_.fd();
+    alarm_.call = [this](raftkit::u32) { resume(); };
+    return loop.watch(alarm_, raftkit::poll_in);
+}
+
+void handshakes::begin(raftkit::tcp_socket with) {
+    among_->make_room(monotonic_now());
+    caller& who = going_.emplace_back();
+    who.at = std::prev(going_.end());
+    who.fd = with.fd();
+    who.socket = std::move(with);
+    who.tls = std::make_unique<client_tls>(keys_, false, "");
+    who.call = [this, &who](raftkit::u32) { on_ready(who); };
+    who.place.take(*among_, monotonic_now(), [this, &who] { end(who); });
+    if (!loop_->watch(who, raftkit::poll_in)) going_.pop_back();
+}
+
+void handshakes::on_ready(caller& who) {
+    if (who.place.waits) return end(who);  // only an error wakes it
+    if (paused_.empty() && time_.has_some(monotonic_now())) return step(who);
+    who.place.waits = true;
+    loop_->change(who, 0);
+    paused_.push_back(&who);
+    timer_.arm(time_.again());
+}
+
+// One a turn.
+void handshakes::resume() {
+    timer_.drain();
+    if (!paused_.empty() && time_.has_some(monotonic_now())) {
+        caller& who = *paused_.front();
+        paused_.pop_front();
+        who.place.waits = false;
+        step(who);
+    }
+    timer_.arm(raftkit::never);
+    if (!paused_.empty()) timer_.arm(time_.again());
+}
+
+void handshakes::step(caller& who) {
+    const instant from = monotonic_now();
+    const raftkit::result<void> done = who.tls->secure(who.socket);
+    time_.spend(from, monotonic_now());
+    if (!done && done.why().code == raftkit::errc::busy)
+        return loop_->change(who, raftkit::poll_in | (who.tls->unsent() ? raftkit::poll_out : 0));
+    if (!done) refuse(who);
+    end(who);
+    if (done) welcome_(channel(std::move(who.socket), std::move(who.tls)));
+}
+
+void handshakes::refuse(caller& who) {
+    if (const std::string_view first = who.tls->not_tls(); !first.empty() && first[0] != 22) {
+        who.tls->fail(
+            {raftkit::tls::fault::plain,
+             "it speaks plain TCP at the --tls-port: have it use TLS (redis-cli --tls, https://)"});
+        // A close with input unread would take the words back.
+        std::array<std::byte, 16384> unwanted{};
+        (void)raftkit::receive_some(who.socket, unwanted);
+        const raftkit::byte_span words = raftkit::as_bytes(std::string_view(when_plain_));
+        (void)raftkit::send_some(who.socket, {&words, 1});
+    }
+    const raftkit::tls::verdict& why = who.tls->failure();
+    if (!why) return;
+    told& before = told_[why.cause];
+    const instant now = monotonic_now();
+    ++before.held_back;
+    if (before.at != instant{} && now - before.at < raftkit::seconds(10)) return;
+    before.at = now;
+    loop_->warn(
+        "client=" + raftkit::detail::remote_host(who.socket) +
+        " count=" + std::to_string(std::exchange(before.held_back, 0)) +
+        (why.cause == raftkit::tls::fault::by_peer ? " refuses this node: " : " refused: ") +
+        why.text);
+}
+
+void handshakes::end(caller& who) {
+    loop_->unwatch(who);
+    who.place.leave();
+    std::erase(paused_, &who);
+    over_.splice(over_.end(), going_, who.at);
+}
+
+}  // namespace serving

@@ -1,0 +1,59 @@
+#pragma once
+// Clients between their connection and the end of their handshake. That is work for the loop which
+// anybody can ask for, so all of them together get a part of its time, in small pieces.
+
+#include <deque>
+#include <list>
+#include <map>
+
+#include <raftkit/base/time_share.hpp>
+#include <raftkit/io/timer.hpp>
+
+#include "channel.hpp"
+#include "loop_calls.hpp"
+#include "strangers.hpp"
+#include "tls.hpp"
+
+namespace serving {
+
+class handshakes {
+public:
+    explicit handshakes(raftkit::tls::credentials keys) : keys_(std::move(keys)) {}
+
+    bool open(const loop_calls& loop, strangers& among, const char* when_plain,
+              std::function<void(channel)> welcome);
+    void begin(raftkit::tcp_socket with);
+    void turn_end() { over_.clear(); }
+
+private:
+    struct caller : calling_watcher {
+        raftkit::tcp_socket socket;
+        std::unique_ptr<client_tls> tls;
+        strangers::place place;
+        std::list<caller>::iterator at;
+    };
+    struct told {
+        raftkit::instant at{};
+        raftkit::u64 held_back = 0;
+    };
+
+    void on_ready(caller& who);
+    void step(caller& who);
+    void resume();
+    void refuse(caller& who);
+    void end(caller& who);
+
+    raftkit::tls::credentials keys_;
+    const loop_calls* loop_ = nullptr;
+    strangers* among_ = nullptr;
+    const char* when_plain_ = "";
+    std::function<void(channel)> welcome_;
+    std::list<caller> going_, over_;  // the second until the turn ends: it may be on the stack
+    std::deque<caller*> paused_;
+    raftkit::detail::time_share time_{2, raftkit::milliseconds(1)};
+    raftkit::timer timer_;
+    calling_watcher alarm_;
+    std::map<raftkit::tls::fault, told> told_;
+};
+
+}  // namespace serving

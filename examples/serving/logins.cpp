@@ -1,0 +1,86 @@
+#include "logins.hpp"
+
+#include <vector>
+
+namespace serving {
+
+using raftkit::detail::same_in_even_time;
+
+void logins::use(std::shared_ptr<const users> now) {
+    if (quick_setting_.empty()) quick_setting_ = new_setting(hash_cost::quick);
+    std::erase_if(right_, [&](const auto& each) {
+        const user* const next = now->find(each.first);
+        return next == nullptr || next->hash != users_->find(each.first)->hash;
+    });
+    users_ = std::move(now);
+}
+
+void logins::ask(const std::shared_ptr<attempt>& one) {
+    // Who hangs up leaves nothing here, however fast others come.
+    for (queue* each : {&quick_, &slow_})
+        std::erase_if(*each, [](const std::weak_ptr<attempt>& waits) { return waits.expired(); });
+    quick_.push_back(one);
+    go_on();
+}
+
+bool logins::was_right(const attempt& one) const {
+    const auto before = right_.find(one.given.name);
+    return before != right_.end() && same_in_even_time(before->second, one.quick);
+}
+
+void logins::go_on() {
+    while (!hashing_.busy() && !(quick_.empty() && slow_.empty())) {
+        const bool quickly = !quick_.empty();
+        queue& from = quickly ? quick_ : slow_;
+        const std::shared_ptr<attempt> next = from.front().lock();
+        from.pop_front();
+        if (next != nullptr) hash(next, quickly);
+    }
+}
+
+// A name that nobody has takes the same way, and as long.
+void logins::hash(const std::shared_ptr<attempt>& one, bool quickly) {
+    const user* const named = users_->find(one->given.name);
+    const user& stand_in = users_->stand_in_for(one->given.name);
+    const std::string setting =
+        quickly ? quick_setting_ : (named != nullptr ? *named : stand_in).hash;
+    const auto made = std::make_shared<std::string>();
+    hashing_.run(
+        [made, setting, password = one->given.password] { *made = hash_of(password, setting); },
+        [this, made, quickly, waits = std::weak_ptr(one)] {
+            if (const std::shared_ptr<attempt> it = waits.lock()) {
+                const user* const now = users_->find(it->given.name);  // the file may be another
+                if (quickly) it->quick = *made;
+                if (quickly ? was_right(*it)
+                            : now != nullptr && same_in_even_time(now->hash, *made)) {
+                    accept(it);
+                } else if (quickly) {
+                    slow_.push_back(it);
+                } else {
+                    ++refused;
+                    it->then(nullptr);
+                }
+            }
+            go_on();
+        });
+}
+
+void logins::accept(const std::shared_ptr<attempt>& one) {
+    if (!one->quick.empty()) right_[one->given.name] = one->quick;
+    std::vector<std::weak_ptr<attempt>> same{one};
+    for (queue* each : {&slow_, &quick_}) {
+        std::erase_if(*each, [&](const std::weak_ptr<attempt>& waits) {
+            const std::shared_ptr<attempt> other = waits.lock();
+            const bool alike = other != nullptr && other->given.name == one->given.name &&
+                               other->given.password == one->given.password;
+            if (alike) same.push_back(other);
+            return alike;
+        });
+    }
+    const user* const right = users_->find(one->given.name);
+    for (const std::weak_ptr<attempt>& each : same) {
+        if (const std::shared_ptr<attempt> it = each.lock()) it->then(right);
+    }
+}
+
+}  // namespace serving

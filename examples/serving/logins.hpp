@@ -1,0 +1,48 @@
+#pragma once
+// Passwords are checked beside the loop, for a hash takes tens of milliseconds. After a failover a
+// thousand clients come at once, so who was right before is known by a quick hash, and goes first.
+//
+//   ask ─▶ quick hash ─┬─ as last time ─────────────▶ right, as are all who wait with the same
+//                      └─ else ─▶ the user's hash ─▶ right and remembered, or wrong
+
+#include <deque>
+#include <map>
+#include <memory>
+
+#include "errand.hpp"
+#include "users.hpp"
+
+namespace serving {
+
+class logins {
+public:
+    struct attempt {
+        login given;
+        std::function<void(const user* right)> then;  // null: wrong
+        std::string quick{};
+    };
+
+    bool open(const loop_calls& loop) { return hashing_.open(loop); }
+    void use(std::shared_ptr<const users> now);
+    const users* known() const { return users_.get(); }  // null: everybody may do everything
+    // It is given up when the caller lets go of it. Requires: there are users.
+    void ask(const std::shared_ptr<attempt>& one);
+
+    raftkit::u64 refused = 0;
+
+private:
+    using queue = std::deque<std::weak_ptr<attempt>>;
+
+    void go_on();
+    void hash(const std::shared_ptr<attempt>& one, bool quickly);
+    void accept(const std::shared_ptr<attempt>& one);
+    bool was_right(const attempt& one) const;
+
+    std::shared_ptr<const users> users_;
+    std::string quick_setting_;
+    std::map<std::string, std::string> right_;  // by name: the quick hash of its password
+    queue quick_, slow_;
+    errand hashing_;
+};
+
+}  // namespace serving

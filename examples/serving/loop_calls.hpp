@@ -1,0 +1,28 @@
+#pragma once
+// The node's loop and log, for parts of a server that don't know the node's type.
+
+#include <functional>
+#include <string>
+
+#include <raftkit/io/watcher.hpp>
+
+namespace serving {
+
+struct loop_calls {
+    std::function<bool(raftkit::watcher&, raftkit::u32 events)> watch;
+    std::function<void(raftkit::watcher&, raftkit::u32 events)> change;
+    std::function<void(raftkit::watcher&)> unwatch;
+    std::function<void(const std::string& line)> warn;  // also for the status page
+    std::function<void(const std::string& line)> tell;
+};
+
+struct calling_watcher : raftkit::watcher {
+    calling_watcher() {
+        ready = [](raftkit::watcher& self, raftkit::u32 events) noexcept {
+            static_cast<calling_watcher&>(self).call(events);
+        };
+    }
+    std::function<void(raftkit::u32 events)> call;
+};
+
+}  // namespace serving

@@ -1,0 +1,83 @@
+#include "new_user.hpp"
+
+#include <signal.h>
+#include <sys/random.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include <array>
+#include <cstdio>
+
+#include "users.hpp"
+
+namespace serving {
+
+namespace {
+
+termios terminal_before;
+
+// Byte by byte, so that no buffer of stdio has it. A longer one is cut just above the limit.
+secret read_line() {
+    secret line = secret::with_room(users::password_bytes_max + 5);
+    for (char next = 0; !line.room().empty() && ::read(0, &next, 1) == 1 && next != '\n';)
+        line.add({&next, 1});
+    std::string_view text = line.reveal();
+    if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+    if (text.ends_with('\r')) text.remove_suffix(1);
+    return secret(text);
+}
+
+std::string read_password(secret& into) {
+    if (::tcgetattr(0, &terminal_before) != 0) return into = read_line(), "";
+    ::signal(SIGINT, [](int) {
+        ::tcsetattr(0, TCSANOW, &terminal_before);
+        ::_exit(130);
+    });
+    termios silent = terminal_before;
+    silent.c_lflag = (silent.c_lflag & ~tcflag_t{ECHO}) | ECHONL;
+    ::tcsetattr(0, TCSAFLUSH, &silent);
+    std::fputs("Password: ", stderr);
+    into = read_line();
+    std::fputs("Once more: ", stderr);
+    const secret again = read_line();
+    ::tcsetattr(0, TCSAFLUSH, &terminal_before);
+    return into == again ? "" : "the two passwords differ: try again";
+}
+
+std::string draw_token(secret& into) {
+    std::array<unsigned char, 24> drawn{};
+    if (::getentropy(drawn.data(), drawn.size()) != 0) return "the system gives no random bytes";
+    into = secret::with_room(2 * drawn.size());
+    constexpr std::string_view digits = "0123456789abcdef";
+    for (const unsigned char each : drawn) {
+        into.add(digits.substr(each / 16, 1));
+        into.add(digits.substr(each % 16, 1));
+    }
+    return {};
+}
+
+}  // namespace
+
+int print_new_user(const char* program, const std::string& asked, bool token) {
+    const std::size_t colon = asked.find(':');
+    user made;
+    secret password;
+    std::string why = colon == asked.npos ? "give NAME:ROLE, such as app:write"
+                                          : read_name_and_role(asked.substr(0, colon),
+                                                               asked.substr(colon + 1), made);
+    if (why.empty()) why = token ? draw_token(password) : read_password(password);
+    if (why.empty() && password.empty()) why = "the password is empty: type one, or pipe it in";
+    if (why.empty())
+        made.hash = hash_of(password, new_setting(token ? hash_cost::quick : hash_cost::slow));
+    if (why.empty() && made.hash.empty())
+        why = "a password is text of at most 511 bytes, in UTF-8 and not in UTF-16";
+    if (!why.empty()) {
+        std::fprintf(stderr, "%s: --new-%s: %s\n", program, token ? "token" : "user", why.c_str());
+        return 2;
+    }
+    if (token) std::fprintf(stderr, "%s.%s\n", made.name.c_str(), password.reveal().data());
+    std::printf("%s:%s:%s\n", made.name.c_str(), made.hash.c_str(), name_of(made.may));
+    return std::fflush(stdout) == 0 ? 0 : 1;
+}
+
+}  // namespace serving

@@ -1,0 +1,180 @@
+// The options that keep others out, what only all of them together can say, and which ports they
+// leave open.
+
+#include <cstring>
+
+#include <raftkit/io/socket.hpp>
+
+#include "options.hpp"
+#include "typed_text.hpp"
+
+namespace serving {
+
+namespace {
+
+template <std::string protection_options::*Path>
+std::string take_path(options& into, const std::string& text) {
+    into.protection.*Path = text;
+    return text.empty() ? "must not be empty: give a file, or leave the option out" : "";
+}
+
+std::string take_word(const std::string& text, const char* third, std::string& into) {
+    into = text;
+    if (text == "yes" || text == "no" || text == third) return {};
+    return std::string("give yes, no or ") + third + ", " + not_this(text);
+}
+
+using of = protection_options;
+constexpr option_row rows[] = {
+    {"protected-mode", "yes|no", "don't start with a port that is open to everybody (no)",
+     [](options& o, const std::string& t) {
+         return take_yes_or_no(t, o.protection.protected_mode);
+     }},
+    {"users-file", "FILE", "clients must log in; a line NAME:HASH:ROLE a user",
+     take_path<&of::users_file>},
+    {"requirepass", "-", "refused: use --users-file",
+     [](options&, const std::string&) -> std::string {
+         return "everybody on this machine can read a command line, and a configuration is copied "
+                "about: put what --new-user default:admin prints into a --users-file";
+     }},
+    {"metrics", "ADDR", "host:port that serves /metrics and /readyz alone, without login",
+     [](options& o, const std::string& t) { return take_address(t, o.protection.metrics); }},
+    {"tls-port", "N",
+     "for clients with TLS, on the host of --client; its port: TLS only; 0: none (0)",
+     [](options& o, const std::string& t) {
+         return take_number(t, 0, 65535, o.protection.tls_port);
+     }},
+    {"tls-cert-file", "FILE", "this node's certificate and its chain, PEM",
+     take_path<&of::cert_file>},
+    {"tls-key-file", "FILE", "its key, mode 0600; a passphrase in TLS_KEY_FILE_PASS",
+     take_path<&of::key_file>},
+    {"tls-ca-cert-file", "FILE", "the CAs that sign for clients and members",
+     take_path<&of::ca_file>},
+    {"tls-auth-clients", "HOW", "clients must show a certificate: yes, no or optional (yes)",
+     [](options& o, const std::string& t) {
+         return take_word(t, "optional", o.protection.auth_clients);
+     }},
+    {"tls-client-peers", "LIST", "as --client-peers, for clients with TLS (those, with --tls-port)",
+     [](options& o, const std::string& t) { return take_addresses(t, o.protection.client_peers); }},
+    {"tls-cluster", "HOW", "TLS between nodes: yes, no, or both for the move between them (no)",
+     [](options& o, const std::string& t) {
+         return take_word(t, "both", o.protection.tls_cluster);
+     }},
+    {"tls-cluster-cert-file", "FILE", "between nodes (--tls-cert-file)",
+     take_path<&of::cluster_cert_file>},
+    {"tls-cluster-key-file", "FILE", "between nodes (--tls-key-file)",
+     take_path<&of::cluster_key_file>},
+    {"tls-cluster-ca-cert-file", "FILE", "between nodes (--tls-ca-cert-file)",
+     take_path<&of::cluster_ca_file>},
+    {"tls-cluster-secret-file", "FILE",
+     "between nodes a shared secret, and no certificates: NAME:HEX",
+     take_path<&of::cluster_secret_file>},
+    {"tls-expected-peer-name", "NAME", "in a member's certificate (node-{id}.CLUSTER-NAME)",
+     [](options& o, const std::string& t) { return take_text(t, o.protection.peer_name); }},
+    {"reload-after", "SECONDS",
+     "certificates and users are read again so often, and at SIGHUP (60)",
+     [](options& o, const std::string& t) {
+         return take_number(t, 1, 86'400, o.protection.reload_seconds);
+     }},
+};
+
+bool is_label(std::string_view text) {
+    return !text.empty() && text.size() <= 63 && text.front() != '-' && text.back() != '-' &&
+           text.find_first_not_of(
+               "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-") == text.npos;
+}
+
+bool is_pattern(std::string text) {
+    for (const char* place : {"{id}", "{group}"}) {
+        for (std::size_t at = 0; (at = text.find(place)) != text.npos;)
+            text.replace(at, std::strlen(place), "1");
+    }
+    for (std::size_t at = 0; at <= text.size();
+         at = std::min(text.find('.', at), text.size()) + 1) {
+        if (!is_label(text.substr(at, text.find('.', at) - at))) return false;
+    }
+    return text.size() <= 200;
+}
+
+// The default name is the program's: a cluster for tests, of the same CA, would pass for this one.
+std::string settle_peer_name(options& values) {
+    protection_options& told = values.protection;
+    if (told.tls_cluster == "no" || !told.cluster_secret_file.empty()) return {};
+    if (!told.peer_name.empty()) {
+        if (is_pattern(told.peer_name)) return {};
+        return "--tls-expected-peer-name: give a DNS name with {id} in it, such as "
+               "node-{id}.orders, " +
+               not_this(told.peer_name);
+    }
+    const std::string other_way =
+        "A cluster that has begun keeps its name: give --tls-expected-peer-name 'node-{id}.orders'";
+    if (!values.cluster_name_given) {
+        return "--tls-cluster: certificates speak for one cluster, so it needs a name: give "
+               "--cluster-name. " +
+               other_way;
+    }
+    if (!is_label(values.cluster_name)) {
+        return "--tls-cluster: the --cluster-name '" + shown(values.cluster_name) +
+               "' can't stand in a certificate: it may have letters, digits and hyphens. " +
+               other_way;
+    }
+    told.peer_name = "node-{id}." + values.cluster_name;
+    return {};
+}
+
+// A name stands for all addresses of the machine (listen_at).
+bool is_loopback(const std::string& text) {
+    const auto at = raftkit::parse_address(text);
+    if (!at) return false;
+    const std::string plain = raftkit::text_of(raftkit::detail::without_mapping(*at));
+    return plain.starts_with("127.") || plain.starts_with("[::1]:");
+}
+
+}  // namespace
+
+std::span<const option_row> protection_rows() { return rows; }
+
+std::string check_protection(options& values) {
+    if (std::string why = settle_peer_name(values); !why.empty()) return why;
+    for (const auto& [id, address] : values.protection.client_peers) {
+        if (values.cluster.contains(id)) continue;
+        return "--tls-client-peers names id " + std::to_string(id.value) +
+               ", which is not in --cluster: add its peer address there, or leave it out here";
+    }
+    if (!values.protection.protected_mode) return {};
+    const open_ports open = open_ports_of(values);
+    for (const std::string& each : {open.peers, open.both, open.clients}) {
+        if (!each.empty()) return "--protected-mode yes: " + each;
+    }
+    return {};
+}
+
+bool is_tls_only(const options& values) {
+    const raftkit::u64 port = values.protection.tls_port;
+    return port != 0 && values.client.ends_with(":" + std::to_string(port));
+}
+
+open_ports open_ports_of(const options& values) {
+    const protection_options& told = values.protection;
+    const std::string& peers = values.listen.empty() ? values.cluster.at(values.id) : values.listen;
+    const std::string whoever = "whoever reaches this port can read and change the state";
+    open_ports made;
+    if (!is_loopback(peers) && told.tls_cluster == "no")
+        made.peers = "peers at " + peers + " speak plain TCP: " + whoever + " (--tls-cluster)";
+    if (!is_loopback(peers) && told.tls_cluster == "both") {
+        made.both = "peers at " + peers + " may still speak plain TCP: " + whoever +
+                    " (--tls-cluster yes, once all members have TLS)";
+    }
+    if (is_loopback(values.client)) return made;
+    if (told.users_file.empty() && !(is_tls_only(values) && told.auth_clients == "yes")) {
+        made.clients =
+            "clients at " + values.client + " need no login: " + whoever +
+            " (--users-file; or --tls-port with that port, and certificates for clients)";
+    } else if (!is_tls_only(values)) {
+        made.passwords = "passwords of clients at " + values.client +
+                         " cross the network in clear (--tls-port with that port)";
+    }
+    return made;
+}
+
+}  // namespace serving

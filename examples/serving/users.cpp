@@ -1,0 +1,156 @@
+#include "users.hpp"
+
+#include <crypt.h>
+#include <strings.h>
+
+#include <array>
+#include <iterator>
+#include <memory>
+
+#include <raftkit/base/checksum.hpp>
+#include <raftkit/base/typed_lines.hpp>
+
+namespace serving {
+
+namespace {
+
+using raftkit::detail::trimmed;
+
+constexpr std::string_view hash_letters =
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789./$=";
+
+// One that was cut off, as a shell does with $y$j9T$ between double quotes, would fit no password.
+bool is_hash(const std::string& text) {
+    constexpr std::pair<std::string_view, std::size_t> kinds[] = {
+        {"$y$", 43},  {"$gy$", 43}, {"$7$", 43}, {"$2a$", 53},
+        {"$2b$", 53}, {"$2y$", 53}, {"$5$", 43}, {"$6$", 86}};
+    if (text.size() >= CRYPT_OUTPUT_SIZE || text.find_first_not_of(hash_letters) != text.npos)
+        return false;
+    for (const auto& [begins, last_part] : kinds) {
+        if (text.starts_with(begins) && text.size() - text.rfind('$') - 1 == last_part)
+            return text.rfind('$') > begins.size() &&
+                   crypt_checksalt(text.c_str()) != CRYPT_SALT_INVALID;
+    }
+    return false;
+}
+
+std::string read_user(std::string_view line, user& into) {
+    const std::size_t first = line.find(':'), last = line.rfind(':');
+    if (first == line.npos) return "write NAME:HASH:ROLE, as --new-user NAME:ROLE prints it";
+    if (first == last) {
+        return "a part of NAME:HASH:ROLE is missing. Behind a line of htpasswd add :read, :write "
+               "or "
+               ":admin";
+    }
+    const std::string why = read_name_and_role(line.substr(0, first), line.substr(last + 1), into);
+    if (!why.empty()) return why;
+    into.hash = trimmed(line.substr(first + 1, last - first - 1));
+    if (is_hash(into.hash)) return {};
+    return "between the colons is no whole hash of yescrypt, bcrypt or SHA-crypt (a shell takes $ "
+           "away between double quotes): --new-user NAME:ROLE prints the line";
+}
+
+raftkit::u64 digest_of(std::string_view text) {
+    raftkit::digest128_builder digest;
+    digest.update(raftkit::as_bytes(text));
+    return digest.finish()[0];
+}
+
+std::optional<secret> from_base64(std::string_view text) {
+    constexpr std::string_view letters =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    secret made = secret::with_room(text.size());
+    unsigned bits = 0, count = 0;
+    for (const char each : text.substr(0, text.find_last_not_of('=') + 1)) {
+        const std::size_t value = letters.find(each);
+        if (value == letters.npos) return std::nullopt;
+        bits = (bits << 6 | static_cast<unsigned>(value)) & 0xffff;
+        if ((count += 6) < 8) continue;
+        const char byte = static_cast<char>(bits >> (count -= 8) & 0xff);
+        made.add({&byte, 1});
+    }
+    return made;
+}
+
+}  // namespace
+
+std::string read_name_and_role(std::string_view name, std::string_view role_name, user& into) {
+    into.name = trimmed(name);
+    constexpr std::string_view letters =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_@";
+    if (into.name.empty() || into.name.size() > 64 ||
+        into.name.find_first_not_of(letters) != name.npos)
+        return "a name has 1 to 64 of these: A-Z a-z 0-9 . - _ @";
+    for (const role each : {role::read, role::write, role::admin}) {
+        into.may = each;
+        if (::strcasecmp(std::string(trimmed(role_name)).c_str(), name_of(each)) == 0) return {};
+    }
+    return "behind the last colon give a role: read, write or admin";
+}
+
+std::string users::read(std::string_view text) {
+    if (text.find('\0') != text.npos) return "it is UTF-16, or no text: save it as UTF-8";
+    for (int number = 1; !text.empty(); ++number) {
+        const std::string_view line = raftkit::detail::take_entry(text);
+        if (line.empty()) continue;
+        user next;
+        std::string why = read_user(line, next);
+        if (why.empty() && !all_.emplace(next.name, next).second)
+            why = "the user " + next.name + " is there twice: keep the line that is to count";
+        if (!why.empty()) return "line " + std::to_string(number) + ": " + why;
+    }
+    std::string whole;
+    for (const auto& [name, each] : all_)
+        whole += name + ":" + each.hash + ":" + name_of(each.may) + "\n";
+    digest_ = static_cast<raftkit::u32>(digest_of(whole));
+    return all_.empty() ? "no user in it: add what --new-user NAME:ROLE prints" : "";
+}
+
+const user* users::find(std::string_view name) const {
+    const auto found = all_.find(name);
+    return found != all_.end() ? &found->second : nullptr;
+}
+
+// Hashes differ in cost, so a name that nobody has takes as long as that of some user.
+const user& users::stand_in_for(std::string_view name) const {
+    const raftkit::u64 drawn = digest_of(all_.begin()->second.hash + std::string(name));
+    return std::next(all_.begin(), static_cast<std::ptrdiff_t>(drawn % all_.size()))->second;
+}
+
+std::string hash_of(const secret& password, const std::string& setting) {
+    const std::string_view text = password.reveal();
+    // crypt would stop at a zero, and take all that begins alike.
+    if (text.size() > users::password_bytes_max || text.find('\0') != text.npos) return {};
+    const auto work = std::make_unique<crypt_data>();
+    const char* const made = crypt_rn(text.data(), setting.c_str(), work.get(), sizeof *work);
+    std::string hash = made != nullptr ? made : "";
+    raftkit::detail::wipe(work.get(), sizeof *work);
+    return hash;
+}
+
+std::string new_setting(hash_cost cost) {
+    std::array<char, CRYPT_GENSALT_OUTPUT_SIZE> room{};
+    const bool slow = cost == hash_cost::slow;
+    const char* const made = crypt_gensalt_rn(slow ? "$y$" : "$5$", slow ? 0 : 1000, nullptr, 0,
+                                              room.data(), room.size());
+    return made != nullptr ? made : "";
+}
+
+std::optional<login> login_in(std::string_view header) {
+    header = trimmed(header);
+    const std::string scheme(header.substr(0, std::min<std::size_t>(header.find(' '), 8)));
+    const std::string_view rest = trimmed(header.substr(scheme.size()));
+    if (::strcasecmp(scheme.c_str(), "bearer") == 0) {
+        const std::size_t dot = rest.rfind('.');
+        if (dot == rest.npos) return std::nullopt;
+        return login{std::string(rest.substr(0, dot)), secret(rest.substr(dot + 1))};
+    }
+    if (::strcasecmp(scheme.c_str(), "basic") != 0) return std::nullopt;
+    const std::optional<secret> both = from_base64(rest);
+    const std::size_t colon = both ? both->reveal().find(':') : rest.npos;
+    if (colon == rest.npos) return std::nullopt;
+    return login{std::string(both->reveal().substr(0, colon)),
+                 secret(both->reveal().substr(colon + 1))};
+}
+
+}  // namespace serving
