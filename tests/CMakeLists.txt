@@ -159,6 +159,10 @@ else()
         target_sources(raftkit_kvd_tests PRIVATE ${serving_options_sources}
             "${PROJECT_SOURCE_DIR}/examples/serving/overview.cpp"
             "${PROJECT_SOURCE_DIR}/examples/serving/overview_page.cpp")
+        foreach(part IN ITEMS logins users visitor)
+            target_sources(raftkit_kvd_tests PRIVATE "${PROJECT_SOURCE_DIR}/examples/serving/${part}.cpp")
+        endforeach()
+        target_link_libraries(raftkit_kvd_tests PRIVATE crypt)
         target_include_directories(raftkit_kvd_tests PRIVATE "${PROJECT_SOURCE_DIR}/examples")
     endif()
 
@@ -196,6 +200,7 @@ else()
     # The stored inputs of the fuzz targets, under every compiler and sanitizer.
     raftkit_test_program(fuzz fuzz "${CMAKE_CURRENT_SOURCE_DIR}/fuzz/replay_test.cpp")
     target_include_directories(raftkit_fuzz_tests PRIVATE "${PROJECT_SOURCE_DIR}/examples")
+    target_link_libraries(raftkit_fuzz_tests PRIVATE crypt)
     foreach(target IN LISTS raftkit_fuzz_targets)
         target_sources(raftkit_fuzz_tests PRIVATE fuzz/${target}.cpp
             ${raftkit_fuzz_sources_${target}})

@@ -108,3 +108,44 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "group {{ $labels.group }} still waits for a voter to come; its leader's status page says which"
+
+      # Of files alone: a peer's is the one that it connected with, perhaps long before a renewal.
+      - alert: RaftCertificateEndsSoon
+        expr: raftkit_certificate_not_after_seconds{file!=""} - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.file }} of node {{ $labels.node }} ends within 14 days: renew it"
+
+      - alert: RaftCertificateEnds
+        expr: raftkit_certificate_not_after_seconds{file!=""} - time() < 3 * 86400
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.file }} of node {{ $labels.node }} ends within 3 days, and nobody can connect then"
+
+      # The files before are still in force, until the next start.
+      - alert: RaftReloadFails
+        expr: raftkit_tls_reload_failed == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "node {{ $labels.node }} refuses its new certificates or users; its status page says why"
+
+      - alert: RaftUsersDiffer
+        expr: max by (job, group) (raftkit_users_digest) != min by (job, group) (raftkit_users_digest)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "the nodes of group {{ $labels.group }} have different users files: copy one to all"
+
+      - alert: RaftPortOpenToAll
+        expr: raftkit_port_open_to_all == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "whoever reaches node {{ $labels.node }} can change the state; its status page says which port"
+
+      - alert: RaftPeersStayPlain
+        expr: raftkit_tls_cluster_both == 1
+        for: 7d
+        labels: {severity: warning}
+        annotations:
+          summary: "node {{ $labels.node }} has taken plain TCP from peers for a week: give it --tls-cluster yes"

@@ -1,4 +1,4 @@
-"""The guides operating.md and one-to-five.md of examples/kvd: the commands of each, run from top to bottom in one shell.
+"""The guides of examples/kvd and examples/serving: the commands of each, run from top to bottom in one shell.
 
 "Disk full" meets a node whose files can't grow (faults.cpp). "Upgrade" restarts the same program one node at a time:
 that tests the commands; upgrade.py has two versions in one cluster."""
@@ -26,6 +26,7 @@ GROWING = {"One node": "1", "Three nodes": "1 2 3", "Five nodes": "1 2 3 4 5", "
 BEFORE = r"""
 set -e
 kvd() {  # as start() calls it: $4 is the id. A directory that was moved to the larger disk is a link.
+    [[ $1 != --new-* ]] || { "$KVD" "$@"; return; }
     [ -L data$4 ] || export LD_PRELOAD=$KVD_FAULTS_LIBRARY KVD_FAULTS=$PWD/full$4
     exec "$KVD" --election-ms %d-%d --segment-bytes 65536 --replace-after %d "$@"
 }
@@ -117,6 +118,23 @@ def test_guide():
 def test_one_to_five():
     """the same from one node to five, through a crash, an emptied disk and machines that are gone"""
     follow(script(sections_of("one-to-five.md", GROWING), GROWING))
+
+
+def test_protecting():
+    """the guide to TLS and users: the cluster keeps its data through every change of certificates and of --tls-cluster"""
+    if "built without OpenSSL" in subprocess.run(
+            [KVD, "--id", "1", "--cluster", "1=127.0.0.1:1", "--client", "127.0.0.1:2", "--data", folder(), "--tls-port", "2"],
+            capture_output=True, text=True).stderr:
+        return print("raftkit: not run: kvd was built without OpenSSL (apt install libssl-dev)")
+    ports = {"610": port_prefix(), "710": port_prefix()}
+    titles = ["A protected cluster", "Renewing certificates", "Users", "From plain to TLS", "A shared secret"]
+    lines = [BEFORE, "PATH+=:" + shlex.quote(os.path.join(HERE, "../../examples"))]
+    for title, commands in sections_of("../serving/protecting.md", titles).items():
+        if commands:
+            lines += ["echo '## %s'" % title, re.sub("[67]10", lambda found: ports[found[0]], commands),
+                      'check "1 2 3" "%s"' % (titles[titles.index(title) - 1] if title != titles[0] else ""),
+                      shlex.join(["retry", "ask", "1", "SET", "done", title])]
+    follow("\n".join(lines + ["stop 1; stop 2; stop 3"]))
 
 
 if __name__ == "__main__":

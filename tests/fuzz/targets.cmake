@@ -16,3 +16,5 @@ set(raftkit_fuzz_sources_commands "${PROJECT_SOURCE_DIR}/tests/kvd/no_session.cp
 foreach(each IN ITEMS keyspace commands data_commands help once_line resp)
     list(APPEND raftkit_fuzz_sources_commands "${PROJECT_SOURCE_DIR}/examples/kvd/${each}.cpp")
 endforeach()
+set(raftkit_fuzz_sources_logins "${PROJECT_SOURCE_DIR}/examples/kvd/resp.cpp"
+    "${PROJECT_SOURCE_DIR}/examples/serving/users.cpp")

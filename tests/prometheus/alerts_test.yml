@@ -195,3 +195,68 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, group: "2"}
             exp_annotations: {summary: "group 2 still waits for a voter to come; its leader's status page says which"}
+
+  # The file ends at 14 days and 10 minutes, and the CA at 3 days and 20; a peer's old one counts not.
+  - name: the end of a certificate alerts twice
+    interval: 1m
+    input_series:
+      - {series: 'raftkit_certificate_not_after_seconds{group="1",node="1",file="node.pem"}', values: '1210200x30'}
+      - {series: 'raftkit_certificate_not_after_seconds{group="1",node="1",peer="2"}', values: '1x30'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: RaftCertificateEndsSoon, exp_alerts: []}
+      - eval_time: 11m
+        alertname: RaftCertificateEndsSoon
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "1", node: "1", file: node.pem}
+            exp_annotations: {summary: "node.pem of node 1 ends within 14 days: renew it"}
+      - {eval_time: 30m, alertname: RaftCertificateEnds, exp_alerts: []}
+  - interval: 1m
+    input_series:
+      - {series: 'raftkit_certificate_not_after_seconds{group="1",node="1",file="ca.pem"}', values: '260400x30'}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: RaftCertificateEnds, exp_alerts: []}
+      - eval_time: 21m
+        alertname: RaftCertificateEnds
+        exp_alerts:
+          - exp_labels: {severity: critical, group: "1", node: "1", file: ca.pem}
+            exp_annotations: {summary: "ca.pem of node 1 ends within 3 days, and nobody can connect then"}
+
+  # Node 2 is a few minutes late with the same files; later it keeps other users.
+  - name: what lasts of refused files, other users and open ports alerts
+    interval: 1m
+    input_series:
+      - {series: 'raftkit_tls_reload_failed{group="1",node="1"}', values: '1x60'}
+      - {series: 'raftkit_tls_reload_failed{group="1",node="2"}', values: '1x2 0x60'}
+      - {series: 'raftkit_users_digest{group="1",node="1"}', values: '7x60'}
+      - {series: 'raftkit_users_digest{group="1",node="2"}', values: '5x3 7x20 9x40'}
+      - {series: 'raftkit_port_open_to_all{group="1",node="1"}', values: '0x60'}
+      - {series: 'raftkit_port_open_to_all{group="1",node="2"}', values: '1x60'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: RaftReloadFails
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "1", node: "1"}
+            exp_annotations: {summary: "node 1 refuses its new certificates or users; its status page says why"}
+      - {eval_time: 20m, alertname: RaftUsersDiffer, exp_alerts: []}
+      - eval_time: 50m
+        alertname: RaftUsersDiffer
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "1"}
+            exp_annotations: {summary: "the nodes of group 1 have different users files: copy one to all"}
+      - eval_time: 5m
+        alertname: RaftPortOpenToAll
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "1", node: "2"}
+            exp_annotations: {summary: "whoever reaches node 2 can change the state; its status page says which port"}
+
+  - name: a move to TLS may take a week
+    interval: 4m
+    input_series:
+      - {series: 'raftkit_tls_cluster_both{group="1",node="1"}', values: '1x2600'}
+    alert_rule_test:
+      - {eval_time: 6d, alertname: RaftPeersStayPlain, exp_alerts: []}
+      - eval_time: 169h
+        alertname: RaftPeersStayPlain
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "1", node: "1"}
+            exp_annotations: {summary: "node 1 has taken plain TCP from peers for a week: give it --tls-cluster yes"}

@@ -16,6 +16,7 @@
 
 #include <raftkit/base/error_subject.hpp>
 #include <raftkit/base/result.hpp>
+#include <raftkit/base/typed_lines.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -35,8 +36,6 @@ public:
     static result<std::vector<key_line>> parse(std::string_view text, const std::string& path);
 
 private:
-    static std::string_view take_line(std::string_view& text) noexcept;
-    static std::string_view trimmed(std::string_view text) noexcept;
     static result<key_line> key_in(std::string_view line, u32 number) noexcept;
     static error wrong(const char* why) noexcept { return {errc::invalid_option, 0, why}; }
 };
@@ -49,8 +48,7 @@ inline result<std::vector<key_line>> key_file::parse(std::string_view text,
         return about(wrong("key_file: no text"), path);
     std::vector<key_line> keys;
     for (u32 number = 1; !text.empty(); ++number) {
-        const std::string_view whole = take_line(text);
-        const std::string_view line = trimmed(whole.substr(0, whole.find('#')));
+        const std::string_view line = raftkit::detail::take_entry(text);
         if (line.empty()) continue;
         const result<key_line> next = key_in(line, number);
         if (!next) return about(next.why(), path + ", line " + std::to_string(number));
@@ -65,30 +63,8 @@ inline result<std::vector<key_line>> key_file::parse(std::string_view text,
     return keys;
 }
 
-inline std::string_view key_file::take_line(std::string_view& text) noexcept {
-    const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
-    text.remove_prefix(line.size());
-    if (text.starts_with('\r')) text.remove_prefix(1);
-    if (text.starts_with('\n')) text.remove_prefix(1);
-    return line;
-}
-
-inline std::string_view key_file::trimmed(std::string_view text) noexcept {
-    // Files that were joined have byte order marks inside; web pages give spaces that don't break
-    // or have no width; `copy` of Windows ends a file with Ctrl-Z.
-    constexpr std::string_view unseen[] = {" ",        "\t",           "\xef\xbb\xbf",
-                                           "\xc2\xa0", "\xe2\x80\x8b", "\x1a"};
-    for (std::size_t before = text.npos; text.size() != before;) {
-        before = text.size();
-        for (const std::string_view each : unseen) {
-            if (text.starts_with(each)) text.remove_prefix(each.size());
-            if (text.ends_with(each)) text.remove_suffix(each.size());
-        }
-    }
-    return text;
-}
-
 inline result<key_line> key_file::key_in(std::string_view line, u32 number) noexcept {
+    using raftkit::detail::trimmed;
     const std::size_t colon = line.find(':');
     if (colon == line.npos) return wrong("key_file: no colon");
     const std::string_view id = trimmed(line.substr(0, colon));

@@ -1,0 +1,183 @@
+// The users file, logins beside the loop, and who is a stranger for how long.
+#include <serving/visitor.hpp>
+
+#include <doctest/doctest.h>
+
+#include <deque>
+
+#include <raftkit/io/clock.hpp>
+#include <raftkit/io/poller.hpp>
+
+namespace logins_test {
+
+using namespace serving;
+using raftkit::seconds;
+
+std::string line_of(const std::string& name, const char* password, const char* role_name) {
+    return name + ":" + hash_of(secret(password), new_setting(hash_cost::quick)) + ":" + role_name +
+           "\n";
+}
+
+struct door : gate {
+    explicit door(const std::string& text) {
+        REQUIRE(loop.open());
+        calls.watch = [this](raftkit::watcher& who, raftkit::u32 events) {
+            return bool(loop.add(who, events));
+        };
+        REQUIRE(passwords.open(calls));
+        use(text);
+    }
+    void use(const std::string& text) {
+        const auto people = std::make_shared<users>();
+        REQUIRE(people->read(text) == "");
+        passwords.use(people);
+    }
+    visitor& come() {
+        return all.emplace_back(*this, [] {});
+    }
+    visitor& come(const std::string& name, std::string_view password) {
+        visitor& who = come();
+        who.log_in({name, secret(password)},
+                   [this, name](bool right) { said += name + (right ? "+" : "-"); });
+        return who;
+    }
+    // Returns how many hashes it took.
+    int settle() {
+        int hashes = 0;
+        const raftkit::instant end = raftkit::monotonic_now() + seconds(30);
+        while (std::ranges::any_of(all, &visitor::is_checked)) {
+            REQUIRE(raftkit::monotonic_now() < end);
+            hashes += static_cast<int>(*loop.wait(raftkit::monotonic_now(), end));
+        }
+        return hashes;
+    }
+
+    raftkit::poller loop;
+    loop_calls calls;
+    std::deque<visitor> all;
+    std::string said;
+};
+
+TEST_CASE("a users file that is wrong names its line, and repeats nothing of it") {
+    const std::string good = line_of("app", "pw", "write");
+    const std::pair<std::string, const char*> rows[] = {
+        {"app:hunter2:write", "line 1: between the colons is no whole hash"},
+        {"# ours\n\nhunter2", "line 3: write NAME:HASH:ROLE"},
+        {"app:hunter2", "add :read, :write or :admin"},
+        {good.substr(0, 30) + ":read", "no whole hash"},
+        {"app:$1$salt$" + std::string(22, 'a') + ":read", "no whole hash"},
+        {line_of("app", "pw", "hunter2"), "give a role"},
+        {line_of("a b", "pw", "read"), "a name has 1 to 64"},
+        {good + good, "line 2: the user app is there twice"},
+        {std::string("a\0p\0", 4), "UTF-16"},
+        {"# nobody\n", "no user in it"}};
+    for (const auto& [text, said] : rows) {
+        const std::string why = users().read(text);
+        CHECK_MESSAGE(why.find(said) != why.npos, why);
+        CHECK(why.find("hunter2") == why.npos);
+    }
+}
+
+TEST_CASE("the digest of users is that of who may do what, not of how the file is written") {
+    const std::string one = line_of("a", "1", "read"), two = line_of("b", "2", "write");
+    const auto digest = [](const std::string& text) {
+        users people;
+        REQUIRE(people.read(text) == "");
+        return people.digest();
+    };
+    CHECK(digest(one + two) ==
+          digest("\xef\xbb\xbf" + two.substr(0, two.size() - 1) + " # b\r\n\r\n" + one));
+    CHECK(digest(one + two) != digest(one + two.substr(0, two.size() - 6) + "admin"));
+}
+
+TEST_CASE("Authorization is Basic or Bearer, in any case") {
+    const auto read = [](const char* header) {
+        const auto found = login_in(header);
+        return found ? found->name + "|" + std::string(found->password.reveal()) : "none";
+    };
+    CHECK(read(" basic  YTpiOmM= ") == "a|b:c");
+    CHECK(read("Basic YTpiOmM") == "a|b:c");
+    CHECK(read("BEARER a.b.0f") == "a.b|0f");
+    for (const char* wrong :
+         {"", "Basic", "Basic YQ==", "Basic Y*pi", "Bearer abc", "Basically YTpi"})
+        CHECK(read(wrong) == "none");
+}
+
+TEST_CASE("only the whole password of that user is right, also when another was right before") {
+    door here(line_of("app", "right", "write") + line_of("ops", "other", "admin"));
+    for (int round = 0; round < 2; ++round) {
+        here.said.clear();
+        CHECK(here.come("app", "right").may() == role::none);
+        here.settle();
+        CHECK(here.all.back().may() == role::write);
+        for (const std::string& wrong :
+             {std::string("righ"), std::string("right\0x", 7), std::string(), std::string("other"),
+              std::string(600, 'x')})
+            here.come("app", wrong);
+        here.come("ops", "right");
+        here.come("nobody", "right");
+        here.come("nobody", "other");
+        here.settle();
+        CHECK(here.said == "app+app-app-app-app-app-ops-nobody-nobody-");
+    }
+    CHECK(here.passwords.refused == 16);
+}
+
+TEST_CASE("who was right before goes first, and many with one password cost few hashes") {
+    door here(line_of("app", "right", "write"));
+    here.come("app", "right");
+    CHECK(here.settle() == 2);
+    here.come("nobody", "x");
+    CHECK(here.settle() == 2);  // as a wrong password does
+    here.said.clear();
+    here.come("app", "wrong");
+    for (int each = 0; each < 100; ++each) here.come("app", "right");
+    CHECK(here.settle() == 3);
+    CHECK(here.said.ends_with("app+app-"));
+}
+
+TEST_CASE("a password that was changed is wrong at once, and its connections have no user") {
+    const std::string stays = line_of("ops", "same", "admin");
+    door here(line_of("app", "old", "write") + stays);
+    const visitor &app = here.come("app", "old"), &ops = here.come("ops", "same");
+    here.settle();
+    here.come("app", "old");  // is being checked
+    here.use(line_of("app", "new", "write") + stays);
+    here.settle();
+    CHECK(here.said == "app+ops+app-");
+    CHECK_FALSE(app.is_still_a_user());
+    CHECK(ops.is_still_a_user());
+}
+
+TEST_CASE("each request of HTTP has the role of its own header") {
+    door here(line_of("ci", "0f", "read"));
+    visitor& who = here.come();
+    CHECK_FALSE(who.log_in_by("Bearer ci.0f", [] {}));
+    here.settle();
+    CHECK((who.log_in_by("", [] {}) && who.may() == role::none));
+    CHECK_FALSE(who.log_in_by("Bearer ci.0e", [] {}));
+    here.settle();
+    CHECK(who.may() == role::none);
+    CHECK((who.log_in_by("Bearer ci.0f", [] {}) && who.may() == role::read));
+}
+
+TEST_CASE("a stranger loses its place to a newer one when it has had its chance, or after 10 s") {
+    strangers among;
+    const raftkit::instant begin = raftkit::instant{} + seconds(100);
+    std::vector<strangers::place> places(strangers::count_max);
+    std::vector<std::size_t> ended;
+    for (std::size_t at = 0; at < places.size(); ++at)
+        places[at].take(among, begin, [&, at] { ended.push_back(at); });
+    CHECK_FALSE(among.has_room(begin + raftkit::milliseconds(999)));
+    places[0].waits = places[7].failed = true;
+    among.make_room(begin);
+    among.make_room(begin + seconds(1));  // there is some
+    places[7].take(among, begin + seconds(1), [] {});
+    among.make_room(begin + seconds(1));
+    CHECK(ended == std::vector<std::size_t>{7, 1});
+    among.end_late_ones(begin + seconds(10));
+    CHECK(ended.size() == strangers::count_max);
+    CHECK(places[7].taken());
+}
+
+}  // namespace logins_test
