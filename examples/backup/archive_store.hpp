@@ -49,8 +49,7 @@ public:
         : sealed(object_snapshots<Bucket>(bucket, std::move(options)), codec::sealed<keys>(with)),
           seals_(with.given()) {}
 
-    // It runs once, so it must not be what finds that a key is missing: list() does, and is tried
-    // again when the key may have come.
+    // It needs no key, so that list_as_stored() can say which are missing.
     result<store_report> recover(const identity& who) { return plain::recover(who); }
     result<writer> create(const snapshot_manifest& asked) {
         const auto wrapped = [](auto made) {

@@ -118,6 +118,29 @@ TEST_CASE("snapshots of several codecs, and of none, stay readable in one store"
     CHECK(back.open(id_at(11))->manifest().codec == 0);
 }
 
+TEST_CASE("a recover() that lacked a key is tried again when it has come") {
+    static bool has_come;
+    struct late_cipher : paper_cipher {
+        bool open(u64 with, byte_span bound, byte_span bytes, mutable_byte_span into) noexcept {
+            return has_come && paper_cipher::open(with, bound, bytes, into);
+        }
+    };
+    testing::sim_disk disk(1);
+    {
+        auto store = opened(with_keys(disk, {1}));
+        REQUIRE(conform::save(store, at(5), noise, 1000));
+    }
+    on_disk<codec::sealed<late_cipher>> store(disk_store("snap", disk.files()),
+                                              codec::sealed(late_cipher{}));
+    has_come = false;
+    for (int again = 0; again < 2; ++again)
+        CHECK(store.recover(conform::store_owner).why().code == errc::unauthentic);
+    has_come = true;
+    const result<store_report> found = store.recover(conform::store_owner);
+    CHECK((found && found->published == 1));
+    CHECK(store.recover(conform::store_owner).why().code == errc::busy);
+}
+
 TEST_CASE("without its key a snapshot is unauthentic, and not lost") {
     testing::sim_disk disk(1);
     {

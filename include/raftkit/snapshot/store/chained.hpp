@@ -25,6 +25,7 @@
 
 #include <raftkit/snapshot/chain.hpp>
 #include <raftkit/snapshot/store/decorator.hpp>
+#include <raftkit/snapshot/store/inner_recovery.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -104,6 +105,7 @@ private:
     result<void> remove_chain(const listing& stored, snapshot_id id);
     // What is stored, when what was replaced is gone.
     result<listing> cleared();
+    detail::inner_recovery recovery_;
 };
 
 // Sections of a delta after its first one are marked as if they were whole: a mark is where a delta
@@ -214,10 +216,11 @@ result<typename chained<Store, Merge>::listing> chained<Store, Merge>::cleared()
 
 template <class Store, class Merge>
 result<store_report> chained<Store, Merge>::recover(const identity& who) {
-    result<store_report> report = base::recover(who);
+    result<store_report> report = recovery_.by([&] { return base::recover(who); });
     if (!report) return report;
     const result<listing> stored = cleared();
     if (!stored) return stored.why();
+    recovery_.end();
     report->published = 0;
     for (const snapshot_manifest& each : *stored) {
         const snapshot_id id = each.meta.id;

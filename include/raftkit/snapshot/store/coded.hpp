@@ -14,7 +14,7 @@
 // the first one takes it back: it writes plain snapshots.
 //
 // recover() says `incompatible` if a codec is missing for what is stored, and `unauthentic` if its
-// key is: nothing is lost then, and a start with the right ones finds it.
+// key is: nothing is lost then, and a try with the right ones finds it.
 
 #include <tuple>
 #include <type_traits>
@@ -22,6 +22,7 @@
 #include <raftkit/snapshot/store/coded/reader.hpp>
 #include <raftkit/snapshot/store/coded/writer.hpp>
 #include <raftkit/snapshot/store/decorator.hpp>
+#include <raftkit/snapshot/store/inner_recovery.hpp>
 #include <raftkit/snapshot/store/stored_sizes.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -78,11 +79,13 @@ public:
         : base(std::move(inner)), codecs_(std::move(codec), std::move(older)...) {}
 
     result<store_report> recover(const identity& who) {
-        result<store_report> seen = base::recover(who);
+        result<store_report> seen = recovery_.by([&] { return base::recover(who); });
         if (!seen) return seen;
         if (const result<void> sorted = sort_staged(*seen); !sorted) return sorted.why();
         const result<std::vector<snapshot_manifest>> listed = list();
-        return listed ? std::move(seen) : listed.why();
+        if (!listed) return listed.why();
+        recovery_.end();
+        return seen;
     }
     result<writer> create(const snapshot_manifest& asked);
     result<reader> open(snapshot_id id);
@@ -114,6 +117,7 @@ private:
     result<std::optional<reader>> take_staged(const detail::frame_builder* next);
 
     codecs codecs_;
+    detail::inner_recovery recovery_;
     std::shared_ptr<stored_sizes> sizes_ = std::make_shared<stored_sizes>();
 };
 

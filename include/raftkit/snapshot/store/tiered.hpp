@@ -22,6 +22,7 @@
 
 #include <raftkit/concepts/diagnose.hpp>
 #include <raftkit/snapshot/copy.hpp>
+#include <raftkit/snapshot/store/inner_recovery.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -40,6 +41,7 @@ class tiered {
         tier_options options;
         bool overflowed = false;  // the last local writer ran out of space
         std::atomic<u64> stranded{0};
+        detail::inner_recovery near{}, far{};
     };
 
 public:
@@ -191,9 +193,9 @@ private:
 
 template <class Local, class Remote>
 result<store_report> tiered<Local, Remote>::recover(const identity& who) {
-    result<store_report> report = of_->local.recover(who);
+    result<store_report> report = of_->near.by([&] { return of_->local.recover(who); });
     if (!report) return report;
-    result<store_report> far = of_->remote.recover(who);
+    result<store_report> far = of_->far.by([&] { return of_->remote.recover(who); });
     if (!far) return far;
     const result<std::vector<snapshot_manifest>> there = of_->remote.list();
     if (!there) return there.why();
@@ -206,6 +208,8 @@ result<store_report> tiered<Local, Remote>::recover(const identity& who) {
             return doubled.why();
         }
     }
+    of_->near.end();
+    of_->far.end();
     report->resumable += far->resumable;
     report->removed += far->removed;
     report->quarantined += far->quarantined;
