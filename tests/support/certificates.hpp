@@ -1,6 +1,6 @@
 #pragma once
-// Certificates that a test makes for itself, right and wrong ones, as files in a directory that ends
-// with it.
+// Certificates that a test makes for itself, right and wrong ones, as files in a directory that
+// ends with it.
 
 #include <doctest/doctest.h>
 

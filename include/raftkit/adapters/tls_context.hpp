@@ -57,6 +57,7 @@ public:
         return {.ca_file = from_.ca_file, .name_option = from_.names.peer_name};
     }
 
+    bool trusts_all_of(const context& earlier) const noexcept;
     // What the other side will say of this one. The CA of a port for clients is theirs, not ours.
     verdict own_fault(const std::string& own_name, i64 now) const;
     std::vector<ending> endings() const;
@@ -64,7 +65,17 @@ public:
 private:
     std::string take_certificates(const inner::texts& read);
     void set_rules() noexcept;
+    static inner::handshake& going_on(const SSL* at) noexcept {
+        return *static_cast<inner::handshake*>(SSL_get_ex_data(at, 0));
+    }
     static int verify(X509_STORE_CTX* shown, void*) noexcept;
+    static SSL_TICKET_RETURN take_ticket(SSL* ssl, SSL_SESSION* earlier, const unsigned char*,
+                                         std::size_t, SSL_TICKET_STATUS state, void*) noexcept;
+    static int use_secret(SSL* ssl, const EVP_MD*, const unsigned char** name, std::size_t* size,
+                          SSL_SESSION** made) noexcept;
+    static int find_secret(SSL* ssl, const unsigned char* name, std::size_t size,
+                           SSL_SESSION** made) noexcept;
+    static SSL_SESSION* session_of(SSL* ssl, const shared_secret& which) noexcept;
 
     files from_;
     inner::held<SSL_CTX, SSL_CTX_free> native_;
@@ -78,6 +89,8 @@ inline std::string context::make(const files& from, const inner::texts& read) {
     if (native_ == nullptr) return "OpenSSL can't start: check OPENSSL_CONF and its providers";
     set_rules();
     if (from.secret_file.empty()) return take_certificates(read);
+    SSL_CTX_set_psk_use_session_callback(native(), &use_secret);
+    SSL_CTX_set_psk_find_session_callback(native(), &find_secret);
     const std::string why = inner::read_secrets(read.secrets.text().reveal(), secrets_);
     return why.empty() ? why : from.names.secret_file + (' ' + from.secret_file) + ": " + why;
 }
@@ -102,6 +115,7 @@ inline void context::set_rules() noexcept {
     SSL_CTX_set_max_cert_list(to, 32 << 10);
     SSL_CTX_set_session_cache_mode(to, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_num_tickets(to, from_.for_clients ? 1 : 0);
+    if (from_.for_clients) SSL_CTX_set_session_ticket_cb(to, nullptr, &take_ticket, nullptr);
     // Without it no session is resumed that had a client's certificate.
     SSL_CTX_set_session_id_context(to, inner::sessions_name, sizeof inner::sessions_name);
     const client_certificates asks =
@@ -152,7 +166,7 @@ inline std::string context::take_certificates(const inner::texts& read) {
 inline int context::verify(X509_STORE_CTX* shown, void*) noexcept {
     const auto* connection =
         static_cast<SSL*>(X509_STORE_CTX_get_ex_data(shown, SSL_get_ex_data_X509_STORE_CTX_idx()));
-    auto& going = *static_cast<inner::handshake*>(SSL_get_ex_data(connection, 0));
+    inner::handshake& going = going_on(connection);
     if (going.of->secrets_.empty()) {
         going.found = judge(going.of->trusted(), X509_STORE_CTX_get0_cert(shown),
                             X509_STORE_CTX_get0_untrusted(shown), going.asked);
@@ -164,6 +178,67 @@ inline int context::verify(X509_STORE_CTX* shown, void*) noexcept {
     }
     X509_STORE_CTX_set_error(shown, going.found.code);
     return going.found ? 0 : 1;
+}
+
+// A session that is resumed shows no certificate, and gets the next ticket: it would outlive its
+// certificate for ever. Tickets of other contexts can't be read, so a CA that went takes its own.
+inline SSL_TICKET_RETURN context::take_ticket(SSL* ssl, SSL_SESSION* earlier, const unsigned char*,
+                                              std::size_t, SSL_TICKET_STATUS state,
+                                              void*) noexcept {
+    if (state != SSL_TICKET_SUCCESS && state != SSL_TICKET_SUCCESS_RENEW)
+        return SSL_TICKET_RETURN_IGNORE_RENEW;
+    X509* const shown = SSL_SESSION_get0_peer(earlier);
+    if (shown != nullptr && judge_dates(shown, "", going_on(ssl).asked.now))
+        return SSL_TICKET_RETURN_IGNORE_RENEW;
+    return state == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
+}
+
+inline SSL_SESSION* context::session_of(SSL* ssl, const shared_secret& which) noexcept {
+    const unsigned char aes_128_gcm_sha256[] = {0x13, 0x01};
+    const std::string_view key = which.key.reveal();
+    inner::held<SSL_SESSION, SSL_SESSION_free> made(SSL_SESSION_new());
+    const bool whole =
+        made != nullptr &&
+        SSL_SESSION_set1_master_key(made.get(), reinterpret_cast<const unsigned char*>(key.data()),
+                                    key.size()) == 1 &&
+        SSL_SESSION_set_cipher(made.get(), SSL_CIPHER_find(ssl, aes_128_gcm_sha256)) == 1 &&
+        SSL_SESSION_set1_id_context(made.get(), inner::sessions_name,
+                                    sizeof inner::sessions_name) == 1 &&
+        SSL_SESSION_set_protocol_version(made.get(), TLS1_3_VERSION) == 1;
+    going_on(ssl).used = which;
+    return whole ? made.release() : nullptr;
+}
+
+inline int context::use_secret(SSL* ssl, const EVP_MD*, const unsigned char** name,
+                               std::size_t* size, SSL_SESSION** made) noexcept {
+    const shared_secret& first = going_on(ssl).of->secrets().front();
+    *name = reinterpret_cast<const unsigned char*>(first.name.data());
+    *size = first.name.size();
+    *made = session_of(ssl, first);
+    return *made != nullptr ? 1 : 0;
+}
+
+inline int context::find_secret(SSL* ssl, const unsigned char* name, std::size_t size,
+                                SSL_SESSION** made) noexcept {
+    *made = nullptr;
+    for (const shared_secret& each : going_on(ssl).of->secrets()) {
+        if (each.name == std::string_view(reinterpret_cast<const char*>(name), size))
+            *made = session_of(ssl, each);
+    }
+    return 1;
+}
+
+inline bool context::trusts_all_of(const context& earlier) const noexcept {
+    const int count = sk_X509_num(authorities_.get());
+    for (int at = 0; at < sk_X509_num(earlier.authorities_.get()); ++at) {
+        const X509* const wanted = sk_X509_value(earlier.authorities_.get(), at);
+        int passed = 0;  // from where it stood: a file may have hundreds
+        while (passed < count &&
+               X509_cmp(wanted, sk_X509_value(authorities_.get(), (at + passed) % count)) != 0)
+            ++passed;
+        if (passed >= count) return false;
+    }
+    return true;
 }
 
 inline verdict context::own_fault(const std::string& own_name, i64 now) const {

@@ -1,6 +1,6 @@
 #pragma once
 // TLS on one socket that never waits. OpenSSL does not get the descriptor: its write() could raise
-// SIGPIPE, and a BIO that takes everything never makes SSL_write ask for a retry or wait for a read.
+// SIGPIPE, and with a BIO that takes everything SSL_write never asks for a retry or for a read.
 //
 //   write ─▶ small pieces joined ─▶ SSL_write ─▶ ciphertext ─▶ send_some, once for 256 KiB
 //   receive_some ─▶ the thread's block ─▶ SSL_read ─▶ the caller's; what has no room: unread()
@@ -12,6 +12,7 @@
 
 #include <raftkit/adapters/tls_alerts.hpp>
 #include <raftkit/adapters/tls_credentials.hpp>
+#include <raftkit/base/assert.hpp>
 #include <raftkit/io/socket.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -29,23 +30,25 @@ public:
 
     // A step; `busy`: more has to come. It reads no byte beyond the handshake.
     result<void> secure(const tcp_socket& over) noexcept;
-    // After its error: the caller does not speak TLS, and began with these bytes.
+    // After its error: the caller does not speak TLS, and began with these bytes: first_bytes of
+    // them, or fewer at a port for clients.
     std::string_view not_tls() const noexcept {
         return ssl_ == nullptr && !dialled_ ? early_ : std::string_view();
     }
 
-    // As transport/stream.hpp has them.
+    // As transport/stream.hpp has them. Requires: secure() has succeeded.
     result<u64> write(const tcp_socket& to, std::span<const byte_span> pieces) noexcept;
     bool unsent() const noexcept { return !out_.empty(); }
     result<u64> read(const tcp_socket& from, mutable_byte_span into) noexcept {
         return read(from, into, std::max(into.size(), record_wire_bytes));
     }
     bool unread() const noexcept {
-        return !early_.empty() || SSL_pending(ssl_.get()) > 0 || ended_;
+        return shaken_ && (!early_.empty() || SSL_pending(ssl_.get()) > 0 || ended_);
     }
     // Leaves nothing unread, for who must be able to stop reading. Requires: `into` is larger than
     // record_wire_bytes.
     result<u64> read_whole_records(const tcp_socket& from, mutable_byte_span into) noexcept {
+        RAFTKIT_ASSERT(into.size() > record_wire_bytes);
         return read(from, into, into.size() - record_wire_bytes);
     }
     // So that the other side can tell the end from a cut, if the socket has room.
@@ -80,20 +83,16 @@ private:
         return *mine;
     }
     static BIO_METHOD* bio_method() noexcept;
-    static int use_secret(SSL* ssl, const EVP_MD*, const unsigned char** name, std::size_t* size,
-                          SSL_SESSION** made) noexcept;
-    static int find_secret(SSL* ssl, const unsigned char* name, std::size_t size,
-                           SSL_SESSION** made) noexcept;
-    static SSL_SESSION* session_of(SSL* ssl, const shared_secret& which) noexcept;
 
     result<void> look_at_caller(const tcp_socket& from) noexcept;
     bool start() noexcept;
     int give(char* into, std::size_t room) noexcept;
     result<u64> read(const tcp_socket& from, mutable_byte_span into, std::size_t take_max) noexcept;
-    std::size_t decrypt(mutable_byte_span into) noexcept;
+    std::size_t decrypt(const tcp_socket& from, mutable_byte_span into) noexcept;
     bool encrypt(byte_span bytes) noexcept;
     bool encrypt_some(std::span<const byte_span>& pieces, std::size_t& skip, u64& taken) noexcept;
     result<void> send_out(const tcp_socket& to) noexcept;
+    result<void> send_block(const tcp_socket& to) noexcept;
     error broken() noexcept;
 
     credentials keys_;
@@ -101,6 +100,7 @@ private:
     inner::handshake going_;
     inner::held<SSL, SSL_free> ssl_;
     bool dialled_;
+    bool shaken_ = false;  // OpenSSL's own word is "no" again while it reads a ticket or a new key
     std::string out_, early_;  // ciphertext for the socket; from it, for OpenSSL
     std::size_t out_at_ = 0;
     std::string_view input_;               // during a call
@@ -113,6 +113,7 @@ private:
 
 inline session::session(const credentials& keys, bool dialled, std::string name, std::string host)
     : keys_(keys), context_(keys.in_force()), dialled_(dialled) {
+    RAFTKIT_ASSERT(context_ != nullptr);
     going_.of = context_.get();
     going_.asked = context_->asking();
     going_.asked.as_server = dialled;
@@ -161,43 +162,6 @@ inline int session::give(char* into, std::size_t room) noexcept {
     return got ? static_cast<int>(*got) : 0;
 }
 
-inline SSL_SESSION* session::session_of(SSL* ssl, const shared_secret& which) noexcept {
-    const unsigned char aes_128_gcm_sha256[] = {0x13, 0x01};
-    const std::string_view key = which.key.reveal();
-    inner::held<SSL_SESSION, SSL_SESSION_free> made(SSL_SESSION_new());
-    const bool whole =
-        made != nullptr &&
-        SSL_SESSION_set1_master_key(made.get(), reinterpret_cast<const unsigned char*>(key.data()),
-                                    key.size()) == 1 &&
-        SSL_SESSION_set_cipher(made.get(), SSL_CIPHER_find(ssl, aes_128_gcm_sha256)) == 1 &&
-        SSL_SESSION_set1_id_context(made.get(), inner::sessions_name,
-                                    sizeof inner::sessions_name) == 1 &&
-        SSL_SESSION_set_protocol_version(made.get(), TLS1_3_VERSION) == 1;
-    static_cast<inner::handshake*>(SSL_get_ex_data(ssl, 0))->used = which;
-    return whole ? made.release() : nullptr;
-}
-
-inline int session::use_secret(SSL* ssl, const EVP_MD*, const unsigned char** name,
-                               std::size_t* size, SSL_SESSION** made) noexcept {
-    const shared_secret& first =
-        static_cast<inner::handshake*>(SSL_get_ex_data(ssl, 0))->of->secrets().front();
-    *name = reinterpret_cast<const unsigned char*>(first.name.data());
-    *size = first.name.size();
-    *made = session_of(ssl, first);
-    return *made != nullptr ? 1 : 0;
-}
-
-inline int session::find_secret(SSL* ssl, const unsigned char* name, std::size_t size,
-                                SSL_SESSION** made) noexcept {
-    *made = nullptr;
-    for (const shared_secret& each :
-         static_cast<inner::handshake*>(SSL_get_ex_data(ssl, 0))->of->secrets()) {
-        if (each.name == std::string_view(reinterpret_cast<const char*>(name), size))
-            *made = session_of(ssl, each);
-    }
-    return 1;
-}
-
 inline bool session::start() noexcept {
     ssl_.reset(SSL_new(context_->native()));
     BIO* const both = ssl_ != nullptr && bio_method() != nullptr ? BIO_new(bio_method()) : nullptr;
@@ -205,10 +169,6 @@ inline bool session::start() noexcept {
     BIO_set_data(both, this);
     BIO_set_init(both, 1);
     SSL_set_bio(ssl_.get(), both, both);
-    if (!context_->secrets().empty()) {
-        SSL_set_psk_use_session_callback(ssl_.get(), &use_secret);
-        SSL_set_psk_find_session_callback(ssl_.get(), &find_secret);
-    }
     if (dialled_) {
         SSL_set_verify(ssl_.get(), SSL_VERIFY_PEER, nullptr);
         SSL_set_connect_state(ssl_.get());
@@ -259,6 +219,7 @@ inline result<void> session::secure(const tcp_socket& over) noexcept {
     if (!sent) return sent;
     if (shaken_bytes_ > handshake_bytes_max) return error{errc::too_large, 0, "tls: the handshake"};
     if (waits) return error{errc::busy, 0, "tls: the handshake goes on"};
+    shaken_ = true;
     return still_trusted() ? result<void>() : error{errc::foreign, 0, "tls: not trusted any more"};
 }
 
@@ -272,9 +233,10 @@ inline error session::broken() noexcept {
 
 inline result<u64> session::read(const tcp_socket& from, mutable_byte_span into,
                                  std::size_t take_max) noexcept {
+    if (into.empty()) return error{errc::busy, 0, "tls: no room to read into"};
     if (!early_.empty() || SSL_pending(ssl_.get()) > 0) {
         input_ = early_;
-        const std::size_t made = decrypt(into);
+        const std::size_t made = decrypt(from, into);
         early_.erase(0, early_.size() - std::exchange(input_, {}).size());
         if (made != 0) return u64{made};
     }
@@ -284,14 +246,14 @@ inline result<u64> session::read(const tcp_socket& from, mutable_byte_span into,
         from, {reinterpret_cast<std::byte*>(block.data()), std::min(take_max, block.size())});
     if (!got) return got;
     input_ = {block.data(), static_cast<std::size_t>(*got)};
-    const std::size_t made = decrypt(into);
+    const std::size_t made = decrypt(from, into);
     early_ = std::exchange(input_, {});
-    if (ended_) (void)send_out(from);
     if (made != 0) return u64{made};
     return ended_ ? ended_ : error{errc::busy, EAGAIN, "tls: a part of a record"};
 }
 
-inline std::size_t session::decrypt(mutable_byte_span into) noexcept {
+inline std::size_t session::decrypt(const tcp_socket& from, mutable_byte_span into) noexcept {
+    const std::size_t unsent_before = out_.size();
     std::size_t filled = 0;
     ERR_clear_error();
     while (filled < into.size() && !ended_) {
@@ -306,7 +268,14 @@ inline std::size_t session::decrypt(mutable_byte_span into) noexcept {
                      ? error{errc::not_found, 0, "io/socket.receive: closed by the peer"}
                      : broken();
     }
-    if (ended_) input_ = {};
+    // OpenSSL answers each wish to renegotiate with a warning: who does not read would pile them up.
+    if (!ended_ && out_.size() != unsent_before && SSL_version(ssl_.get()) < TLS1_3_VERSION) {
+        fail({fault::protocol, "it wants to renegotiate, which is refused: switch that off there"});
+        ended_ = {errc::io, 0, "tls: the connection is broken"};
+    }
+    if (!ended_) return filled;
+    input_ = {};
+    (void)send_out(from);  // the alert
     return filled;
 }
 
@@ -353,27 +322,33 @@ inline result<u64> session::write(const tcp_socket& to,
         out_.swap(of_thread().output);
         ERR_clear_error();
         if (!encrypt_some(pieces, skip, taken)) return broken();
-        sent = send_out(to);
+        sent = send_block(to);
         if (out_.empty()) out_.swap(of_thread().output);
     }
     if (sent) return taken;
     // Who refuses a certificate has said why before it hung up.
     std::array<std::byte, 64> unwanted{};
     (void)read(to, unwanted);
+    if (!ended_) ended_ = sent.why();  // what follows those bytes must not pass for their like
     return sent.why();
 }
 
 inline result<void> session::send_out(const tcp_socket& to) noexcept {
+    const result<void> sent = send_block(to);
+    if (out_.empty()) std::string().swap(out_);
+    return sent;
+}
+
+// Its memory stays.
+inline result<void> session::send_block(const tcp_socket& to) noexcept {
     if (out_.empty()) return {};
     const byte_span rest = as_bytes(std::string_view(out_).substr(out_at_));
     const result<u64> sent = send_some(to, {&rest, 1});
     if (!sent) return sent.why();
-    const bool waited = out_at_ != 0;
     out_at_ += static_cast<std::size_t>(*sent);
     if (out_at_ != out_.size()) return {};
     out_at_ = 0;
     out_.clear();
-    if (waited || records_ == 0) std::string().swap(out_);  // not the thread's block
     return {};
 }
 
@@ -397,8 +372,10 @@ inline bool session::has_name(const std::string& name) {
 inline bool session::still_trusted() {
     const std::shared_ptr<const context> now = keys_.in_force();
     // A handshake asks when it is over.
-    if (now == context_ || ssl_ == nullptr || SSL_is_init_finished(ssl_.get()) != 1) return true;
+    if (now == context_ || !shaken_) return true;
     if (X509* const leaf = SSL_get0_peer_certificate(ssl_.get())) {
+        // Not only quicker: a resumed session has no chain any more that could be judged.
+        if (now->trusts_all_of(*context_)) return true;
         going_.asked.now = 0;
         fail(judge(now->trusted(), leaf, SSL_get_peer_cert_chain(ssl_.get()), going_.asked));
         ERR_clear_error();

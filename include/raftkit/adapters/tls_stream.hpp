@@ -1,10 +1,10 @@
 #pragma once
 // TLS 1.3 between nodes, by OpenSSL 3 (link with -lssl -lcrypto): the stream of a TCP transport. A
 // certificate speaks for one id of one cluster; addresses don't count. The frames inside are those
-// of the plain transport.
+// of the plain transport. tls.md is the manual.
 //
-//   tls::credentials keys({.cert_file = "node-1.pem", .key_file = "node-1.key", .ca_file = "ca.pem"});
-//   if (const std::string why = keys.load(); !why.empty()) ...
+//   tls::credentials keys({.cert_file = "1.pem", .key_file = "1.key", .ca_file = "ca.pem"});
+//   if (const std::string why = keys.load(); !why.empty()) std::puts(why.c_str());
 //   tls::transport wire(options, {keys, "node-{id}.orders"});
 
 #include <memory>
@@ -64,7 +64,8 @@ public:
             return error{errc::invalid_option, 0, "tls::peers: load() credentials for nodes first"};
         if (used->secrets().empty() && !is_name_pattern(peer_name_))
             return error{errc::invalid_option, 0, "tls::peers: give a name like node-{id}.orders"};
-        if (try_again <= duration{}) return error{errc::invalid_option, 0, "tls::peers: try_again"};
+        if (try_again <= duration{})
+            return error{errc::invalid_option, 0, "tls::peers: give try_again above 0"};
         keys_.set_own_name(name_of(peer_name_, who.self, who.group));
         seen_ = keys_.generation();
         return {};

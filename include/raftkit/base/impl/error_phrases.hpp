@@ -175,8 +175,7 @@ inline constexpr placed_phrase placed_phrases[] = {
     {"transport: refused, not proven",
      {"[@|a member] refuses this node, whose certificate or secret does not speak for its id there",
       "Give this node its own, and all members the same pattern of names. That member's log has "
-      "the "
-      "name that it expects"}},
+      "the name that it expects"}},
     {"transport: refused, for an unknown reason",
      {"[@|a member] refuses this node, for a reason that this program does not know",
       "Read the reason in that member's log"}},

@@ -1,0 +1,226 @@
+// One session against OpenSSL as other programs use it, and against another session.
+#include <raftkit/adapters/tls_session.hpp>
+
+#include <doctest/doctest.h>
+
+#include <sys/socket.h>
+
+#include <chrono>
+#include <thread>
+
+#include <support/certificates.hpp>
+
+using namespace tls_support;
+using doctest::Contains;
+
+namespace {
+
+struct sockets {
+    sockets() {
+        int ends[2];
+        REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) == 0);
+        near = tcp_socket(ends[0]);
+        far = tcp_socket(ends[1]);
+    }
+    tcp_socket near, far;
+};
+
+struct place {
+    tls::credentials keys(bool for_clients) {
+        tls::files from = in.put("own", issue({name_of_node(1)}, &ca), ca.pem());
+        from.for_clients = for_clients;
+        return keys_of(from);
+    }
+    folder in;
+    certificate ca = authority("ours");
+};
+
+using ticket = held<SSL_SESSION, SSL_SESSION_free>;
+
+// A session, and somebody else's OpenSSL at the far end.
+struct meeting : sockets {
+    explicit meeting(const tls::credentials& keys, bool dials = false)
+        : ours(keys, dials, ""), theirs(SSL_new(rules.get())) {
+        SSL_set_fd(theirs.get(), far.fd());
+        dials ? SSL_set_accept_state(theirs.get()) : SSL_set_connect_state(theirs.get());
+    }
+    meeting& showing(const certificate& leaf, int version = TLS1_3_VERSION) {
+        REQUIRE(SSL_use_certificate(theirs.get(), leaf.made.get()) == 1);
+        REQUIRE(SSL_use_PrivateKey(theirs.get(), leaf.key.get()) == 1);
+        SSL_set_max_proto_version(theirs.get(), version);
+        return *this;
+    }
+    // Until our side is done.
+    bool shakes() {
+        for (int step = 0; step < 5; ++step) {
+            SSL_do_handshake(theirs.get());
+            const result<void> done = ours.secure(near);
+            if (done || done.why().code != errc::busy) return bool(done);
+        }
+        return false;
+    }
+    ticket keep() {
+        char none = 0;
+        SSL_read(theirs.get(), &none, 1);
+        SSL_set_shutdown(theirs.get(), SSL_SENT_SHUTDOWN);  // else it is not offered again
+        return ticket(SSL_get1_session(theirs.get()));
+    }
+
+    held<SSL_CTX, SSL_CTX_free> rules{SSL_CTX_new(TLS_method())};
+    tls::session ours;
+    held<SSL, SSL_free> theirs;
+    std::array<std::byte, 256> room{};
+};
+
+struct two_sessions : place, sockets {
+    two_sessions() {
+        for (int step = 0; step < 2; ++step) (void)dialler.secure(near), (void)taker.secure(far);
+    }
+    u64 say(std::string_view text) {
+        const byte_span bytes = as_bytes(text);
+        return *dialler.write(near, {&bytes, 1});
+    }
+    tls::credentials both = keys(false);
+    tls::session dialler{both, true, "node-1.orders"}, taker{both, false, ""};
+};
+
+}  // namespace
+
+TEST_CASE("TLS 1.2 is refused between nodes, whoever dials, and spoken with clients") {
+    place here;
+    const certificate leaf = issue({name_of_node(2)}, &here.ca);
+    meeting called(here.keys(false)), dialling(here.keys(false), true), client(here.keys(true));
+    CHECK_FALSE(called.showing(leaf, TLS1_2_VERSION).shakes());
+    CHECK(called.ours.failure().text.c_str() == Contains("this side speaks 1.3"));
+    CHECK_FALSE(dialling.showing(leaf, TLS1_2_VERSION).shakes());
+    CHECK(dialling.ours.failure().text.c_str() == Contains("protocol version"));
+    CHECK(client.showing(leaf, TLS1_2_VERSION).shakes());
+}
+
+TEST_CASE("a client with a certificate resumes its session until the files change; no node does") {
+    for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
+        CAPTURE(version);
+        place here;
+        tls::credentials keys = here.keys(true);
+        const certificate between = issue({.subject = "between"}, &here.ca);
+        const certificate leaf = issue({"DNS:app", "clientAuth"}, &between);
+        meeting first(keys), second(keys);
+        first.showing(leaf, version);
+        REQUIRE(SSL_add1_chain_cert(first.theirs.get(), between.made.get()) == 1);
+        REQUIRE(first.shakes());
+        SSL_set_session(second.theirs.get(), first.keep().get());
+        SSL_set_max_proto_version(second.theirs.get(), version);
+        REQUIRE(second.shakes());
+        CHECK(SSL_session_reused(second.theirs.get()) == 1);
+        CHECK(second.ours.has_name("app"));
+
+        here.in.put("own-ca.pem", authority("next").pem() + here.ca.pem());
+        REQUIRE(keys.load() == "");
+        CHECK(second.ours.still_trusted());  // though it has no chain to show
+        meeting third(keys);
+        SSL_set_session(third.theirs.get(), second.keep().get());
+        SSL_set_max_proto_version(third.theirs.get(), version);
+        CHECK_FALSE(third.shakes());
+        CHECK(third.ours.failure().cause == tls::fault::no_certificate);
+    }
+    place here;
+    meeting node(here.keys(false));
+    REQUIRE(node.showing(issue({name_of_node(2)}, &here.ca)).shakes());
+    CHECK(SSL_SESSION_has_ticket(node.keep().get()) == 0);
+}
+
+TEST_CASE("a ticket ends with the certificate that it was given for") {
+    place here;
+    const tls::credentials keys = here.keys(true);
+    meeting first(keys);  // judges by the time of this line
+    REQUIRE(first.showing(issue({.names = "DNS:app", .to = 1}, &here.ca)).shakes());
+    while (tls::seconds_now() <= first.ours.peer_not_after())
+        std::this_thread::sleep_for(std::chrono::milliseconds(50));
+    meeting second(keys);
+    SSL_set_session(second.theirs.get(), first.keep().get());
+    REQUIRE(second.showing(issue({"DNS:app"}, &here.ca)).shakes());
+    CHECK(SSL_session_reused(second.theirs.get()) == 0);
+}
+
+TEST_CASE("a client that wants to renegotiate is told so, and loses its connection") {
+    place here;
+    meeting client(here.keys(true));
+    REQUIRE(client.showing(issue({"DNS:app"}, &here.ca), TLS1_2_VERSION).shakes());
+    REQUIRE(SSL_do_handshake(client.theirs.get()) == 1);
+    REQUIRE(SSL_renegotiate(client.theirs.get()) == 1);
+    SSL_do_handshake(client.theirs.get());
+    CHECK(client.ours.read(client.near, client.room).why().code == errc::io);
+    CHECK(client.ours.failure().text.c_str() == Contains("renegotiate"));
+    CHECK_FALSE(client.ours.unsent());
+}
+
+TEST_CASE("half a ticket on its way does not save a connection whose CA is dropped") {
+    place here;
+    const certificate old = authority("old");
+    tls::credentials keys =
+        keys_of(here.in.put("own", issue({name_of_node(1)}, &here.ca), here.ca.pem() + old.pem()));
+    meeting server(keys, true);
+    // With our certificate in it a ticket needs two of the smallest records.
+    SSL_set_verify(server.theirs.get(), SSL_VERIFY_PEER, [](int, X509_STORE_CTX*) { return 1; });
+    SSL_set_session_id_context(server.theirs.get(), tls::inner::sessions_name, 1);
+    SSL_set_max_send_fragment(server.theirs.get(), 512);
+    REQUIRE(server.showing(issue({name_of_node(2)}, &old)).shakes());
+    REQUIRE(SSL_do_handshake(server.theirs.get()) == 1);
+    std::vector<std::byte> first_record(tls::session::record_wire_bytes + 5 + 512 + 17);
+    REQUIRE(server.ours.read_whole_records(server.near, first_record).why().code == errc::busy);
+    here.in.put("own-ca.pem", here.ca.pem());
+    REQUIRE(keys.load() == "");
+    CHECK_FALSE(server.ours.still_trusted());
+}
+
+TEST_CASE("a client that speaks plain is known by its first byte") {
+    place here;
+    meeting client(here.keys(true));
+    CHECK_FALSE(client.ours.unread());
+    const byte_span ping = as_bytes(std::string_view("PING\r\n"));
+    REQUIRE(send_some(client.far, {&ping, 1}));
+    CHECK(client.ours.secure(client.near).why().code == errc::foreign);
+    CHECK(std::string(client.ours.not_tls()) == "PING\r\n");
+}
+
+TEST_CASE("read_whole_records leaves nothing unread, whatever its room and the records are") {
+    two_sessions pair;
+    for (const std::size_t more : {1u, 700u, 16'384u, 40'000u}) {
+        for (const std::size_t piece : {100u, 5'000u, 16'384u, 50'000u}) {
+            std::string sent, got;
+            while (sent.size() < (more == 1 ? 1'000 : 60'000) && !pair.dialler.unsent()) {
+                const std::string next(piece, static_cast<char>('a' + sent.size() % 23));
+                sent += next.substr(0, pair.say(next));
+            }
+            std::vector<std::byte> into(tls::session::record_wire_bytes + more);
+            for (int call = 0; got.size() < sent.size() && call < 100'000; ++call) {
+                const result<u64> made = pair.taker.read_whole_records(pair.far, into);
+                if (made) got += as_text({into.data(), *made});
+                if (pair.taker.unread()) FAIL("unread with ", more, " and ", piece);
+                (void)pair.say("");
+            }
+            CHECK((got == sent));
+        }
+    }
+}
+
+TEST_CASE("a session keeps a block only while its socket is full") {
+    two_sessions pair;
+    while (!pair.dialler.unsent()) pair.say(std::string(3000, 'x'));
+    CHECK(pair.dialler.memory() > 3000);
+    for (std::array<std::byte, 4096> into{}; pair.taker.read(pair.far, into);) (void)pair.say("");
+    CHECK_FALSE(pair.dialler.unsent());
+    CHECK(pair.dialler.memory() < 100);
+}
+
+TEST_CASE("no byte is lost to a read without room, and none follows a gap after a failed write") {
+    two_sessions pair;
+    pair.say(std::string(1000, 'x'));
+    std::array<std::byte, 100> into{};
+    for (int each = 0; each < 2; ++each) CHECK(!pair.taker.read(pair.far, {}));
+    CHECK(*pair.taker.read(pair.far, into) == into.size());
+    pair.near.close();
+    const byte_span answer = into;
+    REQUIRE(!pair.taker.write(pair.far, {&answer, 1}));
+    CHECK(!pair.taker.read(pair.far, into));
+}
