@@ -203,6 +203,19 @@ TEST_CASE("`both` talks to either kind, with TLS where it can") {
     }
 }
 
+TEST_CASE("`both` falls back also where a name has addresses that lead nowhere") {
+    cluster net;
+    tcp_options named;
+    named.resolve = [](const std::string&) {
+        return std::vector<std::string>{"127.0.0.1", "127.0.0.2"};
+    };
+    const auto keys = keys_of(net.files_of(1, net.good(1), net.ca.pem()));
+    auto& one = net.add(who(1), named, tls::peers(keys, pattern, tls::mode::both));
+    const std::string plain = net.add(who(2), {}, tls::peers()).address();
+    one.transport.pin_address({2}, "two" + plain.substr(plain.rfind(':')));
+    CHECK(net.until([&] { return one.states == "2+"; }));
+}
+
 TEST_CASE("with `both` a wrong certificate cuts nobody off, and TLS takes over once it is mended") {
     for (const bool by_time : {true, false}) {
         cluster net;

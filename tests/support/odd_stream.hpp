@@ -3,8 +3,11 @@
 // records of any size, input that the poller can't see, output that waits, an end at any byte. So
 // the transport's rules are tested where OpenSSL is not. A record is u16 bytes | those, inverted.
 
+#include <array>
+#include <chrono>
 #include <optional>
 #include <string>
+#include <thread>
 
 #include <raftkit/base/prng.hpp>
 #include <raftkit/transport/stream.hpp>
@@ -15,7 +18,8 @@ using namespace raftkit;
 
 struct odd_setup {
     u64 seed = 1, steps = 2, record_max = 100;
-    u64 ends_within = 0;  // bytes that a connection reads at most; 0: it never ends
+    u64 ends_within = 0;    // bytes that a connection reads at most; 0: it never ends
+    duration step_takes{};  // of a handshake
     mutable u64 begun = 0;
 
     static tcp_streams::mode mode() noexcept { return tcp_streams::mode::secure; }
@@ -33,12 +37,14 @@ public:
         dice_ = prng(all.seed * 1000 + all.begun++);
         record_max_ = all.record_max;
         steps_ = all.steps;
+        step_takes_ = all.step_takes;
         dialled_ = bool(dialled);
         left_ = all.ends_within != 0 ? 1 + dice_.below(all.ends_within) : ~u64{0};
         if (dialled_) out_ = "?";
     }
     // As in TLS 1.3 the dialler has the last word, and its hello may come with it.
     result<void> secure(const tcp_socket& over) noexcept {
+        std::this_thread::sleep_for(std::chrono::nanoseconds(step_takes_.ns));
         if (const result<void> got = fill(over); !got) return got;
         for (; steps_ != 0 && !raw_.empty(); raw_.erase(0, 1)) {
             if (dialled_ || heard_) --steps_;
@@ -114,6 +120,7 @@ private:
     }
 
     prng dice_{1};
+    duration step_takes_{};
     u64 record_max_ = 100, steps_ = 0, left_ = ~u64{0};
     bool dialled_ = false, heard_ = false;
     std::string raw_, plain_, out_;

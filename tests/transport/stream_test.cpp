@@ -73,6 +73,26 @@ TEST_CASE("handshakes that never end are strangers: 64 at most, and not for long
     CHECK(net.until([&] { return open() == 0; }));
 }
 
+TEST_CASE("handshakes of strangers get their share of time and no more, and all get their turn") {
+    basic_network<odd_transport> net;
+    tcp_options patient;
+    patient.greeting_max = minutes(1);
+    constexpr duration step = milliseconds(2);
+    auto& node = net.add(who(1), patient, odd_setup{.step_takes = step});
+    constexpr int count = 20;
+    const instant begun = monotonic_now();
+    std::vector<raw_peer> callers;
+    for (int each = 0; each < count; ++each)
+        callers.emplace_back(node).put(as_bytes(std::string_view("?")));
+    CHECK(net.until([&] {
+        return std::all_of(callers.begin(), callers.end(),
+                           [](raw_peer& each) { return each.listen() && !each.received.empty(); });
+    }));
+    // A tenth, after a burst of 5 ms; the last step is not paid for yet.
+    CHECK(monotonic_now() - begun >= (step * (count - 1) - milliseconds(5)) * 10);
+    CHECK(net.calls < 10 * count);  // who waits does not wake the loop
+}
+
 TEST_CASE("a share of time is a burst after a rest, and then its part") {
     detail::time_share tenth(10, milliseconds(5));
     duration worked{};

@@ -218,6 +218,7 @@ void tcp_state<Stream>::connected(tcp_connection& which) noexcept {
     }
     if constexpr (Stream::secures) {
         if (!which.plain) return begin_securing(which);
+        if (tcp_peer* peer = peers_.find(which.peer)) peer->link(which.lane).plain_next = false;
     }
     which.phase = connection_phase::greeting;
     greet(which, which.peer);

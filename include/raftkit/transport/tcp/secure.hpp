@@ -75,14 +75,15 @@ void tcp_state<Stream>::judge_again() noexcept {
     }
 }
 
-// Bulk does what control found.
+// Bulk does what control found. A name may have addresses that lead nowhere: `plain_next` lasts
+// until one has answered.
 template <class Stream>
 bool tcp_state<Stream>::dials_plain(tcp_peer& peer, wire_lane lane) noexcept {
     if (setup_.mode() != tcp_streams::mode::both) return setup_.mode() == tcp_streams::mode::plain;
     tcp_link& link = peer.link(lane);
     link.trial_at = monotonic_now() + setup_.secure_again();
     const bool follows = lane == wire_lane::bulk && is_plain(peer.control);
-    return std::exchange(link.plain_next, false) || follows;
+    return link.plain_next || follows;
 }
 
 template <class Stream>
