@@ -62,13 +62,14 @@ def parse(path):
 
 class Test:
     """One of the tests of a mutant: `core/script_test`, perhaps with more sources of the tree
-    (`+examples/kvd/resp.cpp`) and with environment (`RAFTKIT_SEEDS=40`)."""
+    (`+examples/kvd/resp.cpp`), libraries (`-lssl`) and environment (`RAFTKIT_SEEDS=40`)."""
 
     def __init__(self, words):
         words = words.split()
         self.words = " ".join(words)
         self.source = f"tests/{words[0]}.cpp"
         self.more = [word[1:] for word in words[1:] if word.startswith("+")]
+        self.libraries = [word for word in words[1:] if word.startswith("-l")]
         self.environment = dict(word.split("=", 1) for word in words[1:] if "=" in word)
 
 
@@ -134,7 +135,7 @@ class Workshop:
             if wrong:
                 return wrong
         program = os.path.join(self.directory, "test")
-        done = subprocess.run([self.compiler] + objects + ["-pthread", "-o", program],
+        done = subprocess.run([self.compiler, *objects, *test.libraries, "-pthread", "-o", program],
                               capture_output=True, text=True, errors="replace")
         return done.stderr if done.returncode else None
 
