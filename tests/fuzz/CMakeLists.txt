@@ -9,7 +9,7 @@ foreach(target IN LISTS raftkit_fuzz_targets)
     set(program raftkit_fuzz_${target})
     add_executable(${program} EXCLUDE_FROM_ALL entry.cpp ${target}.cpp
         ${raftkit_fuzz_sources_${target}})
-    target_link_libraries(${program} PRIVATE raftkit::raftkit)
+    target_link_libraries(${program} PRIVATE raftkit::raftkit ${raftkit_fuzz_libraries_${target}})
     target_include_directories(${program} PRIVATE "${PROJECT_SOURCE_DIR}/examples"
         "${PROJECT_SOURCE_DIR}/tests")
     target_compile_definitions(${program} PRIVATE RAFTKIT_FUZZ_TARGET=${target}_target)

@@ -49,7 +49,8 @@ std::vector<fs::path> files_in(const fs::path& folder) {
 // Whole directories and sockets take their time.
 std::size_t changes_max(const fuzz::target& of) {
     const std::string_view name = of.name;
-    const bool slow = name == "log" || name == "snapshots" || name == "stream" || name == "options";
+    const bool slow = name == "log" || name == "snapshots" || name == "stream" ||
+                      name == "secured" || name == "options";
     return slow ? 40 : 4000;
 }
 

@@ -18,3 +18,11 @@ foreach(each IN ITEMS keyspace commands data_commands help once_line resp)
 endforeach()
 set(raftkit_fuzz_sources_logins "${PROJECT_SOURCE_DIR}/examples/kvd/resp.cpp"
     "${PROJECT_SOURCE_DIR}/examples/serving/users.cpp")
+# Without OpenSSL the target `secured` tries what needs none.
+find_package(OpenSSL 3.0 QUIET)
+if(OPENSSL_FOUND)
+    add_library(raftkit_fuzz_openssl INTERFACE)
+    target_link_libraries(raftkit_fuzz_openssl INTERFACE OpenSSL::SSL)
+    target_compile_definitions(raftkit_fuzz_openssl INTERFACE RAFTKIT_FUZZ_OPENSSL)
+    set(raftkit_fuzz_libraries_secured raftkit_fuzz_openssl)
+endif()
