@@ -33,6 +33,18 @@ foreach(source IN LISTS sources)
     endif()
 endforeach()
 
+# A node over TLS is one more to compile, and the compiled part has none: not in a smoke run.
+find_package(OpenSSL 3.0 QUIET)
+if(OPENSSL_FOUND AND NOT RAFTKIT_BENCHES_SMOKE)
+    foreach(program IN ITEMS durable_cluster snapshot_rates)
+        target_compile_definitions(${program} PRIVATE BENCH_HAS_TLS
+            BENCH_CERTIFICATES="${CMAKE_CURRENT_SOURCE_DIR}/../examples/certificates.sh")
+        target_link_libraries(${program} PRIVATE OpenSSL::SSL)
+    endforeach()
+elseif(NOT OPENSSL_FOUND)
+    message(NOTICE "raftkit: the benches are built without --tls: it needs OpenSSL 3 (apt install libssl-dev).")
+endif()
+
 # cowsql's C-Raft, beside which durable_cluster runs.
 find_library(RAFTKIT_COWSQL_RAFT raft)
 find_library(RAFTKIT_COWSQL_UV uv)

@@ -4,6 +4,8 @@
 //
 //   durable_cluster --rounds 8 --seconds 2 --in-flight 1,64,1024 --directory .
 //                   --systems probe,probe-direct,raftkit,cowsql --nodes 3 --payload 128
+//
+// --tls is short for --systems raftkit,tls, and adds these two to others that are named.
 
 #include "support/cluster_report.hpp"
 #include "support/quiet.hpp"
@@ -28,7 +30,12 @@ constexpr cluster::body cowsql_member = cowsql::member;
 #else
 constexpr cluster::body cowsql_member = nullptr;
 #endif
-constexpr std::array<system_kind, 7> known_systems{{
+#if defined(BENCH_HAS_TLS)
+constexpr cluster::body tls_member = kit::member<kit::counter, tls_wire>;
+#else
+constexpr cluster::body tls_member = nullptr;
+#endif
+constexpr std::array<system_kind, 8> known_systems{{
     {"probe", probe::member, write_mode::buffered, 0},
     {"probe-direct", probe::member, write_mode::direct, 0},
     {"raftkit", kit::member<kit::counter>, write_mode::automatic, spare_segments},
@@ -36,6 +43,7 @@ constexpr std::array<system_kind, 7> known_systems{{
     {"raftkit-buffered", kit::member<kit::counter>, write_mode::buffered, spare_segments},
     {"keyed", kit::member<raftkit::exactly_once<kit::counter>>, write_mode::automatic,
      spare_segments},
+    {"tls", tls_member, write_mode::automatic, spare_segments},
     {"cowsql", cowsql_member, write_mode::automatic, 0},
 }};
 
@@ -50,6 +58,7 @@ struct settings {
 
 // Null if it can run here.
 const char* obstacle(const system_kind& kind, const std::string& directory) {
+    if (kind.name == "tls") return tls_obstacle();
     if (kind.member == nullptr)
         return "it was not found at configure time; apt install libraft-dev libuv1-dev";
     if (kind.writes == write_mode::direct && !probe::allows_direct_writes(directory))
@@ -63,6 +72,7 @@ public:
         : given_(given), directory_(parent) {
         std::vector<system_rounds> empty;
         for (const system_kind& kind : given.systems) {
+            if (kind.name == "tls") make_certificates(directory_.path(), nodes);
             const cluster_layout layout{nodes, given.segment_bytes, kind.writes};
             clusters_.push_back(std::make_unique<cluster>(std::string(kind.name), kind.member,
                                                           layout, directory_.path()));
@@ -192,6 +202,7 @@ bool choose_systems(const std::vector<std::string>& names, const std::string& pa
 
 int main(int count, char** words) {
     arguments given(count, words);
+    const bool tls = given.flag("--tls");
     settings chosen;
     chosen.rounds = static_cast<unsigned>(given.number("--rounds", 8));
     chosen.seconds = given.number("--seconds", 2);
@@ -201,7 +212,8 @@ int main(int count, char** words) {
     const auto segment_mib = static_cast<unsigned>(given.number("--segment-mib", 64));
     chosen.segment_bytes = std::uint64_t{segment_mib} << 20;
     const std::vector<unsigned> nodes = given.list("--nodes", "3");
-    const auto systems = given.names("--systems", "probe,probe-direct,raftkit,cowsql");
+    auto systems = given.names("--systems", tls ? "raftkit" : "probe,probe-direct,raftkit,cowsql");
+    if (tls) systems.insert(systems.end(), {"raftkit", "tls"});
     const std::string where = given.text("--directory", ".");
     if (!given.all_known() || !within("--in-flight", chosen.in_flight, 1, in_flight_max) ||
         !within("--payload", chosen.payloads, 8, 65'536) || !within("--nodes", nodes, 1, 9) ||

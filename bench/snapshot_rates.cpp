@@ -4,14 +4,16 @@
 // of the state changed in one place, gets the next snapshot: what counts is how much is sent.
 //
 //   snapshot_rates --mib 1024 --rounds 5 --directory .
+//
+// With --tls a second leader ships the same state over TLS, in turn with the first.
 
 #include <atomic>
 #include <raftkit/node/drive/loop.hpp>
 #include <raftkit/node/typed.hpp>
 #include <raftkit/storage/wal/wal.hpp>
-#include <raftkit/transport/tcp_transport.hpp>
 
 #include "support/shelf.hpp"
+#include "support/wires.hpp"
 
 using namespace bench;
 
@@ -42,22 +44,30 @@ struct counting_wire : raftkit::tcp_transport {
     }
     static inline std::atomic<std::uint64_t> sent{0};
 };
-using node =
-    raftkit::node<raftkit::wal, counting_wire, blob_machine, raftkit::file_snapshots, rules>;
+struct counted {
+    using transport = counting_wire;
+    static transport make(raftkit::tcp_options options, const std::string&, unsigned) {
+        return transport(std::move(options));
+    }
+};
 
-class member {
+template <class Wire>
+class member_over {
+    using node = raftkit::node<raftkit::wal, typename Wire::transport, blob_machine,
+                               raftkit::file_snapshots, rules>;
+
 public:
-    member(const std::string& directory, unsigned id, unsigned last, std::uint16_t port,
-           blob_machine state)
+    member_over(const std::string& directory, unsigned id, unsigned last, std::uint16_t port,
+                blob_machine state)
         : node_(numbers(id, last, port), raftkit::wal(log_numbers(directory)),
-                counting_wire(wire_numbers(id, port)), std::move(state),
+                Wire::make(wire_numbers(id, port), directory, id), std::move(state),
                 raftkit::file_snapshots(directory + "/snap"), heard(arrived_)),
           loop_(node_) {
         std::filesystem::create_directories(directory);
         demand(loop_.open().why());
         demand(loop_.start().why());
     }
-    ~member() {
+    ~member_over() {
         loop_.stop({});
         loop_.join();
     }
@@ -68,7 +78,7 @@ public:
     }
     // A learner that leaves before the leader has heard of its install keeps the log from being
     // compacted until the snapshot's lease ends. It gets new entries only once that was heard.
-    void replicate_to(const member& learner) {
+    void replicate_to(const member_over& learner) {
         append({});
         while (learner.node_.status().last < node_.status().last) usleep(1000);
     }
@@ -156,10 +166,67 @@ private:
     raftkit::drive::loop<node> loop_;
 };
 
+// A leader with a snapshot, and a new learner in each round. Their directories are `homes` and id.
+template <class Wire>
+class shipper {
+public:
+    shipper(std::string homes, unsigned rounds, unsigned port, const blob_machine& state)
+        : homes_(std::move(homes)),
+          last_(rounds + 1),
+          port_(static_cast<std::uint16_t>(port)),
+          bytes_(state.state().size()),
+          leader_(homes_ + "1", 1, last_, port_, state) {
+        leader_.save_and_compact();
+    }
+    // MB/s. The last learner's directory stays.
+    double ship(unsigned round) {
+        const unsigned id = round + 2;
+        double rate = 0;
+        {
+            const std::int64_t begun = now_ns();
+            const member_over<Wire> learner(homes_ + std::to_string(id), id, last_, port_, {});
+            rate = static_cast<double>(bytes_) * 1e3 /
+                   static_cast<double>(learner.wait_for_arrival() - begun);
+            leader_.replicate_to(learner);
+        }
+        if (id != last_) std::filesystem::remove_all(homes_ + std::to_string(id));
+        return rate;
+    }
+    void ship_a_change() {
+        leader_.save_and_compact(std::byte{1});
+        counting_wire::sent = 0;
+        const member_over<Wire> learner(homes_ + std::to_string(last_), last_, last_, port_, {});
+        (void)learner.wait_for_arrival();
+    }
+
+private:
+    std::string homes_;
+    unsigned last_;
+    std::uint16_t port_;
+    std::uint64_t bytes_;
+    member_over<Wire> leader_;
+};
+
+#if defined(BENCH_HAS_TLS)
+using tls_shipper = shipper<tls_wire>;
+#else
+using tls_shipper = shipper<counted>;  // never made
+#endif
+
+// Null if it is not wanted, or can't run here.
+std::unique_ptr<tls_shipper> begin_tls(bool wanted, const scratch& directory, unsigned rounds,
+                                       unsigned port, const blob_machine& state) {
+    if (!wanted) return nullptr;
+    if (const char* why = tls_obstacle()) return record_not_run("tls", why), nullptr;
+    make_certificates(directory.path(), rounds + 1);
+    return std::make_unique<tls_shipper>(directory.path() + "/tls-", rounds, port, state);
+}
+
 }  // namespace
 
 int main(int count, char** words) {
     arguments given(count, words);
+    const bool tls = given.flag("--tls");
     const auto mib = static_cast<std::uint64_t>(given.number("--mib", 1024));
     const auto rounds = static_cast<unsigned>(given.number("--rounds", 8));
     const std::string where = given.text("--directory", ".");
@@ -172,11 +239,11 @@ int main(int count, char** words) {
     blob_machine state(bytes);
     std::vector<std::byte> place(bytes);
 
-    const auto port = static_cast<std::uint16_t>(20'000 + getpid() % 20'000);
-    member leader(directory.path() + "/1", 1, rounds + 1, port, state);
-    leader.save_and_compact();
+    const auto port = static_cast<unsigned>(20'000 + getpid() % 20'000);
+    shipper<counted> leader(directory.path() + "/", rounds, port, state);
+    const auto secured = begin_tls(tls, directory, rounds, port + 32, state);
 
-    std::vector<double> written, saved, read, loaded, sent, shipped;
+    std::vector<double> written, saved, read, loaded, sent, shipped, over_tls;
     for (unsigned round = 0; round < rounds; ++round) {
         // Files stay to the end: blocks that were read before may come from a cache behind the
         // disk.
@@ -190,29 +257,20 @@ int main(int count, char** words) {
             loaded.push_back(store.load(empty, bytes));
         }
         sent.push_back(bulk::ship(plain, copy));
-        const std::string home = "/" + std::to_string(round + 2);
-        {
-            const std::int64_t begun = now_ns();
-            const member learner(directory.path() + home, round + 2, rounds + 1, port, {});
-            shipped.push_back(static_cast<double>(bytes) * 1e3 /
-                              static_cast<double>(learner.wait_for_arrival() - begun));
-            leader.replicate_to(learner);
-        }
-        if (round + 1 < rounds) directory.clear(home);
+        // The order turns, so that neither always runs after the same neighbour.
+        if (secured && round % 2 != 0) over_tls.push_back(secured->ship(round));
+        shipped.push_back(leader.ship(round));
+        if (secured && round % 2 == 0) over_tls.push_back(secured->ship(round));
         std::printf(
             "round %u, MB/s: written %.0f, saved %.0f; read %.0f, loaded %.0f; sent %.0f, shipped "
-            "%.0f\n",
+            "%.0f",
             round + 1, written.back(), saved.back(), read.back(), loaded.back(), sent.back(),
             shipped.back());
+        if (secured) std::printf(", over TLS %.0f", over_tls.back());
+        std::printf("\n");
         std::fflush(stdout);
     }
-    leader.save_and_compact(std::byte{1});
-    counting_wire::sent = 0;
-    {
-        const member learner(directory.path() + "/" + std::to_string(rounds + 1), rounds + 1,
-                             rounds + 1, port, {});
-        (void)learner.wait_for_arrival();
-    }
+    leader.ship_a_change();
     const double again =
         100 * static_cast<double>(counting_wire::sent) / static_cast<double>(bytes);
     std::printf("\n%lu MiB; ratio of each round, min / median / max\n",
@@ -221,6 +279,10 @@ int main(int count, char** words) {
     print_and_record({name, "MB/s", better::higher, {"saved", saved}, {"written", written}, 0.8});
     print_and_record({name, "MB/s", better::higher, {"loaded", loaded}, {"read", read}, 0.8});
     print_and_record({name, "MB/s", better::higher, {"shipped", shipped}, {"sent", sent}, 0.7});
+    if (secured) {
+        print_and_record(
+            {name, "MB/s", better::higher, {"over TLS", over_tls}, {"shipped", shipped}, 0.7});
+    }
     print_and_record({name,
                       "% sent after 1 % changed in one place",
                       better::lower,

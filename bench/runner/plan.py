@@ -35,7 +35,7 @@ BENCHES = (
           ("--seconds 0.8 --in-flight 1,64,1024" + EACH,
            "--seconds 0.3 --in-flight 64 --payload 1024,8192" + EACH,
            "--seconds 0.3 --in-flight 1024 --nodes 1,5" + EACH,
-           "--seconds 0.8 --in-flight 1024 --systems raftkit,keyed" + EACH),
+           "--seconds 0.8 --in-flight 1024 --systems raftkit,keyed,tls" + EACH),
           (TINY_CLUSTER + " --payload 128,1024 --systems probe,probe-direct,raftkit,raftkit-direct,raftkit-buffered,keyed,cowsql" + ONCE,
            TINY_CLUSTER + " --nodes 1,5 --systems probe,raftkit" + ONCE)),
     # Rounds that a neighbour on the core disturbs don't count, so these two get three times as many.
@@ -57,7 +57,7 @@ BENCHES = (
           ("--mib 64 --seconds 2" + EACH,), ("--mib 2 --seconds 0.2 --settle 0.4" + ONCE,)),
     # Some 2 MiB are sent however little changed: below 512 MiB that alone misses the 1.5 % that are wanted.
     Bench("snapshot_rates", "Saving, loading and shipping a snapshot, beside plain calls that move as many bytes.",
-          ("--mib 512" + EACH,), ("--mib 4" + ONCE,)),
+          ("--mib 512 --tls" + EACH,), ("--mib 4" + ONCE,)),
     Bench("snapshot_deltas", "A save after 1 % of the keys changed, beside a save of all.",
           ("--mib 256" + EACH,), ("--mib 8" + ONCE,)),
     Bench("snapshot_sharing", "A deduplicating store, beside a file store.",

@@ -48,6 +48,7 @@ public:
             for (const system_rounds& peer : systems_) {
                 if (peer.system == "cowsql") compare_rates(each, peer, 8);
                 if (peer.system == "keyed") compare_rates(peer, each, 0.9);
+                if (peer.system == "tls") compare_rates(peer, each, 0.85);
             }
         }
     }

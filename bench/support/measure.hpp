@@ -173,6 +173,11 @@ public:
         }
         return made;
     }
+    // An option without a value. Before the others are asked for.
+    bool flag(const char* name) {
+        used_.push_back(name);
+        return std::erase(words_, name) != 0;
+    }
     // After all were asked for.
     bool all_known() const {
         for (std::size_t at = 0; at < words_.size(); at += 2) {

@@ -7,9 +7,9 @@
 #include <raftkit/node/drive/loop.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/storage/wal/wal.hpp>
-#include <raftkit/transport/tcp_transport.hpp>
 
 #include "cluster.hpp"
+#include "wires.hpp"
 
 namespace bench::kit {
 
@@ -50,9 +50,9 @@ struct rules : raftkit::default_policies {
     raftkit::compaction::to_snapshot compaction{};
     raftkit::retention::newest retention{1};
 };
-template <class Machine>
+template <class Machine, class Wire = plain_wire>
 using node_of =
-    raftkit::node<raftkit::wal, raftkit::tcp_transport, Machine, raftkit::file_snapshots, rules>;
+    raftkit::node<raftkit::wal, typename Wire::transport, Machine, raftkit::file_snapshots, rules>;
 
 inline raftkit::node_options numbers(const seat& mine) {
     raftkit::node_options made;
@@ -94,15 +94,15 @@ inline raftkit::tcp_options wire_numbers(const seat& mine) {
     return made;
 }
 
-template <class Machine>
+template <class Machine, class Wire>
 class member_loop {
-    using node = node_of<Machine>;
+    using node = node_of<Machine, Wire>;
 
 public:
     explicit member_loop(seat& mine)
         : mine_(mine),
           node_(numbers(mine), raftkit::wal(log_numbers(mine)),
-                raftkit::tcp_transport(wire_numbers(mine)), Machine(),
+                Wire::make(wire_numbers(mine), mine.directory, mine.id), Machine(),
                 raftkit::file_snapshots(mine.directory + "/snap"), rules_for(mine)),
           loop_(node_) {
         slots_.reserve(in_flight_max);
@@ -188,9 +188,9 @@ private:
     bool stamped_ = false;
 };
 
-template <class Machine>
+template <class Machine, class Wire = plain_wire>
 void member(seat& mine) {
-    const auto here = std::make_unique<member_loop<Machine>>(mine);
+    const auto here = std::make_unique<member_loop<Machine, Wire>>(mine);
     here->run();
 }
 

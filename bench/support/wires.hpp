@@ -1,0 +1,66 @@
+#pragma once
+// The transports that a bench compares: plain TCP, and TLS where OpenSSL was found. `home` is a
+// node's directory; the certificates lie beside it.
+
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+#include <string>
+
+#include <raftkit/transport/tcp_transport.hpp>
+#if defined(BENCH_HAS_TLS)
+#include <raftkit/adapters/tls_stream.hpp>
+#endif
+
+namespace bench {
+
+struct plain_wire {
+    using transport = raftkit::tcp_transport;
+    static transport make(raftkit::tcp_options options, const std::string&, unsigned) {
+        return transport(std::move(options));
+    }
+};
+
+#if defined(BENCH_HAS_TLS)
+
+struct tls_wire {
+    using transport = raftkit::tls::transport;
+    static transport make(raftkit::tcp_options options, const std::string& home, unsigned id) {
+        const std::string all = std::filesystem::path(home).replace_filename("certificates/");
+        const std::string own = all + "node-" + std::to_string(id);
+        raftkit::tls::credentials keys(
+            {.cert_file = own + ".pem", .key_file = own + ".key", .ca_file = all + "ca.pem"});
+        if (const std::string why = keys.load(); !why.empty()) {
+            std::fprintf(stderr, "tls %u: %s\n", id, why.c_str());
+            std::_Exit(1);
+        }
+        return transport(std::move(options), {keys, "node-{id}.bench"});
+    }
+};
+
+// Null if it can run here.
+inline const char* tls_obstacle() {
+    const bool found = std::system("command -v openssl >/dev/null") == 0;
+    return found ? nullptr : "its certificates are made by openssl; apt install openssl";
+}
+
+inline void make_certificates(const std::string& parent, unsigned nodes) {
+    std::string command = "'" BENCH_CERTIFICATES "' '" + parent +
+                          "/certificates' --name bench --hosts 127.0.0.1 --nodes 1";
+    for (unsigned id = 2; id <= nodes; ++id) command += ',' + std::to_string(id);
+    if (std::system((command + " >/dev/null").c_str()) == 0) return;
+    std::fprintf(stderr, "tls: no certificates; mend what is said above, or leave out --tls\n");
+    std::exit(1);
+}
+
+#else
+
+inline const char* tls_obstacle() {
+    return "this is the build of a smoke run, or OpenSSL 3 was not found at configure time; apt "
+           "install libssl-dev";
+}
+inline void make_certificates(const std::string&, unsigned) {}
+
+#endif
+
+}  // namespace bench
