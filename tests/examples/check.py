@@ -61,6 +61,9 @@ def main(compiler, project, work):
     if problems:
         sys.exit("\n".join(problems))
     command = [compiler, "-std=c++20", "-fsyntax-only", f"-I{project}/include", "-xc++"]
+    if subprocess.run(command + ["-"], input=b"#include <openssl/core.h>", capture_output=True).returncode:
+        print("left out: the programs that need OpenSSL 3 (apt install libssl-dev)")
+        programs = [name for name in programs if "adapters/tls_" not in found[name]]
     if subprocess.run(command + ["-"], input=b"#include <asio/version.hpp>", capture_output=True).returncode:
         print("left out: the programs that need Asio (apt install libasio-dev)")
         programs = [name for name in programs if "asio" not in found[name]]

@@ -55,6 +55,10 @@
 #if __has_include(<zstd.h>)
 #include <raftkit/adapters/zstd_codec.hpp>
 #endif
+#if __has_include(<openssl/core.h>)
+#include <raftkit/adapters/tls_stream.hpp>
+#include <raftkit/open_over.hpp>
+#endif
 
 using namespace raftkit;
 using raftkit::conform::codec_promise;
@@ -240,6 +244,22 @@ void compresses() {
 
 void codes() {
 #include <example/include/raftkit/snapshot/store/coded.hpp>
+}
+#endif
+
+#if __has_include(<openssl/core.h>)
+// A template, so that the node of open() is not compiled: tests/adapters/tls_open_test.cpp does.
+template <class words>
+void opens_over(open_options options, tls::credentials keys) {
+#include <example/include/raftkit/open_over.hpp>
+}
+
+void secures(tcp_options options) {
+#include <example/include/raftkit/adapters/tls_stream.hpp>
+}
+
+void reloads(tls::credentials keys) {
+#include <example/include/raftkit/adapters/tls.md.2>
 }
 #endif
 
