@@ -56,7 +56,8 @@ const command_row* find_command(std::uint8_t code);
 bool arity_fits(int arity, std::size_t count);
 bool arity_fits(const command_row& row, std::size_t count);
 // The same of a container's subcommands, in Redis's words; empty if these words fit.
-std::string subcommand_error(const command_row& row, words args);
+// `hints`: also what may have been meant. To look for that takes time, which strangers don't get.
+std::string subcommand_error(const command_row& row, words args, bool hints = true);
 struct permission {
     serving::role role;
     std::string_view command, subcommand;
@@ -69,7 +70,7 @@ permission permission_for(const command_row& row, words args);
 std::string help_of(const command_row& row, words args, int protocol);
 
 // Redis's words for what can't be run, and what may be run instead.
-std::string unknown_command(words args);
+std::string unknown_command(words args, bool hints = true);
 std::string wrong_arity(std::string_view name);
 
 // COMMAND, COMMAND INFO: all rows, or one.

@@ -178,14 +178,14 @@ std::string hint_for(std::string_view command) {
 
 }  // namespace
 
-std::string subcommand_error(const command_row& row, words args) {
+std::string subcommand_error(const command_row& row, words args, bool hints) {
     if (args.size() < 2) return "";
     bool contains = false;
     nearest_name near(args[1]);
     for (const subcommand_row& each : subcommands) {
         if (each.container != row.name) continue;
         contains = true;
-        near.look_at(each.name);
+        if (hints) near.look_at(each.name);
         if (!same_text(each.name, args[1])) continue;
         const std::string name = std::string(each.container) + "|" + std::string(each.name);
         return arity_fits(each.arity, args.size()) ? "" : wrong_arity(name);
@@ -227,13 +227,13 @@ std::string help_of(const command_row& row, words args, int protocol) {
     return text;
 }
 
-std::string unknown_command(words args) {
+std::string unknown_command(words args, bool hints) {
     std::string text = "ERR unknown command '" + std::string(args[0].substr(0, 128)) +
                        "', with args beginning with: ";
     for (std::size_t k = 1; k < args.size() && text.size() < 256; ++k) {
         text += "'" + std::string(args[k].substr(0, 128)) + "' ";
     }
-    const std::string hint = hint_for(args[0]);
+    const std::string hint = hints ? hint_for(args[0]) : "";
     return hint.empty() ? text : text + "(" + hint + ")";
 }
 

@@ -39,7 +39,7 @@ void session::log_in(std::string_view user, std::string_view password,
 bool session::permits(const command_row& row, words args) {
     if (who.may() == serving::role::admin) return true;
     const permission needed = permission_for(row, args);
-    if (who.may() >= needed.role || !subcommand_error(row, args).empty()) return true;
+    if (who.may() >= needed.role || !subcommand_error(row, args, false).empty()) return true;
     const std::string why =
         who.may() == serving::role::none
             ? "NOAUTH Authentication required."

@@ -49,6 +49,7 @@ void session::on_ready(raftkit::u32 events) {
 void session::take_input() {
     if ((interest_ & raftkit::poll_in) == 0) return;
     if (no_room()) return update_interest(false);
+    if (who.is_stranger() && !server_->has_time()) return;  // the poller tells again
     // All share it: thousands of clients with a short request each need no more than that.
     static thread_local std::array<char, read_bytes> piece;
     const raftkit::result<raftkit::u64> got =
@@ -62,6 +63,7 @@ void session::take_input() {
         const auto size = static_cast<std::size_t>(*got);
         if (!who.count_input(size)) return leave();
         parser_.add({piece.data(), size});
+        end_of_input_ |= link_.ended();
         if (who.is_stranger()) raftkit::detail::wipe(piece.data(), size);
     }
     process();
@@ -139,7 +141,7 @@ session::flow session::dispatch(words args) {
         return flow::on;
     }
     if (row == nullptr) {
-        fail(unknown_command(args));
+        fail(unknown_command(args, !who.is_stranger()));
         return flow::on;
     }
     if (!fits) {
@@ -169,7 +171,7 @@ session::flow session::dispatch(words args) {
     if (row->data != nullptr) return dispatch_data(*row, args);
     // It may be a write or a read: everything before it ends first.
     if (same_text(row->name, "exec") && transaction_ && !requests_.empty()) return flow::wait;
-    if (const std::string why = subcommand_error(*row, args); !why.empty()) {
+    if (const std::string why = subcommand_error(*row, args, !who.is_stranger()); !why.empty()) {
         fail(why);
         return flow::on;
     }

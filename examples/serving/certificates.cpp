@@ -91,9 +91,8 @@ peer_transport certificates::transport(const raftkit::tcp_options& numbers) cons
 std::string certificates::load() {
     std::string why;
     const protection_options& of = state_->of->protection;
-    const bool apart = !of.cluster_secret_file.empty() || !of.cluster_cert_file.empty();
     for (tls::credentials& each : state_->used) {
-        if (!why.empty() && !apart) break;
+        if (!why.empty() && why.find(of.cert_file) != why.npos) break;
         const std::string next = each.load();
         if (next.empty() || !why.empty()) continue;
         why = next;

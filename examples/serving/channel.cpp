@@ -22,6 +22,7 @@ result<u64> channel::read(raftkit::mutable_byte_span into) {
 result<u64> channel::write(raftkit::byte_span bytes) {
     return secured() ? tls_->write(socket_, {&bytes, 1}) : send_some(socket_, {&bytes, 1});
 }
+bool channel::ended() const { return secured() && tls_->unread(); }
 bool channel::unsent() const { return secured() && tls_->unsent(); }
 std::size_t channel::memory() const { return secured() ? tls_->memory() : 0; }
 bool channel::still_trusted() {
@@ -35,6 +36,7 @@ bool channel::still_trusted() {
 channel::~channel() = default;
 result<u64> channel::read(raftkit::mutable_byte_span into) { return receive_some(socket_, into); }
 result<u64> channel::write(raftkit::byte_span bytes) { return send_some(socket_, {&bytes, 1}); }
+bool channel::ended() const { return false; }
 bool channel::unsent() const { return false; }
 std::size_t channel::memory() const { return 0; }
 bool channel::still_trusted() { return true; }

@@ -19,8 +19,9 @@ public:
     const raftkit::tcp_socket& socket() const { return socket_; }
     bool secured() const { return tls_ != nullptr; }
 
-    // Leaves nothing where the poller can't see it. Requires: room for 32 KiB.
+    // Leaves no byte where the poller can't see it. Requires: room for 32 KiB.
     raftkit::result<raftkit::u64> read(raftkit::mutable_byte_span into);
+    bool ended() const;  // right behind what was read; the poller may never tell
     raftkit::result<raftkit::u64> write(raftkit::byte_span bytes);
     // It took bytes that the socket did not: write nothing when that has room again.
     bool unsent() const;

@@ -54,8 +54,9 @@ void handshakes::resume() {
 
 void handshakes::step(caller& who) {
     const instant from = monotonic_now();
+    const raftkit::duration before = raftkit::detail::thread_time();
     const raftkit::result<void> done = who.tls->secure(who.socket);
-    time_.spend(from, monotonic_now());
+    time_.spend(from, raftkit::detail::thread_time() - before);
     if (!done && done.why().code == raftkit::errc::busy)
         return loop_->change(who, raftkit::poll_in | (who.tls->unsent() ? raftkit::poll_out : 0));
     if (!done) refuse(who);

@@ -2,6 +2,8 @@
 
 #include <vector>
 
+#include <raftkit/io/clock.hpp>
+
 namespace serving {
 
 using raftkit::detail::same_in_even_time;
@@ -17,8 +19,9 @@ void logins::use(std::shared_ptr<const users> now) {
 
 void logins::ask(const std::shared_ptr<attempt>& one) {
     // Who hangs up leaves nothing here, however fast others come.
-    for (queue* each : {&quick_, &slow_})
-        std::erase_if(*each, [](const std::weak_ptr<attempt>& waits) { return waits.expired(); });
+    const auto gone = [](const std::weak_ptr<attempt>& waits) { return waits.expired(); };
+    std::erase_if(quick_, gone);
+    refused += std::erase_if(slow_, gone);  // no prompt answer told it enough
     quick_.push_back(one);
     go_on();
 }
@@ -30,11 +33,17 @@ bool logins::was_right(const attempt& one) const {
 
 void logins::go_on() {
     while (!hashing_.busy() && !(quick_.empty() && slow_.empty())) {
-        const bool quickly = !quick_.empty();
+        // Else those who come and go would keep every first login waiting.
+        const raftkit::instant now = raftkit::monotonic_now();
+        if (slow_.empty() || !last_was_quick_) quick_since_ = now;
+        const bool quickly = !quick_.empty() && now - quick_since_ < quick_run_max;
         queue& from = quickly ? quick_ : slow_;
         const std::shared_ptr<attempt> next = from.front().lock();
         from.pop_front();
-        if (next != nullptr) hash(next, quickly);
+        refused += next == nullptr && !quickly ? 1 : 0;
+        if (next == nullptr) continue;
+        last_was_quick_ = quickly;
+        hash(next, quickly);
     }
 }
 
@@ -55,11 +64,14 @@ void logins::hash(const std::shared_ptr<attempt>& one, bool quickly) {
                             : now != nullptr && same_in_even_time(now->hash, *made)) {
                     accept(it);
                 } else if (quickly) {
+                    if (slow_.empty()) quick_since_ = raftkit::monotonic_now();
                     slow_.push_back(it);
                 } else {
                     ++refused;
                     it->then(nullptr);
                 }
+            } else if (!quickly) {
+                ++refused;
             }
             go_on();
         });

@@ -28,10 +28,13 @@ public:
     // It is given up when the caller lets go of it. Requires: there are users.
     void ask(const std::shared_ptr<attempt>& one);
 
-    raftkit::u64 refused = 0;
+    raftkit::u64 refused =
+        0;  // with those that left when their password was not the one of last time
 
 private:
     using queue = std::deque<std::weak_ptr<attempt>>;
+
+    static constexpr raftkit::duration quick_run_max = raftkit::milliseconds(20);
 
     void go_on();
     void hash(const std::shared_ptr<attempt>& one, bool quickly);
@@ -42,6 +45,8 @@ private:
     std::string quick_setting_;
     std::map<std::string, std::string> right_;  // by name: the quick hash of its password
     queue quick_, slow_;
+    bool last_was_quick_ = false;
+    raftkit::instant quick_since_{};  // while slow ones wait
     errand hashing_;
 };
 

@@ -154,6 +154,24 @@ TEST_CASE("a client that wants to renegotiate is told so, and loses its connecti
     CHECK_FALSE(client.ours.unsent());
 }
 
+TEST_CASE("a client may change its key, but not without end") {
+    place here;
+    meeting client(here.keys(true));
+    REQUIRE(client.showing(issue({"DNS:app"}, &here.ca)).shakes());
+    const auto after_new_keys = [&](int count) {
+        for (int each = 0; each < count; ++each) {
+            REQUIRE(SSL_key_update(client.theirs.get(), SSL_KEY_UPDATE_NOT_REQUESTED) == 1);
+            REQUIRE(SSL_do_handshake(client.theirs.get()) == 1);
+        }
+        REQUIRE(SSL_write(client.theirs.get(), "x", 1) == 1);
+        return client.ours.read(client.near, client.room);
+    };
+    REQUIRE(SSL_do_handshake(client.theirs.get()) == 1);
+    CHECK(*after_new_keys(3) == 1);
+    CHECK(after_new_keys(60).why().code == errc::io);
+    CHECK(client.ours.failure().text.c_str() == Contains("changes its key"));
+}
+
 TEST_CASE("half a ticket on its way does not save a connection whose CA is dropped") {
     place here;
     const certificate old = authority("old");

@@ -136,6 +136,20 @@ TEST_CASE("who was right before goes first, and many with one password cost few 
     CHECK(here.said.ends_with("app+app-"));
 }
 
+TEST_CASE("those who come and go keep no first login waiting, and are counted") {
+    door here(line_of("app", "right", "write"));
+    const visitor& first = here.come("app", "right");
+    for (int turns = 0; first.is_checked(); ++turns) {
+        REQUIRE(turns < 2000);
+        for (int each = 0; each < 2; ++each) here.come("x", "y");
+        REQUIRE(here.loop.wait(raftkit::monotonic_now(), raftkit::monotonic_now() + seconds(30)));
+    }
+    CHECK(first.may() == role::write);
+    for (visitor& each : here.all) each.leave();
+    here.come("app", "right");
+    CHECK(here.passwords.refused > 0);
+}
+
 TEST_CASE("a password that was changed is wrong at once, and its connections have no user") {
     const std::string stays = line_of("ops", "same", "admin");
     door here(line_of("app", "old", "write") + stays);

@@ -99,11 +99,11 @@ TEST_CASE("a share of time is a burst after a rest, and then its part") {
     const instant begin = instant{} + minutes(1);
     for (instant now = begin; now < begin + seconds(1); now = now + milliseconds(1)) {
         if (!tenth.has_some(now)) continue;
-        tenth.spend(now, now + milliseconds(1));
+        tenth.spend(now, milliseconds(1));
         worked = worked + milliseconds(1);
         if (worked == milliseconds(5)) CHECK(now == begin + milliseconds(4));
     }
     CHECK(worked == milliseconds(105));
-    tenth.spend(begin + seconds(2), begin + seconds(9));  // it was suspended
-    CHECK(tenth.has_some(begin + seconds(9)));
+    tenth.spend(begin + seconds(2), milliseconds(200));  // a dear step is paid for in full
+    CHECK(tenth.again() == begin + seconds(4) - milliseconds(50));
 }

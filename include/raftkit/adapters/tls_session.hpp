@@ -71,7 +71,7 @@ public:
 private:
     static constexpr std::size_t block_bytes = 256u << 10, small_piece = 4u << 10;
     static constexpr std::size_t handshake_bytes_max = 64u << 10;
-    static constexpr u32 reads_a_step = 64;
+    static constexpr u32 reads_a_step = 64, new_keys_a_second = 16;
 
     struct scratch {
         std::array<char, block_bytes + record_wire_bytes> input;
@@ -86,6 +86,7 @@ private:
 
     result<void> look_at_caller(const tcp_socket& from) noexcept;
     bool start() noexcept;
+    void count_new_key() noexcept;
     int give(char* into, std::size_t room) noexcept;
     result<u64> read(const tcp_socket& from, mutable_byte_span into, std::size_t take_max) noexcept;
     std::size_t decrypt(const tcp_socket& from, mutable_byte_span into) noexcept;
@@ -108,6 +109,8 @@ private:
     u32 reads_left_ = 0;
     std::size_t shaken_bytes_ = 0;
     u64 records_ = 0;
+    instant new_keys_since_{};
+    u32 new_keys_ = 0;  // of the other side
     error ended_;
 };
 
@@ -175,6 +178,14 @@ inline bool session::start() noexcept {
     } else {
         SSL_set_accept_state(ssl_.get());
     }
+    if (context_->source().for_clients) {
+        SSL_set_msg_callback(ssl_.get(), [](int sent, int, int kind, const void* bytes,
+                                            std::size_t size, SSL* at, void*) {
+            if (sent == 0 && kind == SSL3_RT_HANDSHAKE && size != 0 &&
+                *static_cast<const u8*>(bytes) == SSL3_MT_KEY_UPDATE)
+                static_cast<session*>(BIO_get_data(SSL_get_rbio(at)))->count_new_key();
+        });
+    }
     return SSL_set_ex_data(ssl_.get(), 0, &going_) == 1;
 }
 
@@ -230,6 +241,20 @@ inline error session::broken() noexcept {
 }
 
 // ---- records
+
+// A KeyUpdate is 27 bytes for who sends it, and 10 us here, of which a server sees no byte to count.
+inline void session::count_new_key() noexcept {
+    const instant now = monotonic_now();
+    if (now - new_keys_since_ >= seconds(1)) {
+        new_keys_since_ = now;
+        new_keys_ = 0;
+    }
+    if (++new_keys_ <= new_keys_a_second || ended_) return;
+    fail({fault::protocol,
+          "it changes its key more than 16 times a second: have it do so by bytes sent"});
+    ended_ = {errc::io, 0, "tls: the connection is broken"};
+    input_ = {};
+}
 
 inline result<u64> session::read(const tcp_socket& from, mutable_byte_span into,
                                  std::size_t take_max) noexcept {

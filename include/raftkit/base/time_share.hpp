@@ -15,15 +15,12 @@ public:
 
     bool has_some(instant now) const noexcept { return again() <= now; }
     instant again() const noexcept { return paid_at_ - burst_ * parts_; }
-    void spend(instant from, instant to) noexcept {
-        // A thread that stood still meanwhile did not work.
-        const duration took = to - from < step_max ? to - from : step_max;
+    // `took`: of the processor. A thread that stood still meanwhile did not work.
+    void spend(instant from, duration took) noexcept {
         paid_at_ = (paid_at_ < from ? from : paid_at_) + took * parts_;
     }
 
 private:
-    static constexpr duration step_max = milliseconds(10);
-
     i64 parts_;
     duration burst_;
     instant paid_at_{};

@@ -19,6 +19,8 @@ inline i64 clock_ns(clockid_t which) noexcept {
     ::clock_gettime(which, &now);
     return static_cast<i64>(now.tv_sec) * 1'000'000'000 + static_cast<i64>(now.tv_nsec);
 }
+// How long the calling thread has had a processor.
+inline duration thread_time() noexcept { return {clock_ns(CLOCK_THREAD_CPUTIME_ID)}; }
 }  // namespace detail
 
 // Never goes back; comparable within one boot of one machine. On Linux it stands still while the

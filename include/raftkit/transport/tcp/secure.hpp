@@ -22,21 +22,25 @@ void tcp_state<Stream>::begin_securing(tcp_connection& which) noexcept {
 template <class Stream>
 void tcp_state<Stream>::securing_ready(tcp_connection& which) noexcept {
     if (which.dialled()) return secure_step(which);
-    const instant now = monotonic_now();
     if (which.is_paused()) return end(which);  // only an error wakes it
-    if (!strangers_time_.has_some(now)) return which.pause(), rearm();
+    if (!stranger_step(which)) which.pause(), rearm();
+}
+
+// False: their time is used up.
+template <class Stream>
+bool tcp_state<Stream>::stranger_step(tcp_connection& which) noexcept {
+    const instant now = monotonic_now();
+    if (!strangers_time_.has_some(now)) return false;
+    const duration before = thread_time();
     secure_step(which);
-    strangers_time_.spend(now, monotonic_now());
+    strangers_time_.spend(now, thread_time() - before);
+    return true;
 }
 
 template <class Stream>
 void tcp_state<Stream>::resume_strangers() noexcept {
     for (const auto& each : connections_) {
-        if (each->is_closed() || !each->is_paused()) continue;
-        const instant now = monotonic_now();
-        if (!strangers_time_.has_some(now)) return;
-        secure_step(*each);
-        strangers_time_.spend(now, monotonic_now());
+        if (!each->is_closed() && each->is_paused() && !stranger_step(*each)) return;
     }
 }
 

@@ -112,6 +112,7 @@ private:
     // ---- secure.hpp: only for a stream that secures
     void begin_securing(tcp_connection& which) noexcept;
     void securing_ready(tcp_connection& which) noexcept;
+    bool stranger_step(tcp_connection& which) noexcept;
     void resume_strangers() noexcept;
     void secure_step(tcp_connection& which) noexcept;
     void tell_failure(const tcp_connection& which, node_id who) noexcept;
