@@ -10,6 +10,7 @@
 #include <raftkit/transport/tcp_transport.hpp>
 #if defined(BENCH_HAS_TLS)
 #include <raftkit/adapters/tls_stream.hpp>
+#include <raftkit/node/typed.hpp>
 #endif
 
 namespace bench {
