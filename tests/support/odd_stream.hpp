@@ -20,6 +20,7 @@ struct odd_setup {
     u64 seed = 1, steps = 2, record_max = 100;
     u64 ends_within = 0;    // bytes that a connection reads at most; 0: it never ends
     duration step_takes{};  // of a handshake
+    bool trickles = false;  // read() gives one byte, and so stops at the end of every frame
     mutable u64 begun = 0;
 
     static tcp_streams::mode mode() noexcept { return tcp_streams::mode::secure; }
@@ -37,6 +38,7 @@ public:
         dice_ = prng(all.seed * 1000 + all.begun++);
         record_max_ = all.record_max;
         steps_ = all.steps;
+        trickles_ = all.trickles;
         step_takes_ = all.step_takes;
         dialled_ = bool(dialled);
         left_ = all.ends_within != 0 ? 1 + dice_.below(all.ends_within) : ~u64{0};
@@ -83,7 +85,8 @@ public:
         raw_.erase(0, at);
         if (plain_.empty()) return got ? error{errc::busy, 0, "odd"} : got.why();
         const std::size_t wanted = dice_.below(2) == 0 ? into.size() : 1 + dice_.below(into.size());
-        const std::size_t given = plain_.copy(reinterpret_cast<char*>(into.data()), wanted);
+        const std::size_t given =
+            plain_.copy(reinterpret_cast<char*>(into.data()), trickles_ ? 1 : wanted);
         plain_.erase(0, given);
         return u64{given};
     }
@@ -122,7 +125,7 @@ private:
     prng dice_{1};
     duration step_takes_{};
     u64 record_max_ = 100, steps_ = 0, left_ = ~u64{0};
-    bool dialled_ = false, heard_ = false;
+    bool dialled_ = false, heard_ = false, trickles_ = false;
     std::string raw_, plain_, out_;
 };
 

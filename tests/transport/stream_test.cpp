@@ -46,6 +46,12 @@ TEST_CASE("frames of any size arrive through records of any size, and none waits
     }
 }
 
+TEST_CASE("a read that ends with a frame is not the last while the stream holds more") {
+    odd_pair net({.record_max = 16384, .trickles = true});
+    REQUIRE(net.until([&] { return net.a.states == "2+" && net.b.states == "1+"; }));
+    check_arrives(net, net.a, 2, net.b, std::vector<u64>(20, 10));
+}
+
 TEST_CASE("a stream that ends at any byte costs its connection, and changes no frame") {
     odd_pair net({.ends_within = 1500});
     const std::string text = text_of_size(200, 1);
