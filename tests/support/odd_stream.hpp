@@ -4,12 +4,11 @@
 // the transport's rules are tested where OpenSSL is not. A record is u16 bytes | those, inverted.
 
 #include <array>
-#include <chrono>
 #include <optional>
 #include <string>
-#include <thread>
 
 #include <raftkit/base/prng.hpp>
+#include <raftkit/io/clock.hpp>
 #include <raftkit/transport/stream.hpp>
 
 namespace stream_support {
@@ -19,7 +18,7 @@ using namespace raftkit;
 struct odd_setup {
     u64 seed = 1, steps = 2, record_max = 100;
     u64 ends_within = 0;    // bytes that a connection reads at most; 0: it never ends
-    duration step_takes{};  // of a handshake
+    duration step_takes{};  // of a handshake, of the processor
     bool trickles = false;  // read() gives one byte, and so stops at the end of every frame
     mutable u64 begun = 0;
 
@@ -46,7 +45,8 @@ public:
     }
     // As in TLS 1.3 the dialler has the last word, and its hello may come with it.
     result<void> secure(const tcp_socket& over) noexcept {
-        std::this_thread::sleep_for(std::chrono::nanoseconds(step_takes_.ns));
+        const duration until = raftkit::detail::thread_time() + step_takes_;
+        while (raftkit::detail::thread_time() < until) continue;
         if (const result<void> got = fill(over); !got) return got;
         for (; steps_ != 0 && !raw_.empty(); raw_.erase(0, 1)) {
             if (dialled_ || heard_) --steps_;

@@ -242,7 +242,7 @@ inline error session::broken() noexcept {
 
 // ---- records
 
-// A KeyUpdate is 27 bytes for who sends it, and 10 us here, of which a server sees no byte to count.
+// A KeyUpdate costs its sender 27 bytes and this side 10 us, and a server sees no byte to count.
 inline void session::count_new_key() noexcept {
     const instant now = monotonic_now();
     if (now - new_keys_since_ >= seconds(1)) {
@@ -293,7 +293,7 @@ inline std::size_t session::decrypt(const tcp_socket& from, mutable_byte_span in
                      ? error{errc::not_found, 0, "io/socket.receive: closed by the peer"}
                      : broken();
     }
-    // OpenSSL answers each wish to renegotiate with a warning: who does not read would pile them up.
+    // Each wish to renegotiate is answered with a warning: who does not read would pile them up.
     if (!ended_ && out_.size() != unsent_before && SSL_version(ssl_.get()) < TLS1_3_VERSION) {
         fail({fault::protocol, "it wants to renegotiate, which is refused: switch that off there"});
         ended_ = {errc::io, 0, "tls: the connection is broken"};
