@@ -1,5 +1,5 @@
 #pragma once
-// The types of TLS, where the program was built with OpenSSL. Where it was not, no option turns it on.
+// The types of TLS, where the program was built with OpenSSL. Elsewhere no option turns it on.
 
 #if defined(SERVING_TLS)
 #include <raftkit/adapters/tls_stream.hpp>
