@@ -230,6 +230,7 @@ class Node:
         self.data = os.path.join(cluster.folder, "data-%d" % number)
         self.log = os.path.join(cluster.folder, "%d.log" % number)
         self.election = cluster.election
+        self.options = []  # those that the other nodes don't share
         self.process = None
 
     def address_of(self, other):
@@ -243,7 +244,8 @@ class Node:
                  "127.0.0.1:%d" % self.client, "--data", self.data]
         if len(self.cluster.nodes) > 1:
             words += ["--client-peers", clients]
-        return words + ["--election-ms", self.election] + self.cluster.options + list(more)
+        words += ["--election-ms", self.election]
+        return words + self.cluster.options + self.options + list(more)
 
     def start(self, *more, wait=True, **options):
         mark = os.path.getsize(self.log) if os.path.exists(self.log) else 0
