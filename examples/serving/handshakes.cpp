@@ -10,6 +10,7 @@ bool handshakes::open(const loop_calls& loop, strangers& among, const char* when
                       std::function<void(channel)> welcome) {
     loop_ = &loop;
     among_ = &among;
+    among.shake_hands = true;
     when_plain_ = when_plain;
     welcome_ = std::move(welcome);
     if (!timer_.open()) return false;
@@ -31,9 +32,9 @@ void handshakes::begin(raftkit::tcp_socket with) {
 }
 
 void handshakes::on_ready(caller& who) {
-    if (who.place.waits) return end(who);  // only an error wakes it
+    if (who.place.queued()) return end(who);  // only an error wakes it
     if (paused_.empty() && time_.has_some(monotonic_now())) return step(who);
-    who.place.waits = true;
+    who.place.queue(monotonic_now());
     loop_->change(who, 0);
     paused_.push_back(&who);
     timer_.arm(time_.again());
@@ -45,7 +46,7 @@ void handshakes::resume() {
     if (!paused_.empty() && time_.has_some(monotonic_now())) {
         caller& who = *paused_.front();
         paused_.pop_front();
-        who.place.waits = false;
+        who.place.dequeue(monotonic_now());
         step(who);
     }
     timer_.arm(raftkit::never);

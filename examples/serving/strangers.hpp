@@ -25,21 +25,35 @@ public:
             leave();
             among_ = &among;
             since_ = now;
+            queued_for_ = {};
             end_ = std::move(end);
             at_ = among.all_.insert(among.all_.end(), this);
         }
         void leave() {
             if (among_ != nullptr) std::exchange(among_, nullptr)->all_.erase(at_);
-            waits = failed = false;
+            waits = failed = queued_ = false;
         }
         bool taken() const { return among_ != nullptr; }
-        bool waits = false;   // for this server
+        // For the next step of its handshake. That time is not held against it: else a busy server
+        // would send each away just as it has been answered, and finish none.
+        void queue(raftkit::instant now) {
+            queued_ = true;
+            queued_at_ = now;
+        }
+        void dequeue(raftkit::instant now) {
+            queued_ = false;
+            queued_for_ = queued_for_ + (now - queued_at_);
+        }
+        bool queued() const { return queued_; }
+        bool waits = false;   // for its password to be judged
         bool failed = false;  // it has given a wrong password
 
     private:
         friend strangers;
         strangers* among_ = nullptr;
-        raftkit::instant since_;
+        raftkit::instant since_, queued_at_;
+        raftkit::duration queued_for_{};
+        bool queued_ = false;
         std::function<void()> end_;
         std::list<place*>::iterator at_;
     };
@@ -55,11 +69,15 @@ public:
         while (!all_.empty() && now - all_.front()->since_ >= stay_max) end(*all_.front());
     }
     raftkit::u64 ended = 0;
+    // One client that opens a thousand connections is slow to answer on each.
+    bool shake_hands = false;
 
 private:
     place* next_to_go(raftkit::instant now) const {
         for (place* each : all_) {
-            if (each->failed || now - each->since_ >= raftkit::seconds(each->waits ? 3 : 1))
+            const raftkit::duration chance = raftkit::seconds(each->waits || shake_hands ? 3 : 1);
+            if (each->failed ||
+                (!each->queued_ && now - each->since_ - each->queued_for_ >= chance))
                 return each;
         }
         return nullptr;
