@@ -25,6 +25,7 @@ else()
 endif()
 
 set(names command_line resp beside_redis garbage failover discovery many_clients snapshots exports tools clients operating once)
+list(APPEND names tls users)
 if(TARGET kvd_judge)
     list(APPEND names judged nemesis reads)
 endif()
@@ -45,7 +46,7 @@ set_tests_properties(e2e/overview PROPERTIES LABELS browser TIMEOUT 300 SKIP_RET
     ENVIRONMENT "KVD_SLOWNESS=${slowness}")
 if(TARGET kvd_judge)
     set_property(TEST e2e/overview APPEND PROPERTY ENVIRONMENT "KVD_PROXY=$<TARGET_FILE:kvd_proxy>")
-    set_property(TEST "e2e/judged" "e2e/nemesis" "e2e/reads" APPEND PROPERTY ENVIRONMENT
+    set_property(TEST "e2e/judged" "e2e/nemesis" "e2e/reads" "e2e/tls" APPEND PROPERTY ENVIRONMENT
         "KVD_PROXY=$<TARGET_FILE:kvd_proxy>;KVD_JUDGE=$<TARGET_FILE:kvd_judge>")
     set_tests_properties("e2e/nemesis" PROPERTIES COST 60)  # early, so that others run beside it
 endif()

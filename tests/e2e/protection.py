@@ -4,6 +4,7 @@ canary: a `Guarded` cluster is searched for all of them when its test ends."""
 
 import base64
 import collections
+import functools
 import os
 import pathlib
 import re
@@ -11,9 +12,11 @@ import secrets
 import shutil
 import ssl
 import subprocess
+import threading
 import time
 
-from support import KVD, Closed, Cluster, Connection, Node, NotRun, folder, free_port, wait_until
+from support import (KVD, SLOW, Closed, Cluster, Connection, Node, NotRun, folder, free_port,
+                     wait_until)
 
 DAY = 86400
 NAME = "orders"
@@ -22,6 +25,7 @@ NAME = "orders"
 
 _canaries = {}  # a form of a secret: what it is
 heard = []  # all that a server has answered since the last search
+_searching = threading.Lock()
 
 
 def forms_of(piece):
@@ -53,8 +57,9 @@ def new_shared_secret(name):
 
 def leaks(places):
     """`places` are (name, bytes)."""
+    forms = list(_canaries.items())  # other threads add to them
     return sorted({"%s: %s" % (name, what) for name, text in places
-                   for form, what in _canaries.items() if form in text})
+                   for form, what in forms if form in text})
 
 
 def places_of_process(pid):
@@ -72,8 +77,10 @@ def places_below(top):
 
 def search(places):
     """Fails if a secret is in one of them, or in an answer."""
-    answers = b"".join(heard)
-    heard.clear()
+    with _searching:
+        count = len(heard)
+        answers = b"".join(heard[:count])
+        del heard[:count]
     found = leaks(list(places) + [("answers", answers)])
     assert not found, "secrets have leaked: %s" % found
 
@@ -97,11 +104,17 @@ commonName = supplied
 """
 
 
-def need_tls(program=KVD):
+@functools.lru_cache
+def why_no_tls(program=KVD):
     if not shutil.which("openssl"):
-        raise NotRun("openssl was not found (apt install openssl)")
-    if b"SSL_CTX_new" not in pathlib.Path(program).read_bytes():
-        raise NotRun("built without OpenSSL (apt install libssl-dev)")
+        return "openssl was not found (apt install openssl)"
+    linked = b"SSL_CTX_new" in pathlib.Path(program).read_bytes()
+    return "" if linked else "built without OpenSSL (apt install libssl-dev)"
+
+
+def need_tls(program=KVD):
+    if why_no_tls(program):
+        raise NotRun(why_no_tls(program))
 
 
 def openssl(*words, **options):
@@ -285,6 +298,18 @@ class GuardedNode(Node):
         return wait_until(lambda: next((line for line in self.news().split("\n")
                                         if all(part in line for part in parts)), None),
                           what="node %d to say %s" % (self.id, parts))
+
+    def secured(self):
+        """With all that run."""
+        return all(self.metric("raftkit_peer_secured", peer=other.id) == 1
+                   for other in self.cluster.alive() if other is not self)
+
+    def refuses_to_start(self, *more, **options):
+        """What it says as it ends with 2."""
+        self.forget()
+        self.start(*more, wait=False, **options)
+        assert self.process.wait(20 * SLOW) == 2, self.news()
+        return self.news()
 
     def show_all(self):
         """Lets it say all that it says to anybody."""

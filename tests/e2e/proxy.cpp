@@ -12,6 +12,7 @@
 //   FROM TO reset LOW HIGH       a connection lives so many milliseconds
 //   FROM TO corrupt BYTES        turns a bit about every so many bytes
 //   FROM TO route PORT           new connections go to another port than they should
+//   record FILE                  writes all that is read from now on, on any wire, to this file
 //   counts                       what was done so far, as `name=value` words
 //
 // A direction is what counts, not who dialled: FROM TO rules the bytes that leave FROM on the
@@ -78,6 +79,7 @@ private:
     std::map<std::pair<int, int>, wire> wires_;
     std::map<std::string, long long> counts_;
     std::string typed_;
+    FILE* tape_ = nullptr;
 };
 
 void proxy::open_door(const std::string& words) {
@@ -105,6 +107,12 @@ void proxy::command(const std::string& line) {
         counts_["open"] = static_cast<long long>(pipes_.size());
         for (const auto& [name, value] : counts_) printf("%s=%lld ", name.c_str(), value);
         printf("\n");
+        return;
+    }
+    if (from == "record") {
+        if (tape_ != nullptr) fclose(tape_);
+        tape_ = fopen(line.substr(std::min(line.size(), from.size() + 1)).c_str(), "w");
+        printf("%s\n", tape_ != nullptr ? "ok" : strerror(errno));
         return;
     }
     static const std::map<std::string, fault> names = {
@@ -229,6 +237,10 @@ void proxy::take(pipe_pair& on, lane& way) {
         return;
     }
     counts_["bytes"] += got;
+    if (tape_ != nullptr) {
+        if (fwrite(room, static_cast<size_t>(got), 1, tape_) != 1) die("proxy: record");
+        fflush(tape_);
+    }
     if (rule.is == fault::drop) {
         way.lost = true;
         counts_["dropped"] += got;

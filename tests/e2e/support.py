@@ -4,6 +4,7 @@ protocol byte by byte, and a runner. Only processes that were begun here are eve
 import atexit
 import contextlib
 import itertools
+import multiprocessing.pool
 import os
 import random
 import select
@@ -431,26 +432,41 @@ class NotRun(Exception):
     pass
 
 
-def run(tests):
-    """Each test is a function whose doc string says what must hold. KVD_ONLY picks some by name."""
-    only = os.environ.get("KVD_ONLY", "")
-    passed = failed = 0
-    for test in tests:
-        if only not in test.__name__:
-            continue
-        begun = time.monotonic()
-        try:
-            test()
-            passed += 1
-            print("ok      %5.1f s  %s" % (time.monotonic() - begun, test.__doc__), flush=True)
-        except NotRun as why:
-            print("not run          %s: %s" % (test.__doc__, why), flush=True)
-        except BaseException as why:
-            if isinstance(why, (KeyboardInterrupt, SystemExit)):
-                raise
-            failed += 1
-            print("FAILED  %5.1f s  %s (%s)" % (time.monotonic() - begun, test.__doc__, test.__name__))
-            traceback.print_exc(file=sys.stdout)
+def alone(test):
+    test.alone = True
+    return test
+
+
+def run_one(test):
+    """Whether it passed; None if it was not run."""
+    begun = time.monotonic()
+    try:
+        test()
+        # With its end, so that threads don't share a line.
+        sys.stdout.write("ok      %5.1f s  %s\n" % (time.monotonic() - begun, test.__doc__))
+        sys.stdout.flush()
+        return True
+    except NotRun as why:
+        print("not run          %s: %s" % (test.__doc__, why), flush=True)
+        return None
+    except BaseException as why:
+        if isinstance(why, (KeyboardInterrupt, SystemExit)):
+            raise
+        print("FAILED  %5.1f s  %s (%s)" % (time.monotonic() - begun, test.__doc__, test.__name__))
+        traceback.print_exc(file=sys.stdout)
+        return False
+
+
+def run(tests, together=1):
+    """Each test is a function whose doc string says what must hold. KVD_ONLY picks some by name.
+    `together` is for tests that mostly wait: so many run at a time, after those that are @alone."""
+    tests = [test for test in tests if os.environ.get("KVD_ONLY", "") in test.__name__]
+    first = [test for test in tests if together == 1 or hasattr(test, "alone")]
+    outcomes = [run_one(test) for test in first]
+    if len(first) < len(tests):
+        with multiprocessing.pool.ThreadPool(together) as threads:
+            outcomes += threads.map(run_one, [test for test in tests if test not in first], 1)
+    passed, failed = outcomes.count(True), outcomes.count(False)
     print("%d passed, %d failed" % (passed, failed), flush=True)
     sys.exit(1 if failed or not passed else 0)
 

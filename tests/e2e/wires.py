@@ -122,15 +122,22 @@ class Disk:
         return self.active or time.monotonic() - self.last_fault < 8 * SLOW
 
 
+def lay_wires(cluster, seed):
+    """From their next start on its nodes dial each other through the proxy."""
+    wires = Wires(cluster.nodes, seed)
+    for node in cluster.nodes:
+        node.address_of = lambda other, me=node: "127.0.0.1:%d" % (
+            other.peer if other is me else wires.ports[me.id, other.id])
+    return wires
+
+
 class FaultyCluster(Cluster):
     def __init__(self, count, options, election, seed, small_disk=None):
         super().__init__(count, options, election, start=False)
         self.lies = False  # disks that say that they sync, and do not
-        self.wires = Wires(self.nodes, seed)
+        self.wires = lay_wires(self, seed)
         self.disks = {node.id: Disk(node) for node in self.nodes}
         for node in self.nodes:
-            node.address_of = lambda other, me=node: "127.0.0.1:%d" % (
-                other.peer if other is me else self.wires.ports[me.id, other.id])
             node.lock = threading.RLock()  # whoever ends or starts the process holds it
             node.runs, node.told_end = 0, -1
         if small_disk is not None:
