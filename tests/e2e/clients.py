@@ -6,6 +6,7 @@ import os
 import subprocess
 import shutil
 
+from protection import NAME, Authority, Guarded, heard, need_tls, new_user
 from support import Cluster, HERE, NotRun, SLOW, run, spawn, tests_of, wait_until
 
 MODES = ["ioredis-plain", "ioredis-cluster", "ioredis-sentinel", "redis-plain", "redis-cluster",
@@ -85,6 +86,82 @@ def test_leader_changed():
         for mode, seen in outcome(cluster, running, "changed").items():
             if not mode.endswith("plain"):
                 assert seen["halves"][1] > 20 and sum(seen["errors"].values()) <= 20, (mode, seen)
+
+
+def guarded_cluster():
+    """(a cluster with TLS everywhere and users, its CA, the password of `app`)"""
+    need_tls()
+    authority = Authority()
+    (admin, one), (password, other) = new_user("root", "admin"), new_user("app", "write")
+    cluster = Guarded().admit(one + other, ("root", admin))
+    cluster.certify(authority, "--tls-cluster", "yes", "--tls-auth-clients", "no", clients=True)
+    return cluster, authority, password
+
+
+def redis_tool(name, node, authority, password, *words):
+    done = subprocess.run([name, "--tls", "--cacert", authority.pem, "-h", "127.0.0.1", "-p",
+                           str(node.tls), "--user", "app", "-a", password, *words],
+                          capture_output=True, text=True, timeout=60 * SLOW)
+    heard.append((done.stdout + done.stderr).encode())
+    assert done.returncode == 0 and "rror" not in done.stderr, (done.stdout, done.stderr)
+    return done.stdout
+
+
+def test_tools_with_tls():
+    """redis-cli and redis-benchmark log in over TLS, and MOVED leads to the leader's TLS port"""
+    if not shutil.which("redis-cli"):
+        raise NotRun("redis-cli was not found (apt install redis-tools)")
+    cluster, *keys = guarded_cluster()
+    with cluster:
+        cluster.start()
+        for value in ("under the first", "under the next"):
+            leader, follower = cluster.leader(), cluster.followers()[0]
+            said = redis_tool("redis-cli", follower, *keys, "SET", "k", value)
+            assert said.split()[::2] == ["MOVED", "127.0.0.1:%d" % leader.tls], said
+            assert follower.ask("SET", "k", value).endswith(":%d" % leader.client)
+            assert redis_tool("redis-cli", follower, *keys, "-c", "SET", "k", value) == "OK\n"
+            assert leader.ask("GET", "k") == value.encode()
+            redis_tool("redis-benchmark", leader, *keys, *"-t incr -n 200 -c 5 -P 4 -q".split())
+            counted = int(leader.ask("GET", "counter:__rand_int__"))
+            assert counted >= 200 * (4 - len(cluster.alive())), counted
+            leader.kill()
+
+
+def test_leader_killed_with_tls():
+    """all modes log in over TLS; cluster and sentinel modes find the next leader's TLS port"""
+    need_libraries()
+    cluster, authority, password = guarded_cluster()
+    with cluster:
+        cluster.start()
+        leader = cluster.leader()
+        books = {mode: os.path.join(cluster.folder, mode + "-tls") for mode in MODES}
+        ports = ",".join("127.0.0.1:%d" % node.tls for node in cluster.nodes)
+        env = dict(os.environ, KVD_LOGIN="app:" + password, KVD_CA=authority.pem, KVD_NAME=NAME,
+                   KVD_PAUSE="20")
+        running = [spawn(["node", os.path.join(HERE, "clients", "client.js"), mode, ports,
+                          str(leader.tls), "300", book], env=env, stdout=subprocess.PIPE,
+                         stderr=subprocess.STDOUT) for mode, book in books.items()]
+        wait_for_writes(cluster, "tls")
+        leader.kill()
+        cluster.leader()
+        had = {mode: os.path.getsize(book) for mode, book in books.items()}
+        leader.start()
+        for mode in (each for each in MODES if not each.endswith("plain")):
+            wait_until(lambda: os.path.getsize(books[mode]) > had[mode] + 2000, 40,
+                       "%s to go on" % mode)
+        for process in running:
+            process.terminate()
+        for process in running:
+            said = process.communicate(timeout=60 * SLOW)[0]
+            heard.append(said)
+            assert process.returncode == 0 and b"wrong value" not in said, said
+        with cluster.leader().connect() as one:  # kvload has no login
+            for mode, book in books.items():
+                with open(book, "rb") as file:
+                    pairs = [line.split() for line in file]
+                for begin in range(0, len(pairs), 500):
+                    keys, values = zip(*pairs[begin:begin + 500])
+                    assert tuple(one.ask("MGET", *keys)) == values, mode
 
 
 if __name__ == "__main__":

@@ -57,6 +57,7 @@ if not os.path.exists(os.environ["KVD_PROXY"]):
     sys.exit("nemesis.py: %s was not found: build the targets kvd, kvload, kvd_proxy, kvd_judge and kvd_faults, and "
              "name their folder by --build" % os.environ["KVD_PROXY"])
 
+import protection  # noqa: E402
 from recorder import History, Mixed, Pipelining, Summing, Tally, Visiting  # noqa: E402
 from support import FAULTS, SLOW, Closed, Connection, Error, NotRun, run, tests_of, wait_until  # noqa: E402
 from wires import MODES, FaultyCluster, draw_partition, of  # noqa: E402
@@ -119,6 +120,7 @@ class Plan:
         self.small = chosen if MOUNTS and FAULTS else None  # has a disk that can be filled
         self.full = ("full" if self.small else "extend 28", chosen)  # else its files just don't grow
         self.sure = []  # steps that must have been taken
+        self.tls = False  # between the nodes
         self.election = draw.choice(["150-300", "200-400", "300-700"])
         self.options = ["--snapshot-entries", draw.choice([100, 400, 2000]), "--trailing",
                         draw.choice([0, 20, 300]), "--segment-bytes", draw.choice([16384, 65536]),
@@ -470,13 +472,26 @@ def keep_run(cluster, folder, seed):
 
 
 def one_run(seed, count, seconds, say=lambda text: None):
-    return run_plan(Plan(seed, count, seconds), say)
+    plan = Plan(seed, count, seconds)
+    plan.tls = not protection.why_no_tls() and of(seed, "tls").random() < 0.5
+    return run_plan(plan, say)
+
+
+def certify(cluster):
+    authority = protection.Authority()
+    for node in cluster.nodes:
+        leaf = authority.for_node(node.id)
+        node.options += ["--cluster-name", protection.NAME, "--tls-cluster", "yes",
+                         "--tls-cert-file", leaf.pem, "--tls-key-file", leaf.key,
+                         "--tls-ca-cert-file", authority.pem]
 
 
 def run_plan(plan, say=lambda text: None, keep=True, lies=False):
     seed, count = plan.seed, plan.count
     cluster = FaultyCluster(count, plan.options, plan.election, seed, plan.small)
     cluster.lies = lies
+    if plan.tls:
+        certify(cluster)
     path = os.path.join(cluster.folder, "history.jsonl")
     plan.save(os.path.join(cluster.folder, "plan.json"))
     with cluster:
@@ -535,7 +550,12 @@ def carry_out(plan, cluster, path, say):
     history.close()
     check_sums(state, counter, items)
     terms = check_logs(cluster)
-    verdict = judge(path)
+    if plan.tls:
+        for node in cluster.nodes:
+            shown = protection.samples(node.ask("RAFT", "METRICS").decode(), "raftkit_peer_secured")
+            assert any(value for _, value in shown), shown
+        protection.search((node.log, node.log_bytes()) for node in cluster.nodes)
+    verdict = judge(path) + (" over TLS" if plan.tls else "")
     got = sum(each.counts["got"] for each in clients)
     assert got > 20 * plan.seconds, "hardly anything was answered: %d" % got
     missing = [step for step in plan.sure if step[0] not in hands.done]
@@ -582,6 +602,21 @@ def test_wire_faults_one_by_one():  # scenarios H112, H114, H116, H117
     for name, answered in plan.progress[:-1]:
         assert answered > 20, plan.progress
     print("  answered meanwhile: " + " ".join("%s=%d" % pair for pair in plan.progress))
+
+
+def test_over_tls():
+    """with TLS between the nodes: turned bits, resets, wrong addresses and all else lose nothing"""
+    protection.need_tls()
+    plan = Plan(ASKED.seed or 1007, 3, 6 * SLOW)
+    plan.tls = True
+    # Late, so that the first faults of the wires meet connections that are in use.
+    plan.begin_with("process", ("pause", "leader", 0.7), ("pause", 1, 0.7), ("kill", "leader", 0.5))
+    plan.begin_with("net", ("corrupt", [("*", "*", "corrupt", 500)], 0.8),
+                    ("reset", [("*", "*", "reset", 50, 400)], 0.8),
+                    ("astray", [(1, 2, "route", 3)], 0.5))
+    said = run_plan(plan)
+    assert " corrupted=" in said and " resets=" in said, said
+    print("  " + said)
 
 
 def test_power_cuts():  # scenarios I130, I131

@@ -1,6 +1,7 @@
 """The kvd of the first release and today's in one cluster: upgraded and downgraded one by one under
 judged load, with snapshots that cross in both directions."""
 
+import contextlib
 import glob
 import os
 import pathlib
@@ -9,6 +10,7 @@ import subprocess
 import threading
 import time
 
+from protection import Authority, Guarded, need_tls
 from recorder import History, Mixed
 from support import KVD, Cluster, Error, info, run, tests_of, wait_until
 
@@ -45,31 +47,77 @@ def exchange(cluster, node, program, leader, crash):
     wait_until(lambda: node.raft()["snapshots_installed"] > 0, what="an install")
 
 
+@contextlib.contextmanager
+def judged_load(cluster):
+    """Gives a function that counts the answers so far."""
+    history, stop = History(os.path.join(cluster.folder, "history")), threading.Event()
+    clients = [Mixed(number, 1, cluster.nodes, history, stop) for number in range(1, 5)]
+
+    def answered():
+        assert not any(each.broken for each in clients), [each.broken for each in clients]
+        return sum(each.counts["got"] for each in clients)
+    for each in clients:
+        each.start()
+    try:
+        yield answered
+    finally:
+        stop.set()
+    for each in clients:
+        each.join()
+    history.close()
+    assert answered() > 100
+    judged = subprocess.run([os.environ["KVD_JUDGE"], history.path], capture_output=True, text=True)
+    assert judged.returncode == 0, judged.stdout
+    for node in cluster.nodes:
+        assert "damaged" not in node.log_text(), node.log_text()
+
+
 def test_rolling():
     """up and down again, node by node: every history is linearizable, and nobody hangs up"""
     with cluster_of(OLD, OLD, OLD) as cluster:
         cluster.leader()
-        history, stop = History(os.path.join(cluster.folder, "history")), threading.Event()
-        clients = [Mixed(number, 1, cluster.nodes, history, stop) for number in range(1, 5)]
-        for each in clients:
-            each.start()
         one, two, three = cluster.nodes
-        try:
+        with judged_load(cluster):
             for node, program, leader, crash in (
                     (one, KVD, two, False), (two, KVD, one, True), (three, KVD, one, False),
                     (one, OLD, two, True), (two, OLD, one, False), (three, OLD, one, True)):
                 exchange(cluster, node, program, leader, crash)
-        finally:
-            stop.set()
-        for each in clients:
-            each.join()
-        history.close()
-        assert not any(each.broken for each in clients), [each.broken for each in clients]
-        assert sum(each.counts["got"] for each in clients) > 100
-        judged = subprocess.run([os.environ["KVD_JUDGE"], history.path], capture_output=True, text=True)
-        assert judged.returncode == 0, judged.stdout
+
+
+def test_from_plain_to_tls_and_back():
+    """plain, both, yes and back, node by node: linearizable, and no election but the transfers"""
+    need_tls()
+    authority = Authority()
+    with Guarded(3, ("--request-ms", 1500), "2000-2500") as cluster:
         for node in cluster.nodes:
-            assert "damaged" not in node.log_text(), node.log_text()
+            node.give(authority.for_node(node.id))
+            node.trust(authority)
+            begin(node, OLD)
+
+        def restart(node, mode):
+            if cluster.leader() is node:
+                cluster.make_leader(cluster.followers()[0])
+            leader = cluster.leader()
+            term = leader.raft()["term"]
+            assert node.stop() == 0
+            node.options = node.files() + ["--tls-cluster", mode] if mode else []
+            begin(node, KVD if mode else OLD)
+            cluster.caught_up(node)
+            goal = answered() + 20
+            wait_until(lambda: answered() > goal, what="answers")
+            assert [each.raft()["term"] for each in cluster.nodes] == [term] * 3, (node.id, mode)
+        cluster.write(50, "early")
+        with judged_load(cluster) as answered:
+            for mode in ("both", "yes", "both", None):
+                for node in cluster.nodes:
+                    restart(node, mode)
+                    if (mode, node.id) == ("both", 1) and cluster.nodes[1].program == OLD:
+                        assert node.metric("raftkit_peer_secured") == 0
+                if mode:
+                    wait_until(lambda: all(node.secured() for node in cluster.nodes), what="TLS")
+        assert cluster.leader().ask("GET", "early49").startswith(b"v49")
+        for node in cluster.nodes:  # the old program can't be asked for all that may leak
+            node.kill()
 
 
 def test_who_speaks_what():

@@ -1,7 +1,10 @@
-// Writes unique keys through one mode of one client library, for some seconds, and writes every
-// acknowledged key to a file, in the form that kvload reads back.
+// Writes unique keys through one mode of one client library, for some seconds or until SIGTERM,
+// and writes every acknowledged key to a file, in the form that kvload reads back.
 //
 //     node client.js MODE HOST:PORT,... LEADER-PORT SECONDS FILE
+//
+// With KVD_LOGIN=USER:PASSWORD it logs in, and with KVD_CA=FILE it speaks TLS. KVD_NAME is the
+// cluster's name, for sentinels; KVD_PAUSE the milliseconds between writes.
 //
 // The last line of its output is JSON: what was acknowledged in each half, and the errors by kind.
 // What a library repeats by itself is switched off: a write that was repeated unasked could be
@@ -12,6 +15,10 @@ const fs = require('fs');
 const [mode, nodeList, leaderPort, seconds, file] = process.argv.slice(2);
 const nodes = nodeList.split(',').map((text) => ({ host: text.split(':')[0], port: +text.split(':')[1] }));
 const leader = { host: '127.0.0.1', port: +leaderPort };
+const [username, password] = process.env.KVD_LOGIN ? process.env.KVD_LOGIN.split(':') : [];
+const name = process.env.KVD_NAME || 'kvd';
+const login = { username, password };
+const tls = process.env.KVD_CA && { ca: fs.readFileSync(process.env.KVD_CA) };
 const errors = {};
 const count = (error) => {
   const kind = String((error && error.message) || error).split(/[ :]/).slice(0, 3).join(' ');
@@ -22,24 +29,35 @@ function ioredis(how) {
   const Redis = require('ioredis');
   const steady = { autoResendUnfulfilledCommands: false, enableOfflineQueue: true, maxRetriesPerRequest: 0, retryStrategy: () => 100 };
   if (how === 'cluster') {
-    return new Redis.Cluster(nodes, { redisOptions: { autoResendUnfulfilledCommands: false } });
+    const redisOptions = { ...login, tls, autoResendUnfulfilledCommands: false };
+    return new Redis.Cluster(nodes, { redisOptions });
   }
   if (how === 'sentinel') {
-    return new Redis({ sentinels: nodes, name: 'kvd', autoResendUnfulfilledCommands: false });
+    return new Redis({
+      sentinels: nodes, name, autoResendUnfulfilledCommands: false, ...login, tls,
+      sentinelUsername: username, sentinelPassword: password,
+      sentinelTLS: tls, enableTLSForSentinelMode: Boolean(tls),
+    });
   }
-  return new Redis({ ...steady, ...leader });
+  return new Redis({ ...steady, ...leader, ...login, tls });
 }
 
 async function nodeRedis(how) {
   const redis = require('redis');
-  const socket = { reconnectStrategy: () => 100 };
+  const secured = tls && { tls: true, ...tls };
+  const socket = { reconnectStrategy: () => 100, ...secured };
   if (how === 'cluster') {
-    return redis.createCluster({ rootNodes: nodes.map((n) => ({ socket: n })), defaults: { socket } });
+    const rootNodes = nodes.map((n) => ({ socket: n }));
+    return redis.createCluster({ rootNodes, defaults: { socket, ...login } });
   }
   if (how === 'sentinel') {
-    return redis.createSentinel({ name: 'kvd', sentinelRootNodes: nodes });
+    const options = () => ({ ...login, socket: { ...secured } });
+    return redis.createSentinel({
+      name, sentinelRootNodes: nodes,
+      nodeClientOptions: options(), sentinelClientOptions: options(),
+    });
   }
-  return redis.createClient({ socket: { ...socket, ...leader } });
+  return redis.createClient({ socket: { ...socket, ...leader }, ...login });
 }
 
 const within = (promise, milliseconds) =>
@@ -53,13 +71,16 @@ async function main() {
   const book = fs.createWriteStream(file);
   const begun = Date.now(), end = begun + seconds * 1000;
   const halves = [0, 0];
+  let told = false;
+  process.on('SIGTERM', () => { told = true; });
   const worker = async (self) => {
-    for (let next = 0; Date.now() < end; ++next) {
+    for (let next = 0; Date.now() < end && !told; ++next) {
       const key = `${mode}:${self}:${next}`, value = `value-of-${key}`;
       try {
         if ((await within(client.set(key, value), 3000)) !== 'OK') throw new Error('not OK');
         book.write(`${key} ${value}\n`);
         halves[Date.now() < begun + seconds * 500 ? 0 : 1] += 1;
+        if (process.env.KVD_PAUSE) await new Promise((go) => setTimeout(go, process.env.KVD_PAUSE));
         if (next % 20 === 0 && (await within(client.get(key), 3000)) !== value) count('wrong value');
       } catch (error) {
         count(error);
