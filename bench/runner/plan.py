@@ -67,6 +67,11 @@ BENCHES = (
     Bench("connections", "50 busy clients of kvd among thousands of idle ones, beside the same alone.",
           ("--requests 20000 --report-only" + EACH,), ("--idle 100 --new 20 --requests 500 --report-only" + ONCE,),
           script="connections.py", server="kvd", tools=("redis-benchmark",), packages="redis"),
+    Bench("kvd_logins", "One client's writes to kvd while 1,000 others log in, or 200 strangers "
+          "shake hands, beside its writes before.",
+          ("--seconds 0.5 --report-only" + EACH,),
+          ("--clients 20 --strangers 5 --seconds 0.05 --report-only" + ONCE,),
+          script="kvd_logins.py", server="kvd", tools=("openssl",), packages="openssl"),
     Bench("availability", "Three kvd nodes: pauses after a crash and in restarts; reads at every member, and by lease.",
           ("--kills 20 --restarts 20" + EACH,), ("--kills 1 --restarts 1 --requests 300" + ONCE,),
           script="availability.py", server="kvd", tools=("redis-benchmark",), packages="redis"),
