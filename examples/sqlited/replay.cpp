@@ -163,6 +163,20 @@ void refuse_call(sqlite3_context* call, int, sqlite3_value**) {
     sqlite3_result_error(call, function_refusal, -1);
 }
 
+// With two arguments SQLite takes the second for an address of code, and calls that later: whoever
+// may send SQL could do whatever this process can.
+int refuse_addresses(sqlite3* db) {
+    const auto refuse = [](sqlite3_context* call, int, sqlite3_value**) {
+        sqlite3_result_error(call, "fts3_tokenizer() takes no address here: leave it out", -1);
+    };
+    return sqlite3_create_function(db, "fts3_tokenizer", 2, SQLITE_UTF8, nullptr, refuse, nullptr,
+                                   nullptr);
+}
+
+int refuse_all(void*, int, const char*, const char*, const char*, const char*) {
+    return SQLITE_DENY;
+}
+
 int authorize_reader(void*, int action, const char*, const char* second, const char*, const char*) {
     switch (action) {
         case SQLITE_SELECT:
@@ -191,6 +205,7 @@ raftkit::result<void> prepare_replay(const connection& writer) {
                                                 refuse_call, nullptr, nullptr);
         if (why != SQLITE_OK) return error_of(why);
     }
+    if (const int why = refuse_addresses(db); why != SQLITE_OK) return error_of(why);
     if (auto done = charge_for_functions(writer); !done) return done;
     // A statement that needs more memory than this fails everywhere, not where there is less.
     sqlite3_limit(db, SQLITE_LIMIT_LENGTH, value_bytes_max);
@@ -203,7 +218,8 @@ raftkit::result<void> prepare_replay(const connection& writer) {
 
 void allow_reading_only(const connection& reader) {
     sqlite3_limit(reader.get(), SQLITE_LIMIT_LENGTH, value_bytes_max);
-    sqlite3_set_authorizer(reader.get(), authorize_reader, nullptr);
+    const bool safe = refuse_addresses(reader.get()) == SQLITE_OK;
+    sqlite3_set_authorizer(reader.get(), safe ? authorize_reader : refuse_all, nullptr);
 }
 
 breakable::breakable(const std::atomic<raftkit::instant>& until) {
