@@ -9,6 +9,7 @@
 
 #include "refusals.hpp"
 #include "statements.hpp"
+#include "to_leader.hpp"
 
 namespace sqlited {
 
@@ -85,7 +86,7 @@ void change(session& from, const request& asked, member_change how) {
     if (!why.empty()) return from.answer(400, error_json(why));
 
     server& host = from.host();
-    if (!host.leading()) return redirect(from, asked, host.status().leader);
+    if (!host.leading()) return leave_to_leader(from, asked, host.status().leader);
     raftkit::configuration next = *host.members();
     why = serving::edit_members(next, voter ? member_change::add_voter : how, id, address);
     if (!why.empty()) return from.answer(409, error_json(why));
@@ -106,7 +107,7 @@ void replace_member(session& from, request& asked) {
     if (why.empty()) why = read_id(form, fresh, "by");
     if (!why.empty()) return from.answer(400, error_json(why));
     server& host = from.host();
-    if (!host.leading()) return redirect(from, asked, host.status().leader);
+    if (!host.leading()) return leave_to_leader(from, asked, host.status().leader);
     why = serving::check_replacement(*host.members(), fresh, form.parameter("address"));
     if (!why.empty()) return from.answer(400, error_json("address: " + why));
     host.replace_member(gone, fresh, form.parameter("address"), answer_when_done(from, asked));
@@ -134,8 +135,11 @@ void transfer_lead(session& from, request& asked) {
 
 void set_client_peers(session& from, request& asked) {
     request form;
-    std::string why = read_form(asked, {"list"}, form);
-    if (why.empty()) why = from.host().change_client_peers(form.parameter("list"));
+    std::string why = read_form(asked, {"list", "tls-client-peers"}, form);
+    if (why.empty()) {
+        why = from.host().change_client_peers(
+            {.plain = form.parameter("list"), .tls = form.parameter("tls-client-peers")});
+    }
     why.empty() ? from.answer(200, "{}") : from.answer(400, error_json(why));
 }
 

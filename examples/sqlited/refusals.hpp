@@ -5,7 +5,6 @@
 
 namespace sqlited {
 
-void redirect(session& to, const request& asked, raftkit::node_id leader);
 // 307, 413, 503: certainly not done. 504: done or not; ask before you repeat it.
 void answer_error(session& to, const request& asked, raftkit::error why);
 

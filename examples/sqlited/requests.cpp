@@ -14,12 +14,14 @@
 #include "refusals.hpp"
 #include "sent_text.hpp"
 #include "statements.hpp"
+#include "to_leader.hpp"
 
 namespace sqlited {
 
 using nlohmann::json;
 using raftkit::errc;
 using raftkit::error;
+using serving::role;
 
 namespace {
 
@@ -58,7 +60,7 @@ void execute_if_exact(session& from, const request& asked) {
             if (*who == nullptr) return;
             if (*refused && (*refused)->empty()) return log_statements(**who, asked);
             if (!(*who)->host().leading())
-                return redirect(**who, asked, (*who)->host().status().leader);
+                return leave_to_leader(**who, asked, (*who)->host().status().leader);
             if (!*refused) return (*who)->answer(503, error_json(to_string(refused->why())));
             (*who)->answer(400, **refused);
         });
@@ -120,7 +122,7 @@ void at_level(session& from, const request& asked, const char* unless_said,
     if (level == "none") return then(from);
     if (level == "weak") {
         if (from.host().leading()) return then(from);
-        return redirect(from, asked, from.host().status().leader);
+        return leave_to_leader(from, asked, from.host().status().leader);
     }
     if (level != "strong" && level != "linearizable")
         return from.answer(400, error_json("level is none, weak or strong"));
@@ -320,33 +322,56 @@ void metrics(session& from, request&) {
 
 void overview(session& from, request& asked) {
     const serving::web_answer made =
-        serving::answer_overview(from.host().overview(from.socket()), asked.path());
+        serving::answer_overview(from.host().overview(from.link()), asked.path());
     from.answer(200, made.body, made.type, made.headers);
 }
 
+void protection(session& from, request&) {
+    json all = json::object();
+    for (const auto& [name, value] : from.host().protection()) all[name] = value;
+    from.answer(200, all.dump(-1, ' ', false, json::error_handler_t::replace));
+}
+
+void reload(session& from, request&) {
+    from.host().reload([who = from.still_there()](const std::string& why) {
+        if (*who == nullptr) return;
+        if (why.empty()) return (*who)->answer(200, "{}");
+        (*who)->answer(409, error_json("reload refused, " + why));
+    });
+}
+
 struct route {
+    using handler = void (*)(session&, request&);
+    // No aggregate, or a row that left its role out would be open to everybody.
+    constexpr route(std::string_view verb, std::string_view where, role needs, handler what,
+                    forwarding passed_on = forwarding::none)
+        : method(verb), path(where), rules{needs, passed_on}, carry_out(what) {}
     std::string_view method, path;
-    void (*carry_out)(session&, request&);
+    route_rules rules;
+    handler carry_out;
 };
-constexpr route routes[] = {{"POST", "/db/execute", execute},
-                            {"POST", "/db/query", query},
-                            {"GET", "/db/query", query},
-                            {"POST", "/db/load", load},
-                            {"GET", "/db/backup", back_up},
-                            {"POST", "/db/snapshot", snapshot},
-                            {"GET", "/status", status},
-                            {"GET", "/nodes", nodes},
-                            {"POST", "/nodes/add", add_member},
-                            {"POST", "/nodes/promote", promote_member},
-                            {"POST", "/nodes/remove", remove_member},
-                            {"POST", "/nodes/replace", replace_member},
-                            {"POST", "/nodes/level", raise_level},
-                            {"POST", "/nodes/transfer", transfer_lead},
-                            {"POST", "/nodes/client-peers", set_client_peers},
-                            {"GET", "/readyz", ready},
-                            {"GET", "/metrics", metrics},
-                            {"GET", serving::overview_path, overview},
-                            {"GET", serving::overview_data_path, overview}};
+constexpr route routes[] = {
+    {"POST", "/db/execute", role::write, execute, forwarding::of_change},
+    {"POST", "/db/query", role::read, query, forwarding::of_query},
+    {"GET", "/db/query", role::read, query, forwarding::of_query},
+    {"POST", "/db/load", role::admin, load},
+    {"GET", "/db/backup", role::admin, back_up},
+    {"POST", "/db/snapshot", role::admin, snapshot},
+    {"GET", "/status", role::read, status},
+    {"GET", "/nodes", role::read, nodes},
+    {"POST", "/nodes/add", role::admin, add_member, forwarding::of_change},
+    {"POST", "/nodes/promote", role::admin, promote_member, forwarding::of_change},
+    {"POST", "/nodes/remove", role::admin, remove_member, forwarding::of_change},
+    {"POST", "/nodes/replace", role::admin, replace_member, forwarding::of_change},
+    {"POST", "/nodes/level", role::admin, raise_level, forwarding::of_change},
+    {"POST", "/nodes/transfer", role::admin, transfer_lead, forwarding::of_change},
+    {"POST", "/nodes/client-peers", role::admin, set_client_peers},
+    {"GET", "/protection", role::read, protection},
+    {"POST", "/protection/reload", role::admin, reload},
+    {"GET", "/readyz", role::none, ready},
+    {"GET", "/metrics", role::read, metrics},
+    {"GET", serving::overview_path, role::read, overview},
+    {"GET", serving::overview_data_path, role::read, overview}};
 
 }  // namespace
 
@@ -354,6 +379,13 @@ constexpr route routes[] = {{"POST", "/db/execute", execute},
 void give_up_load(server& host, const request& asked) {
     if (asked.load == 0) return;
     host.propose(entry_of_end(asked.load, 0), load_patience, [](error, const std::string&) {});
+}
+
+route_rules rules_of(const request& asked) {
+    for (const route& each : routes) {
+        if (asked.path() == each.path && asked.method == each.method) return each.rules;
+    }
+    return {role::read, forwarding::none};
 }
 
 bool takes_pieces(const request& asked) { return asked.path() == "/db/load"; }

@@ -1,9 +1,20 @@
 #pragma once
 // What each path does; README.md lists them.
 
+#include <serving/role.hpp>
+
 #include "session.hpp"
 
 namespace sqlited {
+
+// Whether a follower may pass it on to the leader, and as what: a query may be asked again.
+enum class forwarding { none, of_query, of_change };
+struct route_rules {
+    serving::role needs;
+    forwarding passed_on;
+};
+// For what is no route: any user may learn which there are.
+route_rules rules_of(const request& asked);
 
 // Called when a request is whole; one whose path takes its body in pieces also before, each time
 // that so much of it has come.

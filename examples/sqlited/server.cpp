@@ -3,12 +3,14 @@
 #include <netdb.h>
 #include <unistd.h>
 
+#include <optional>
 #include <thread>
 
 #include <serving/browser_rules.hpp>
 #include <serving/host.hpp>
 #include <serving/member_changes.hpp>
 
+#include "forwarder.hpp"
 #include "session.hpp"
 
 namespace sqlited {
@@ -52,6 +54,7 @@ struct server::host : serving_host {
     host(server& of, const options& values, database data)
         : serving_host(of, "sqlited", values, command_bytes_max, std::move(data), {}) {}
     raftkit::thread_executor readers[reader_count + 1], clock;  // the last one is for quick looks
+    std::optional<forwarder> to_leader;
 };
 
 server::server(const options& values) : options_(values), results_(results_of_this_machine()) {}
@@ -275,16 +278,38 @@ void server::run_on(std::size_t reader, std::function<void()> work, std::functio
 const database& server::data() const { return host_->node.machine(); }
 raftkit::node_status server::status() const { return host_->status(); }
 std::string server::metrics() const { return host_->metrics(); }
-serving::overview server::overview(const raftkit::tcp_socket& asks) const {
+serving::overview server::overview(const serving::channel& asks) const {
     return host_->overview_for(asks);
 }
 const raftkit::configuration* server::members() const { return host_->node.members(); }
-std::string server::client_address(raftkit::node_id of, const raftkit::tcp_socket& asks) const {
+std::string server::client_address(raftkit::node_id of, const serving::channel& asks) const {
     return host_->client_address(of, asks);
 }
 std::string server::peer_address(raftkit::node_id of) const { return host_->peer_address(of); }
-std::string server::change_client_peers(const std::string& list) {
-    return serving::change_client_peers(options_, list);
+std::string server::change_client_peers(const client_lists& next) {
+    serving::options changed = options_;
+    if (!next.plain.empty() || next.tls.empty()) {
+        if (std::string why = serving::change_client_peers(changed, next.plain); !why.empty())
+            return why;
+    }
+    if (!next.tls.empty()) {
+        if (std::string why = serving::change_tls_client_peers(changed, next.tls); !why.empty())
+            return "tls-client-peers: " + why;
+    }
+    options_.client_peers = std::move(changed.client_peers);
+    options_.protection.client_peers = std::move(changed.protection.client_peers);
+    return {};
+}
+std::vector<std::pair<std::string, std::string>> server::protection() const {
+    return host_->guard.facts(host_->node.transport());
+}
+void server::reload(std::function<void(const std::string&)> then) {
+    host_->guard.reload(std::move(then));
+}
+forwarder& server::to_leader() {
+    if (host_->to_leader) return *host_->to_leader;
+    return host_->to_leader.emplace(
+        leader_link::means{&host_->calls(), &host_->guard.tls, host_->clients_max()});
 }
 std::string server::way_back_of(raftkit::node_id lost) const {
     const std::string id = std::to_string(lost.value);
@@ -313,6 +338,7 @@ const std::vector<std::string>& server::names() {
 bool server::stopping() const { return data().broken_off_at() != raftkit::never; }
 bool server::leading() const { return host_->leading; }
 
+serving::gate& server::door() { return host_->guard.door; }
 bool server::busy() const {
     return bytes_under_way_ > bytes_under_way_max || host_->memory().crowded();
 }

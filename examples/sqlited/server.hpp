@@ -12,11 +12,12 @@
 #include <memory>
 #include <string>
 
-#include <raftkit/io/socket.hpp>
 #include <raftkit/node/status.hpp>
 #include <raftkit/snapshot/opened_snapshot.hpp>
 #include <raftkit/snapshot/store/file.hpp>
+#include <serving/channel.hpp>
 #include <serving/overview.hpp>
+#include <serving/visitor.hpp>
 
 #include "database.hpp"
 #include "machine_results.hpp"
@@ -24,6 +25,7 @@
 
 namespace sqlited {
 
+class forwarder;
 class session;
 
 class server {
@@ -61,13 +63,19 @@ public:
     const database& data() const;
     raftkit::node_status status() const;
     std::string metrics() const;
-    serving::overview overview(const raftkit::tcp_socket& asks) const;  // for one of its clients
+    serving::overview overview(const serving::channel& asks) const;  // for one of its clients
     const raftkit::configuration* members() const;
     // For one of its clients; empty: not known.
-    std::string client_address(raftkit::node_id of, const raftkit::tcp_socket& asks) const;
+    std::string client_address(raftkit::node_id of, const serving::channel& asks) const;
     std::string peer_address(raftkit::node_id of) const;
-    // --client-peers from now on; why not, or empty.
-    std::string change_client_peers(const std::string& list);
+    // --client-peers and --tls-client-peers from now on, both or neither; why not, or empty.
+    struct client_lists {
+        std::string plain, tls;  // one may be empty: it stays
+    };
+    std::string change_client_peers(const client_lists& next);
+    std::vector<std::pair<std::string, std::string>> protection() const;  // names and values
+    void reload(std::function<void(const std::string& why_not)> then);    // certificates and users
+    forwarder& to_leader();
     // Advice for the log: a member has lost its data directory; this node is no member any more.
     std::string way_back_of(raftkit::node_id lost) const;
     std::string removal_text() const;
@@ -76,6 +84,7 @@ public:
     bool is_silent(raftkit::node_id member) const;  // as far as this node can tell
 
     // For sessions; above `busy` they read no more.
+    serving::gate& door();
     void change(session& who, raftkit::u32 events);
     void flush_later(session& who);
     void forget(session& who);

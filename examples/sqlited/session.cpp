@@ -5,16 +5,21 @@
 #include <array>
 
 #include <serving/client_sockets.hpp>
-#include <serving/overview_page.hpp>
 
+#include "access.hpp"
 #include "requests.hpp"
 #include "statements.hpp"
+#include "to_leader.hpp"
 
 namespace sqlited {
 
 namespace {
 
 constexpr std::size_t read_bytes = 64 * 1024;
+// A name and the longest password in base64, and much to spare.
+constexpr std::size_t authorization_bytes_max = 2048;
+constexpr std::size_t stranger_output_max = 64 * 1024;  // that it has not read
+constexpr std::string_view continue_text = "HTTP/1.1 100 Continue\r\n\r\n";
 
 void append_some(std::string& to, const char* text, std::size_t size) {
     to.append(text, std::min(size, serving::header_bytes_kept - to.size()));
@@ -52,9 +57,12 @@ std::string request::parameter(std::string_view name) const {
     return {};
 }
 
-session::session(server& of, raftkit::tcp_socket socket, raftkit::u64)
-    : server_(&of), socket_(std::move(socket)), handle_(std::make_shared<session*>(this)) {
-    fd = socket_.fd();
+session::session(server& of, serving::channel link, raftkit::u64)
+    : who(of.door(), [this] { leave(); }),
+      server_(&of),
+      link_(std::move(link)),
+      handle_(std::make_shared<session*>(this)) {
+    fd = link_.socket().fd();
     ready = [](raftkit::watcher& self, raftkit::u32 events) noexcept {
         static_cast<session&>(self).on_ready(events);
     };
@@ -79,6 +87,9 @@ http_parser_settings session::callbacks() {
         mine.sender_ = {};
         mine.refused_ = {};
         mine.expects_ = false;
+        mine.authorization_ = {};
+        mine.logins_ = 0;
+        mine.reading_ = reading::headers;
         return 0;
     };
     made.on_url = [](http_parser* parser, const char* text, std::size_t size) {
@@ -92,63 +103,91 @@ http_parser_settings session::callbacks() {
         return 0;
     };
     made.on_header_value = [](http_parser* parser, const char* text, std::size_t size) {
-        self(parser).value_began_ = true;
-        append_some(self(parser).value_, text, size);
+        self(parser).take_value({text, size});
         return 0;
     };
     made.on_headers_complete = [](http_parser* parser) {
-        session& mine = self(parser);
-        mine.end_of_header();
-        mine.asked_.method = http_method_str(static_cast<http_method>(parser->method));
-        // Who offers another protocol, as Java's client does with HTTP/2, may be answered in this.
-        if (parser->method != HTTP_CONNECT) parser->upgrade = 0;
-        const std::string_view path = mine.asked_.path();
-        const bool status =
-            mine.asked_.method == "GET" && (path == "/status" || path == serving::overview_path);
-        mine.refused_ = refusal_of(mine.sender_, status, mine.server_->names());
-        if (mine.expects_ && mine.refused_.status == 0)
-            mine.out_ += "HTTP/1.1 100 Continue\r\n\r\n";
+        self(parser).end_of_headers();
         return 0;
     };
     made.on_body = [](http_parser* parser, const char* text, std::size_t size) {
-        session& mine = self(parser);
-        mine.asked_.body.append(text, size);
-        return mine.asked_.body.size() > body_bytes_max ? 1 : 0;
+        return self(parser).take_body({text, size}) ? 0 : 1;
     };
     made.on_message_complete = [](http_parser* parser) {
         session& mine = self(parser);
         mine.asked_.whole = true;
-        mine.closing_ |= http_should_keep_alive(parser) == 0;
+        mine.closing_ |= mine.last_request_ || http_should_keep_alive(parser) == 0;
         http_parser_pause(parser, 1);  // the next request waits for this one's answer
         return 0;
     };
     return made;
 }
 
+void session::take_value(std::string_view text) {
+    const bool first = !std::exchange(value_began_, true);
+    if (strcasecmp(header_.c_str(), "authorization") != 0)
+        return append_some(value_, text.data(), text.size());
+    if (reading_ == reading::headers && who.needs_login()) {  // not what comes behind a body
+        if (first && ++logins_ == 1)
+            authorization_ = serving::secret::with_room(authorization_bytes_max);
+        logins_ == 1 ? authorization_.add(text) : void(authorization_ = {});
+    }
+    raftkit::detail::wipe(in_.data() + (text.data() - in_.data()), text.size());
+}
+
 void session::end_of_header() {
     sender_.note(header_, value_);
     expects_ |= strcasecmp(header_.c_str(), "expect") == 0;
+    asked_.forwarded |= strcasecmp(header_.c_str(), forwarded_header) == 0;
     header_.clear();
     value_.clear();
     value_began_ = false;
 }
 
+void session::end_of_headers() {
+    end_of_header();
+    asked_.method = http_method_str(static_cast<http_method>(parser_.method));
+    // Who offers another protocol, as Java's client does with HTTP/2, may be answered in this.
+    if (parser_.method != HTTP_CONNECT) parser_.upgrade = 0;
+    refused_ = refusal_of_page(*this, asked_, sender_);
+    if (who.needs_login()) {
+        reading_ = reading::login;
+        return http_parser_pause(&parser_, 1);
+    }
+    reading_ = reading::body;
+    if (expects_ && refused_.status == 0) out_ += continue_text;
+}
+
+bool session::take_body(std::string_view text) {
+    if (reading_ != reading::body) {
+        dropped_ += text.size();
+        return true;
+    }
+    asked_.body.append(text);
+    return asked_.body.size() <= body_bytes_max;
+}
+
 void session::on_ready(raftkit::u32 events) {
     if (gone_) return;
     if ((events & raftkit::poll_error) != 0 && (events & raftkit::poll_in) == 0) return leave();
-    if ((events & raftkit::poll_out) != 0) flush();
+    if ((events & raftkit::poll_out) != 0) {
+        active |= link_.unsent();
+        flush();
+    }
     if ((events & raftkit::poll_in) != 0 && !gone_) take_input();
 }
 
 void session::take_input() {
     static thread_local std::array<char, read_bytes> piece;  // all share it
     const raftkit::result<raftkit::u64> got =
-        raftkit::receive_some(socket_, {reinterpret_cast<std::byte*>(piece.data()), read_bytes});
+        link_.read({reinterpret_cast<std::byte*>(piece.data()), read_bytes});
     if (got) in_.append(piece.data(), static_cast<std::size_t>(*got));
+    if (got && who.needs_login())
+        raftkit::detail::wipe(piece.data(), static_cast<std::size_t>(*got));
     active |= bool(got);
     if (!got && got.why().code != raftkit::errc::busy) {
         const bool said_all = got.why().code == raftkit::errc::not_found;
-        if (!said_all || out_.empty()) return leave();
+        if (!said_all || !has_output()) return leave();
         closing_ = true;  // once it has read the rest of its answer
         return update_interest();
     }
@@ -156,36 +195,84 @@ void session::take_input() {
 }
 
 void session::process() {
-    static const http_parser_settings settings = callbacks();
     if (std::exchange(processing_, true)) return;
     while (!answering_ && !closing_ && !gone_ && !in_.empty()) {
-        in_.erase(0, http_parser_execute(&parser_, &settings, in_.data(), in_.size()));
-        const http_errno why = HTTP_PARSER_ERRNO(&parser_);
-        if (why == HPE_PAUSED) http_parser_pause(&parser_, 0);
         answering_ = true;
-        const bool broken = (why != HPE_OK && why != HPE_PAUSED) || parser_.upgrade != 0;
-        if (refused_.status != 0 && (asked_.whole || broken || expects_)) {
-            closing_ |= broken || !asked_.whole;
-            const serving::refusal said = std::exchange(refused_, {});
-            answer(said.status, error_json(said.why));
-        } else if (broken) {
-            closing_ = true;
-            asked_.method.clear();  // the request's before
-            const bool large = why == HPE_CB_body;
-            answer(large ? 413 : 400,
-                   error_json(large                  ? "a request's body may have 4 MiB, but a "
-                                                       "database for /db/load any size"
-                              : parser_.upgrade != 0 ? "CONNECT is for proxies, and this is none"
-                                                     : http_errno_description(why)));
-        } else if (asked_.whole || (refused_.status == 0 && takes_pieces(asked_) &&
-                                    asked_.body.size() >= piece_bytes)) {
-            carry_out(*this, asked_);
+        if (!parse()) {
+            leave();
+        } else if (reading_ == reading::login) {
+            log_in();
         } else {
-            answering_ = false;  // more has to come
+            go_on_with_request();
         }
     }
     processing_ = false;
     update_interest();
+}
+
+// False: a stranger has cost enough. A dropped body costs no memory, and does not count: who sends
+// all of it before it reads must still get its 401, within the time that strangers have.
+bool session::parse() {
+    static const http_parser_settings settings = callbacks();
+    dropped_ = 0;
+    const std::size_t used = http_parser_execute(&parser_, &settings, in_.data(), in_.size());
+    in_.erase(0, used);
+    if (HTTP_PARSER_ERRNO(&parser_) == HPE_PAUSED) http_parser_pause(&parser_, 0);
+    return who.count_input(used - std::min(used, dropped_)) &&
+           !(who.is_stranger() && out_.size() > stranger_output_max);
+}
+
+void session::log_in() {
+    // A foreign page gets no password tried.
+    if (refused_.status != 0 || who.log_in_by(authorization_.reveal(), [this] { admit(); }))
+        admit();
+}
+
+void session::admit() {
+    serving::refusal said = std::exchange(refused_, {});
+    if (said.status == 0) said = refusal_of_user(*this, asked_, logins_);
+    if (said.status != 0) {
+        reading_ = reading::body_of_answered;
+        // Who waited for 100 Continue may send its body or not: nothing can follow that.
+        last_request_ = expects_ || http_should_keep_alive(&parser_) == 0;
+        return answer(said.status, error_json(said.why), "application/json",
+                      said.status == 401 ? login_challenge : "");
+    }
+    const bool user = who.may() != serving::role::none;
+    reading_ = user ? reading::body : reading::dropped_body;
+    if (user && expects_) out_ += continue_text;
+    take_more();
+}
+
+void session::go_on_with_request() {
+    const http_errno why = HTTP_PARSER_ERRNO(&parser_);
+    const bool broken = why != HPE_OK || parser_.upgrade != 0;
+    // A request that is whole is dealt with once: an empty line behind it begins no other.
+    const reading was = asked_.whole ? std::exchange(reading_, reading::headers) : reading_;
+    if (was == reading::headers && !broken) {
+        answering_ = false;
+    } else if (was == reading::body_of_answered) {
+        closing_ |= broken;
+        end_of_answer();
+    } else if (refused_.status != 0 && (asked_.whole || broken || expects_)) {
+        closing_ |= broken || !asked_.whole;
+        const serving::refusal said = std::exchange(refused_, {});
+        answer(said.status, error_json(said.why));
+    } else if (broken) {
+        closing_ = true;
+        asked_.method.clear();  // the request's before
+        const bool large = why == HPE_CB_body;
+        answer(large ? 413 : 400,
+               error_json(large                  ? "a request's body may have 4 MiB, but a "
+                                                   "database for /db/load any size"
+                          : parser_.upgrade != 0 ? "CONNECT is for proxies, and this is none"
+                                                 : http_errno_description(why)));
+    } else if (asked_.whole || (refused_.status == 0 && takes_pieces(asked_) &&
+                                asked_.body.size() >= piece_bytes)) {
+        carry_out(*this, asked_);
+    } else {
+        answering_ = false;  // more has to come
+    }
 }
 
 void session::take_more() {
@@ -212,7 +299,7 @@ void session::answer(int status, std::string_view body, const char* type,
     out_ += "HTTP/1.1 " + std::to_string(status) + " " +
             http_status_str(static_cast<http_status>(status)) + "\r\nContent-Type: " + type +
             "\r\nContent-Length: " + std::to_string(body.size() + 1) + "\r\n" + more_headers +
-            (closing_ ? "Connection: close\r\n\r\n" : "\r\n");
+            (closing_ || last_request_ ? "Connection: close\r\n\r\n" : "\r\n");
     if (asked_.method != "HEAD") out_.append(body).push_back('\n');
     end_of_answer();
 }
@@ -229,6 +316,14 @@ void session::send_part(std::string_view bytes, std::function<void()> next) {
     server_->flush_later(*this);
 }
 
+// A close with input unread would take the answer back. A user, or who has shaken hands, is worth
+// waiting for.
+void session::close_after_answer() {
+    if (asked_.whole || !(who.needs_login() || link_.secured())) return void(closing_ = true);
+    reading_ = reading::body_of_answered;
+    last_request_ = true;
+}
+
 void session::end_of_answer() {
     answering_ = false;
     server_->flush_later(*this);
@@ -236,17 +331,16 @@ void session::end_of_answer() {
 }
 
 void session::flush() {
-    while (!out_.empty()) {
-        const raftkit::byte_span rest = raftkit::as_bytes(out_);
-        const raftkit::result<raftkit::u64> sent = raftkit::send_some(socket_, {&rest, 1});
+    while (has_output()) {
+        const raftkit::result<raftkit::u64> sent = link_.write(raftkit::as_bytes(out_));
         if (!sent) return leave();
         if (*sent == 0) break;
         active = true;
         out_.erase(0, static_cast<std::size_t>(*sent));
     }
     serving::release_if_large(out_);
-    if (out_.empty() && when_sent_) std::exchange(when_sent_, nullptr)();
-    if (out_.empty() && closing_ && !answering_) return leave();
+    if (!has_output() && when_sent_) std::exchange(when_sent_, nullptr)();
+    if (!has_output() && closing_ && !answering_) return leave();
     update_interest();
 }
 
@@ -256,7 +350,7 @@ void session::update_interest() {
     if (server_->busy() && !std::exchange(parked_, true)) server_->park(*this);
     const bool reads = !answering_ && !closing_ && !server_->busy();
     const raftkit::u32 wanted =
-        (reads ? raftkit::poll_in : 0) | (out_.empty() ? 0 : raftkit::poll_out);
+        (reads ? raftkit::poll_in : 0) | (has_output() ? raftkit::poll_out : 0);
     if (wanted != std::exchange(interest_, wanted)) server_->change(*this, wanted);
 }
 

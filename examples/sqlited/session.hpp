@@ -1,6 +1,9 @@
 #pragma once
 // One connection: HTTP/1.1 by Node's http-parser, a request at a time, whose body may be taken
 // while it comes and whose answer may be sent while it is made.
+//
+//   headers ─▶ with users: the login, beside the loop ─┬─ body ─▶ the route ─▶ answer
+//                                                      └─ 401 or 403 at once; the body is dropped
 
 #include <http_parser.h>
 
@@ -11,8 +14,9 @@
 
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/poller.hpp>
-#include <raftkit/io/socket.hpp>
 #include <serving/browser_rules.hpp>
+#include <serving/channel.hpp>
+#include <serving/visitor.hpp>
 
 #include "server.hpp"
 
@@ -22,6 +26,7 @@ struct request {
     std::string method, target;        // GET, /db/query?level=none
     std::string body;                  // what has come of it; whoever takes some of it empties it
     bool whole = false;                // all of it has come
+    bool forwarded = false;            // another node has passed it on
     raftkit::u64 load = 0, taken = 0;  // for one that is taken in pieces: which, and how much of it
 
     std::string_view path() const { return std::string_view(target).substr(0, target.find('?')); }
@@ -31,13 +36,17 @@ struct request {
 
 class session : public raftkit::watcher {
 public:
-    session(server& of, raftkit::tcp_socket socket, raftkit::u64 number);
+    session(server& of, serving::channel link, raftkit::u64 number);
     session(session&&) = delete;
     ~session();
     static constexpr const char* when_full =
         "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\n"
         "Content-Length: 42\r\nConnection: close\r\n\r\n"
         "{\"error\":\"max number of clients reached\"}\n";
+    static constexpr const char* when_plain =
+        "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\n"
+        "Content-Length: 80\r\nConnection: close\r\n\r\n"
+        "{\"error\":\"this is the --tls-port, and the request is plain HTTP: ask https://\"}\n";
 
     // For the server.
     void flush();
@@ -47,10 +56,14 @@ public:
     void end() { leave(); }
     bool waits() const { return answering_; }
     void release_buffers();
-    std::size_t held() const { return in_.capacity() + out_.capacity() + asked_.body.capacity(); }
+    std::size_t held() const {
+        return in_.capacity() + out_.capacity() + asked_.body.capacity() + link_.memory();
+    }
     bool active = true;
     raftkit::u64 counted = 0;
     raftkit::instant idle_since = raftkit::monotonic_now();
+    serving::visitor who;
+    serving::channel& link() { return link_; }
 
     // For requests, on the loop. What ends later asks its handle whether the session still lives.
     using handle = std::shared_ptr<session*>;
@@ -58,9 +71,9 @@ public:
     server& host() { return *server_; }
     // Where this client reaches a member; empty: not known.
     std::string address_of(raftkit::node_id member) const {
-        return server_->client_address(member, socket_);
+        return server_->client_address(member, link_);
     }
-    const raftkit::tcp_socket& socket() const { return socket_; }
+    const serving::secret& authorization() const { return authorization_; }  // of this request
     void answer(int status, std::string_view body, const char* type = "application/json",
                 const std::string& more_headers = "");
     // The next part of the body was taken: send more, or end.
@@ -68,26 +81,40 @@ public:
     // An answer in parts: `next` is called when this one has left; the last one has none.
     void begin_answer(raftkit::u64 bytes, const char* type);
     void send_part(std::string_view bytes, std::function<void()> next);
-    void close_after_answer() { closing_ = true; }
+    void close_after_answer();
     void break_off() { leave(); }
 
 private:
     void on_ready(raftkit::u32 events);
     void take_input();
+    void take_value(std::string_view text);
     void end_of_header();
+    void end_of_headers();
+    bool take_body(std::string_view text);
     void process();
+    bool parse();
+    void go_on_with_request();
+    void log_in();
+    void admit();
+    bool has_output() const { return !out_.empty() || link_.unsent(); }
     void end_of_answer();
     void update_interest();
     void leave();
     static http_parser_settings callbacks();
 
     server* server_;
-    raftkit::tcp_socket socket_;
+    serving::channel link_;
     handle handle_;
     http_parser parser_{};
     request asked_;
     std::string header_, value_;  // the one that is being read, as far as it may count
     bool value_began_ = false, expects_ = false;
+    serving::secret authorization_;
+    int logins_ = 0;  // lines of that name
+    enum class reading { headers, login, body, dropped_body, body_of_answered };
+    reading reading_ = reading::headers;
+    std::size_t dropped_ = 0;    // of a body, by the last call of the parser
+    bool last_request_ = false;  // the connection ends once that is whole
     serving::sender sender_;
     serving::refusal refused_;
     std::string in_, out_;

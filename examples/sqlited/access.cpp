@@ -1,0 +1,61 @@
+#include "access.hpp"
+
+#include <serving/overview_page.hpp>
+
+#include "requests.hpp"
+
+namespace sqlited {
+
+namespace {
+
+// It repeats nothing of the header: people put passwords where names belong.
+std::string why_no_user(const session& from, const std::string& node, int logins) {
+    if (logins == 0) {
+        return node +
+               " wants a login, and this request has none: send Authorization: Basic (curl -u "
+               "NAME) or Bearer NAME.SECRET. After a redirect curl leaves the login out, unless it "
+               "is given --location-trusted";
+    }
+    if (logins > 1) return "this request has several lines of Authorization: send one";
+    if (!serving::login_in(from.authorization().reveal())) {
+        return "the Authorization of this request can't be read: send Basic and NAME:PASSWORD in "
+               "base64 (curl -u NAME), or Bearer NAME.SECRET";
+    }
+    return "the --users-file of " + node +
+           " has no user with this name and password: check both, and that all nodes have the same "
+           "file";
+}
+
+}  // namespace
+
+// A browser adds the login that it remembers to what any page sends, so that with logins and with
+// TLS the same host is not enough.
+serving::refusal refusal_of_page(session& from, const request& asked, const serving::sender& by) {
+    const bool status = asked.method == "GET" &&
+                        (asked.path() == "/status" || asked.path() == serving::overview_path);
+    serving::refusal said = refusal_of(by, status, from.host().names());
+    if (said.status != 0) return said;
+    if (from.link().secured() && by.has_origin && !by.origin.starts_with("https://")) {
+        return {403, "a page of '" + by.origin + "' asks 'https://" + by.host +
+                         "': anybody on its way may have changed a page that came without TLS. "
+                         "Load it by https://"};
+    }
+    if (from.who.needs_login() && by.site == "same-site" && !status) {
+        return {403, "a page of another port or name asks '" + by.host +
+                         "': it may not use the login that the browser remembers (ask with curl "
+                         "or from a program)"};
+    }
+    return {};
+}
+
+serving::refusal refusal_of_user(session& from, const request& asked, int logins) {
+    const serving::role needed = rules_of(asked).needs, has = from.who.may();
+    if (has >= needed) return {};
+    const std::string node = "node " + std::to_string(from.host().values().id.value);
+    if (has == serving::role::none) return {401, why_no_user(from, node, logins)};
+    return {403, "user " + from.who.name() + " has the role " + name_of(has) + ", and " +
+                     asked.method + " " + std::string(asked.path()) + " needs " + name_of(needed) +
+                     ": log in as another user, or change the role in the --users-file of " + node};
+}
+
+}  // namespace sqlited

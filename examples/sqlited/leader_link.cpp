@@ -1,0 +1,251 @@
+#include "leader_link.hpp"
+
+#include <strings.h>
+
+#include <array>
+#include <cstring>
+
+#include <raftkit/base/error_text.hpp>
+#include <raftkit/io/clock.hpp>
+#include <serving/client_address.hpp>
+#include <serving/client_sockets.hpp>
+
+namespace sqlited {
+
+using raftkit::errc, raftkit::monotonic_now, raftkit::result, raftkit::u64;
+
+leader_link::leader_link(const means& with, forwarded_request first)
+    : with_(with), asked_(std::move(first)), deadline_(monotonic_now() + asked_.reach_patience) {
+    call = [this](raftkit::u32) { on_ready(); };
+}
+
+leader_link::~leader_link() { hang_up(); }
+
+// ---- the way there ----
+
+bool leader_link::waits_for(const std::string& address) const {
+    return stage_ == stage::waiting && asked_.address == address;
+}
+
+void leader_link::dial(std::vector<raftkit::socket_address> places) {
+    places_ = std::move(places);
+    dial_next("its name has no address");
+}
+
+void leader_link::dial_next(std::string why_not) {
+    hang_up();
+    while (!places_.empty()) {
+        result<raftkit::tcp_socket> made = raftkit::connect_tcp(places_.front());
+        places_.erase(places_.begin());
+        if (!made) {
+            why_not = words_for(made.why());
+            continue;
+        }
+        if (made->fd() > with_.descriptor_max)
+            return end("this node has no descriptor to spare (ulimit -n, LimitNOFILE=)");
+        socket_ = std::move(*made);
+        fd = socket_.fd();
+        (void)raftkit::set_nodelay(socket_);
+        stage_ = stage::connecting;
+        if (!with_.loop->watch(*this, raftkit::poll_out)) end(std::strerror(errno));
+        return;
+    }
+    end(why_not);
+}
+
+void leader_link::on_ready() {
+    if (stage_ == stage::idle) return end("");  // nothing but an end comes unasked
+    if (stage_ == stage::connecting) {
+        if (const auto done = raftkit::connect_outcome(socket_); !done)
+            return dial_next(words_for(done.why()));
+        stage_ = stage::securing;
+    }
+    if (stage_ == stage::securing) return shake_hands();
+    send();
+    if (stage_ == stage::probing || stage_ == stage::asking) receive();
+}
+
+#if defined(SERVING_TLS)
+
+void leader_link::shake_hands() {
+    if (shaking_ == nullptr) {
+        shaking_ = std::make_unique<serving::client_tls>(with_.keys->for_clients(), true,
+                                                         serving::host_in(asked_.address));
+        tls_ = shaking_.get();
+    }
+    const result<void> done = shaking_->secure(socket_);
+    if (!done && done.why().code != errc::busy) return end(words_for(done.why()));
+    if (!done) {
+        return with_.loop->change(*this,
+                                  raftkit::poll_in | (shaking_->unsent() ? raftkit::poll_out : 0));
+    }
+    channel_.emplace(std::move(socket_), std::move(shaking_));
+    begin(stage::probing,
+          serving::secret("GET /readyz HTTP/1.1\r\nHost: " + asked_.address + "\r\n\r\n"));
+}
+
+#else
+
+void leader_link::shake_hands() { end("this node was built without OpenSSL"); }
+
+#endif
+
+std::string leader_link::words_for(const raftkit::error& why) const {
+#if defined(SERVING_TLS)
+    if (tls_ != nullptr && tls_->failure()) {
+        const bool refused = tls_->failure().cause == raftkit::tls::fault::by_peer;
+        return (refused ? "it refuses this node: " : "") + tls_->failure().text;
+    }
+#endif
+    if (why.code == errc::not_found) return "it hung up";
+    return why.os != 0 ? std::strerror(why.os) : to_string(why);
+}
+
+// ---- a request ----
+
+// One user's alone: the leader remembers one login a connection, and ends that with its user.
+bool leader_link::can_take(const forwarded_request& next) {
+    if (!is_idle() || !channel_ || asked_.address != next.address ||
+        asked_.authorization != next.authorization)
+        return false;
+    const raftkit::tcp_socket& socket = channel_->socket();
+    if (serving::has_input(socket) || raftkit::detail::hung_up_on(socket) ||
+        !channel_->still_trusted())
+        end("");
+    return is_idle();
+}
+
+void leader_link::take(forwarded_request next) {
+    asked_ = std::move(next);
+    deadline_ = monotonic_now() + asked_.answer_patience;
+    begin(stage::asking, std::move(asked_.text));
+}
+
+void leader_link::begin(stage next, serving::secret text) {
+    stage_ = next;
+    out_ = std::move(text);
+    sent_ = 0;
+    heard_ = {};
+    header_.clear();
+    value_.clear();
+    value_began_ = whole_ = false;
+    http_parser_init(&parser_, HTTP_RESPONSE);
+    parser_.data = this;
+    send();
+}
+
+void leader_link::send() {
+    if (!channel_) return;
+    const result<u64> sent = channel_->write(raftkit::as_bytes(out_.reveal().substr(sent_)));
+    if (!sent) return end(words_for(sent.why()));
+    sent_ += static_cast<std::size_t>(*sent);
+    const bool more = sent_ < out_.reveal().size() || channel_->unsent();
+    with_.loop->change(*this, raftkit::poll_in | (more ? raftkit::poll_out : 0));
+}
+
+// ---- its answer ----
+
+http_parser_settings leader_link::callbacks() {
+    http_parser_settings made;
+    http_parser_settings_init(&made);
+    static constexpr auto self = [](http_parser* parser) -> leader_link& {
+        return *static_cast<leader_link*>(parser->data);
+    };
+    made.on_header_field = [](http_parser* parser, const char* text, std::size_t size) {
+        if (self(parser).value_began_) self(parser).end_of_header();
+        self(parser).header_.append(text, size);
+        return 0;
+    };
+    made.on_header_value = [](http_parser* parser, const char* text, std::size_t size) {
+        self(parser).value_began_ = true;
+        self(parser).value_.append(text, size);
+        return 0;
+    };
+    made.on_headers_complete = [](http_parser* parser) {
+        self(parser).end_of_header();
+        return parser->content_length > answer_bytes_max ? -1 : 0;  // also if it names none
+    };
+    made.on_body = [](http_parser* parser, const char* text, std::size_t size) {
+        self(parser).heard_.body.append(text, size);
+        return 0;
+    };
+    made.on_message_complete = [](http_parser* parser) {
+        self(parser).whole_ = true;
+        self(parser).keeps_alive_ = http_should_keep_alive(parser) != 0;
+        http_parser_pause(parser, 1);
+        return 0;
+    };
+    return made;
+}
+
+void leader_link::end_of_header() {
+    for (const char* each : {"Location", "WWW-Authenticate"}) {
+        if (strcasecmp(header_.c_str(), each) == 0)
+            heard_.headers += std::string(each) + ": " + value_ + "\r\n";
+    }
+    header_.clear();
+    value_.clear();
+    value_began_ = false;
+}
+
+void leader_link::receive() {
+    static const http_parser_settings settings = callbacks();
+    static thread_local std::array<char, 64u << 10> piece;  // all share it
+    if (!channel_) return;
+    const result<u64> got = channel_->read(std::as_writable_bytes(std::span(piece)));
+    if (!got && got.why().code == errc::busy) return;
+    if (!got) return end(words_for(got.why()));
+    const auto size = static_cast<std::size_t>(*got);
+    const std::size_t used = http_parser_execute(&parser_, &settings, piece.data(), size);
+    // Whatever is left over on either side would be taken for a part of the next request.
+    keeps_alive_ &= used == size && sent_ == out_.reveal().size() && !channel_->unsent();
+    if (whole_) return take_answer();
+    const http_errno why = HTTP_PARSER_ERRNO(&parser_);
+    if (why == HPE_CB_headers_complete) return end("its answer does not fit into 5 MiB");
+    if (why != HPE_OK) end(std::string("its answer is no HTTP: ") + http_errno_description(why));
+}
+
+void leader_link::take_answer() {
+    if (stage_ == stage::probing && !keeps_alive_) return end("it keeps no connection");
+    if (stage_ == stage::probing) return take(std::exchange(asked_, {}));
+    forwarded_answer made = std::exchange(heard_, {});
+    made.was = forwarded_answer::fate::answered;
+    made.status = static_cast<int>(parser_.status_code);
+    const auto then = std::exchange(asked_.then, nullptr);
+    out_ = {};
+    stage_ = stage::idle;
+    deadline_ = monotonic_now() + idle_max;
+    // Without a login it is a stranger there, which may be sent away at any time.
+    if (!keeps_alive_ || made.status == 401) end("");
+    then(made);  // last: it may bring the next request
+}
+
+// ---- the end ----
+
+void leader_link::look_at_clock(raftkit::instant now) {
+    if (is_over() || now < deadline_) return;
+    end(stage_ == stage::asking ? "it did not answer in time (--request-ms)"
+                                : "it was not reached in time (--request-ms)");
+}
+
+void leader_link::end(const std::string& why) {
+    using fate = forwarded_answer::fate;
+    const forwarded_answer made{stage_ == stage::asking ? fate::unanswered : fate::not_sent, why};
+    const auto then = std::exchange(asked_, {}).then;
+    stage_ = stage::over;
+    hang_up();
+    out_ = {};
+    serving::release(heard_.body);
+    if (then) then(made);
+}
+
+void leader_link::hang_up() {
+    if (fd >= 0) with_.loop->unwatch(*this);
+    fd = -1;
+    tls_ = nullptr;
+    channel_.reset();
+    shaking_.reset();
+    socket_.close();
+}
+
+}  // namespace sqlited

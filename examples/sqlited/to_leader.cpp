@@ -1,0 +1,109 @@
+#include "to_leader.hpp"
+
+#include <serving/client_advice.hpp>
+
+#include "forwarder.hpp"
+#include "requests.hpp"
+#include "statements.hpp"
+
+namespace sqlited {
+
+namespace {
+
+struct leader_at {
+    std::string id, address;
+};
+
+// `hindrance`: why a request of a kind that is passed on was not; empty: it is of another kind.
+void redirect(session& to, const std::string& target, const std::string& address,
+              const std::string& hindrance) {
+    std::string text = "another node leads: ask " + address + ", or follow redirects (curl " +
+                       (to.who.needs_login() ? "--location-trusted)" : "-L)");
+    if (!hindrance.empty()) text += ". This node could not ask it for you: " + hindrance;
+    const std::string scheme = to.link().secured() ? "https://" : "http://";
+    to.answer(307, error_json(text), "application/json",
+              "Location: " + scheme + address + target + "\r\n");
+}
+
+std::string hindrance_of(session& from, const request& asked) {
+    if (asked.forwarded) return "the request comes from a node that took this one for the leader";
+    if (from.host().values().protection.ca_file.empty())
+        return "without --tls-ca-cert-file it can't verify the leader's certificate";
+    if (asked.target.size() + asked.body.size() > forwarder::request_bytes_max)
+        return "the request has more than 256 KiB";
+    return {};
+}
+
+serving::secret text_of(session& from, const request& asked, const std::string& address) {
+    const std::string head =
+        asked.method + " " + asked.target + " HTTP/1.1\r\nHost: " + address + "\r\n" +
+        forwarded_header + ": " + std::to_string(from.host().values().id.value) +
+        "\r\nContent-Length: " + std::to_string(asked.body.size()) + "\r\nAuthorization: ";
+    const std::string_view parts[] = {head, from.authorization().reveal(), "\r\n\r\n", asked.body};
+    std::size_t bytes = 0;
+    for (const std::string_view each : parts) bytes += each.size();
+    serving::secret made = serving::secret::with_room(bytes);
+    for (const std::string_view each : parts) made.add(each);
+    return made;
+}
+
+void pass_back(session& to, const std::string& target, forwarding kind, const leader_at& leader,
+               const forwarded_answer& got) {
+    using fate = forwarded_answer::fate;
+    if (got.was == fate::answered) {
+        std::string_view body = got.body;
+        if (body.ends_with('\n')) body.remove_suffix(1);  // each answer gets one
+        return to.answer(got.status, body, "application/json",
+                         got.headers + "Sqlited-Answered-By: " + leader.id + "\r\n");
+    }
+    const std::string where = "node " + leader.id + " at " + leader.address;
+    to.host().to_leader().warn("forwarding to " + where + " failed: " + got.why +
+                               ". Clients that ask the leader themselves don't need it");
+    if (got.was == fate::not_sent || kind == forwarding::of_query)
+        return redirect(to, target, leader.address, got.why);
+    to.answer(504,
+              error_json("unknown outcome: the request was passed on to the leader, " + where +
+                         ", and " + got.why + ". Ask whether it was done before you repeat it"));
+}
+
+void forward(session& from, const request& asked, forwarding kind, const leader_at& leader) {
+    // The leader knows more about what is late, so it has the first word; a query may take this
+    // time twice, for the majority and for itself.
+    const raftkit::duration patience = from.host().values().request;
+    from.host().to_leader().send({leader.address, from.authorization(),
+                                  text_of(from, asked, leader.address), patience,
+                                  patience * 2 + raftkit::milliseconds(500),
+                                  [who = from.still_there(), target = asked.target, kind,
+                                   leader](const forwarded_answer& got) {
+                                      if (*who != nullptr)
+                                          pass_back(**who, target, kind, leader, got);
+                                  }});
+}
+
+}  // namespace
+
+void leave_to_leader(session& from, const request& asked, raftkit::node_id leader) {
+    server& host = from.host();
+    if (!leader && host.removed()) return from.answer(503, error_json(host.removal_text()));
+    if (!leader) {
+        return from.answer(503,
+                           error_json("no leader is known. Try again in a moment; if that "
+                                      "lasts, /overview shows which members are missing" +
+                                      serving::first_start_note(host.values(), host.status())));
+    }
+    const leader_at there{std::to_string(leader.value), from.address_of(leader)};
+    const bool secured = from.link().secured();
+    if (there.address.empty()) {
+        return from.answer(503, error_json("node " + there.id + " leads: ask it (" +
+                                           (secured ? "--tls-client-peers" : "--client-peers") +
+                                           " does not say where its clients are)"));
+    }
+    const forwarding kind = rules_of(asked).passed_on;
+    if (kind == forwarding::none || !secured || !from.who.needs_login())
+        return redirect(from, asked.target, there.address, "");
+    if (const std::string why = hindrance_of(from, asked); !why.empty())
+        return redirect(from, asked.target, there.address, why);
+    forward(from, asked, kind, there);
+}
+
+}  // namespace sqlited
