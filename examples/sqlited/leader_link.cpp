@@ -198,11 +198,14 @@ void leader_link::receive() {
     const auto size = static_cast<std::size_t>(*got);
     const std::size_t used = http_parser_execute(&parser_, &settings, piece.data(), size);
     // Whatever is left over on either side would be taken for a part of the next request.
-    keeps_alive_ &= used == size && sent_ == out_.reveal().size() && !channel_->unsent();
+    keeps_alive_ &=
+        used == size && sent_ == out_.reveal().size() && !channel_->unsent() && !channel_->ended();
     if (whole_) return take_answer();
     const http_errno why = HTTP_PARSER_ERRNO(&parser_);
     if (why == HPE_CB_headers_complete) return end("its answer does not fit into 5 MiB");
-    if (why != HPE_OK) end(std::string("its answer is no HTTP: ") + http_errno_description(why));
+    if (why != HPE_OK)
+        return end(std::string("its answer is no HTTP: ") + http_errno_description(why));
+    if (channel_->ended()) end("it hung up");
 }
 
 void leader_link::take_answer() {

@@ -342,6 +342,7 @@ serving::gate& server::door() { return host_->guard.door; }
 bool server::busy() const {
     return bytes_under_way_ > bytes_under_way_max || host_->memory().crowded();
 }
+bool server::has_time() { return host_->has_time(); }
 void server::park(session& who) { host_->park(who); }
 void server::count_bytes(session& who) { host_->count_bytes(who); }
 void server::change(session& who, raftkit::u32 events) { (void)host_->loop.change(who, events); }

@@ -89,6 +89,7 @@ public:
     void flush_later(session& who);
     void forget(session& who);
     bool busy() const;
+    bool has_time();          // in this turn of the loop
     void park(session& who);  // until it is not busy
     void count_bytes(session& who);
 

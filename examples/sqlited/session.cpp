@@ -178,6 +178,7 @@ void session::on_ready(raftkit::u32 events) {
 }
 
 void session::take_input() {
+    if (who.is_stranger() && !server_->has_time()) return;   // the poller tells again
     static thread_local std::array<char, read_bytes> piece;  // all share it
     const raftkit::result<raftkit::u64> got =
         link_.read({reinterpret_cast<std::byte*>(piece.data()), read_bytes});
@@ -207,6 +208,10 @@ void session::process() {
         }
     }
     processing_ = false;
+    if (!answering_ && link_.ended()) {  // all that it has asked is answered
+        closing_ = true;
+        server_->flush_later(*this);
+    }
     update_interest();
 }
 
