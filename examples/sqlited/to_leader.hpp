@@ -1,6 +1,6 @@
 #pragma once
 // A request that only the leader can carry out has come to another node. Clients drop their login
-// when they follow a redirect, so a small one of a user with TLS is passed on; all others get a 307.
+// when they follow a redirect, so a small one of a user with TLS is passed on; others get a 307.
 //
 //   not sent ─▶ 307      answered ─▶ that answer      no answer ─▶ a query: 307; a change: 504
 

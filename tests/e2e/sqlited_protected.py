@@ -133,6 +133,98 @@ class SqlCluster(Guarded):
         return done.returncode, int(done.stdout[-3:]), done.stdout[:-3] + done.stderr
 
 
+def database_with(thousands):
+    """(file, its blob). No two pages are alike."""
+    path = os.path.join(folder(), "sent.sqlite")
+    blob = b"".join(place.to_bytes(1000, "big") for place in range(thousands))
+    with contextlib.closing(sqlite3.connect(path)) as file, file:
+        file.execute("CREATE TABLE t(a)").execute("INSERT INTO t VALUES(?)", [blob])
+    return path, blob
+
+
+def blob_in(path):
+    with contextlib.closing(sqlite3.connect(path)) as file:
+        return file.execute("SELECT a FROM t").fetchone()[0]
+
+
+# The first: its data is searched for each secret of the tests before it, too.
+def test_large_files():
+    """a database that is larger than a request and a socket's buffer comes and goes with TLS"""
+    with SqlCluster(1) as cluster:
+        url = "https://127.0.0.1:%d/db/" % cluster.begin().tls
+        sent, blob = database_with(6000)
+        assert cluster.curl(url + "load", "--data-binary", "@" + sent, role="admin")[:2] == (0, 200)
+        back = os.path.join(folder(), "back.sqlite")
+        assert cluster.curl(url + "backup", "--limit-rate", "20M", "-o", back,
+                            role="admin")[:2] == (0, 200)
+        assert blob_in(back) == blob
+
+
+def test_curl():
+    """curl gets through to the leader of three nodes with TLS, by redirects and without"""
+    token, line = new_token("ci", "write", SQLITED)
+    with SqlCluster(3, line) as cluster:
+        leader = cluster.begin()
+        follower, curl = cluster.followers()[0], cluster.curl
+        there, here = ("https://127.0.0.1:%d" % each.tls for each in (leader, follower))
+        facts = json.loads(leader.http("GET /protection").text)
+        assert facts["tls_cluster"] == "yes", facts
+        assert facts["peer%d" % follower.id].startswith("secured=1"), facts
+
+        assert curl(there + "/db/execute", "-d", INSERT, role="write")[:2] == (0, 200)
+        assert curl(there + "/db/execute", "-d", INSERT, "--oauth2-bearer", token)[:2] == (0, 200)
+        assert curl(there + "/status", "--anyauth", role="read")[:2] == (0, 200)
+        assert curl(there + "/readyz", ca=Authority("other CA").pem)[:2] == (60, 0)
+        code, status, said = curl(there.replace("https", "http") + "/status")
+        assert (code, status) == (0, 400) and "ask https://" in json.loads(said)["error"], said
+        for headers, status in ((["Origin: " + there], 200), (["Origin: https://example.org"], 403),
+                                (["Origin: http://127.0.0.1"], 403), (["Host: example.org"], 200),
+                                (["Sec-Fetch-Site: same-site"], 403),
+                                (["Host: example.org", "User-Agent: Mozilla/5.0"], 421)):
+            words = [word for each in headers for word in ("-H", each)]
+            assert curl(there + "/nodes", *words, role="read")[:2] == (0, status), headers
+        assert there[8:] in curl(here + "/nodes", role="read")[2]
+        assert 'href="%s' % there in curl(here + "/overview", role="read")[2]
+        # An end without close_notify is an error for this client.
+        strict = client_context(cluster.authority.pem, cluster.leaf)
+        strict.options &= ~getattr(ssl, "OP_IGNORE_UNEXPECTED_EOF", 0)
+        with strict.wrap_socket(socket.create_connection(("127.0.0.1", leader.tls), 30 * SLOW),
+                                server_hostname="127.0.0.1", suppress_ragged_eofs=False) as one:
+            one.sendall(b"GET /readyz HTTP/1.0\r\n\r\n")
+            assert one.makefile("rb").read().startswith(b"HTTP/1.1 200")
+
+        code, status, said = curl(here + "/db/execute", "-i", "-d", INSERT, role="write")
+        assert status == 200 and "Sqlited-Answered-By: %d" % leader.id in said, said
+        assert follower.rows("SELECT count(*) FROM t") == [[3]]
+        got = follower.http("GET /db/query?q=SELECT+nothing_like_it", "read")
+        assert got.status == 400 and "no such column" in got.text, got
+        assert follower.http("POST /nodes/promote", body="id=9").status == 409
+        got = follower.http("POST /db/execute", "write", INSERT, tls=False)
+        assert got.headers["Location"] == "http://127.0.0.1:%d/db/execute" % leader.client, got
+        got = follower.sql("execute", "write", ["INSERT INTO t VALUES(?)", "x" * 300000])
+        assert got.headers["Location"] == there + "/db/execute" and "256 KiB" in got.text, got
+
+        sent, blob = database_with(1100)  # it is refused while it is on its way
+        assert curl(here + "/db/load", "--location-trusted", "--data-binary", "@" + sent,
+                    role="admin")[:2] == (0, 200)
+        got = follower.sql("query", "read", "SELECT substr(a, 1, 100000) FROM t")
+        assert got.status == 200 and blob[:100000].hex() in got.text
+        back = os.path.join(folder(), "back.sqlite")
+        status = curl(here + "/db/backup?level=weak", "-L", "-o", back, role="admin")[1]
+        # Before 7.83 curl kept the login for another port.
+        assert status == 200 or (status == 401 and
+                                 "--location-trusted" in pathlib.Path(back).read_text())
+        assert curl(here + "/db/backup?level=weak", "--location-trusted", "-o", back,
+                    role="admin")[:2] == (0, 200)
+        assert blob_in(back) == blob
+
+        write(leader.users, cluster.lines["read"] + cluster.lines["admin"])
+        assert leader.http("POST /protection/reload").status == 200
+        got = follower.http("POST /db/execute", "write", INSERT)
+        assert got.status == 401 and "--users-file of node %d" % leader.id in got.text, got
+        assert "WWW-Authenticate" in got.headers
+
+
 def test_roles():
     """each route is open to the roles that the table says, and SQL is no way around them"""
     with SqlCluster(1) as cluster:
@@ -260,76 +352,6 @@ def test_reload():
         assert node.http("GET /status", "write").status == 401
         assert node.http("GET /status", "none", headers=bearer).status == 200
         assert json.loads(node.http("GET /protection").text)["reload"] == "ok"
-
-
-def test_curl():
-    """curl gets through to the leader of three nodes with TLS, with a login and with large files"""
-    token, line = new_token("ci", "write", SQLITED)
-    with SqlCluster(3, line) as cluster:
-        leader = cluster.begin()
-        follower, curl = cluster.followers()[0], cluster.curl
-        there, here = ("https://127.0.0.1:%d" % each.tls for each in (leader, follower))
-        facts = json.loads(leader.http("GET /protection").text)
-        assert facts["tls_cluster"] == "yes", facts
-        assert facts["peer%d" % follower.id].startswith("secured=1"), facts
-
-        assert curl(there + "/db/execute", "-d", INSERT, role="write")[:2] == (0, 200)
-        assert curl(there + "/db/execute", "-d", INSERT, "--oauth2-bearer", token)[:2] == (0, 200)
-        assert curl(there + "/status", "--anyauth", role="read")[:2] == (0, 200)
-        assert curl(there + "/readyz", ca=Authority("other CA").pem)[:2] == (60, 0)
-        code, status, said = curl(there.replace("https", "http") + "/status")
-        assert (code, status) == (0, 400) and "ask https://" in json.loads(said)["error"], said
-        for headers, status in ((["Origin: " + there], 200), (["Origin: https://example.org"], 403),
-                                (["Origin: http://127.0.0.1"], 403), (["Host: example.org"], 200),
-                                (["Sec-Fetch-Site: same-site"], 403),
-                                (["Host: example.org", "User-Agent: Mozilla/5.0"], 421)):
-            words = [word for each in headers for word in ("-H", each)]
-            assert curl(there + "/nodes", *words, role="read")[:2] == (0, status), headers
-        assert there[8:] in curl(here + "/nodes", role="read")[2]
-        assert 'href="%s' % there in curl(here + "/overview", role="read")[2]
-        # An end without close_notify is an error for this client.
-        strict = client_context(cluster.authority.pem, cluster.leaf)
-        strict.options &= ~getattr(ssl, "OP_IGNORE_UNEXPECTED_EOF", 0)
-        with strict.wrap_socket(socket.create_connection(("127.0.0.1", leader.tls), 30 * SLOW),
-                                server_hostname="127.0.0.1", suppress_ragged_eofs=False) as one:
-            one.sendall(b"GET /readyz HTTP/1.0\r\n\r\n")
-            assert one.makefile("rb").read().startswith(b"HTTP/1.1 200")
-
-        code, status, said = curl(here + "/db/execute", "-i", "-d", INSERT, role="write")
-        assert status == 200 and "Sqlited-Answered-By: %d" % leader.id in said, said
-        assert follower.rows("SELECT count(*) FROM t") == [[3]]
-        got = follower.http("GET /db/query?q=SELECT+nothing_like_it", "read")
-        assert got.status == 400 and "no such column" in got.text, got
-        assert follower.http("POST /nodes/promote", body="id=9").status == 409
-        got = follower.http("POST /db/execute", "write", INSERT, tls=False)
-        assert got.headers["Location"] == "http://127.0.0.1:%d/db/execute" % leader.client, got
-        got = follower.sql("execute", "write", ["INSERT INTO t VALUES(?)", "x" * 300000])
-        assert got.headers["Location"] == there + "/db/execute" and "256 KiB" in got.text, got
-
-        sent, back = (os.path.join(folder(), "copy.sqlite") for _ in range(2))
-        # No two pages alike, but mostly zeros: the search for secrets goes through it many times.
-        blob = b"".join(place.to_bytes(1000, "big") for place in range(5000))
-        with contextlib.closing(sqlite3.connect(sent)) as file, file:
-            file.execute("CREATE TABLE t(a)").execute("INSERT INTO t VALUES(?)", [blob])
-        assert curl(here + "/db/load", "--location-trusted", "--data-binary", "@" + sent,
-                    role="admin")[:2] == (0, 200)
-        code, status, said = curl(here + "/db/backup?level=weak", "-L", "-o", back, role="admin")
-        # Before 7.83 curl kept the login for another port.
-        assert status == 200 or (status == 401 and
-                                 "--location-trusted" in pathlib.Path(back).read_text())
-        # So slowly that the socket is full.
-        assert curl(here + "/db/backup?level=weak", "--location-trusted", "--limit-rate", "20M",
-                    "-o", back, role="admin")[:2] == (0, 200)
-        with contextlib.closing(sqlite3.connect(back)) as file:
-            assert file.execute("SELECT a FROM t").fetchone() == (blob,)
-        got = follower.sql("query", "read", "SELECT substr(a, 1, 200000) FROM t")
-        assert got.status == 200 and blob[:200000].hex() in got.text
-
-        write(leader.users, cluster.lines["read"] + cluster.lines["admin"])
-        assert leader.http("POST /protection/reload").status == 200
-        got = follower.http("POST /db/execute", "write", INSERT)
-        assert got.status == 401 and "--users-file of node %d" % leader.id in got.text, got
-        assert "WWW-Authenticate" in got.headers
 
 
 class StandIn(http.server.ThreadingHTTPServer):
@@ -461,4 +483,4 @@ def test_forwarding():
             written(307, "without --tls-ca-cert-file")
 
 
-run(tests_of(globals()))
+run(tests_of(globals()), together=3)
