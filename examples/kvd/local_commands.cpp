@@ -159,9 +159,8 @@ void do_hello(session& self, words args) {
     if (self.who.may() != serving::role::none) return greet();
     self.answer().error(
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
-        "AUTH "
-        "<user> <pass> option can be used to authenticate the client and select the RESP protocol "
-        "version at the same time");
+        "AUTH <user> <pass> option can be used to authenticate the client and select the RESP "
+        "protocol version at the same time");
 }
 
 void do_readonly(session& self, words) {

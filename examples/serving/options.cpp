@@ -534,9 +534,8 @@ std::string usage(const program& of) {
         "  --config FILE             the same as key = value lines, # comments; the command line "
         "wins\n";
     text +=
-        "  --new-user NAME:ROLE      ask for a password, print a line for --users-file; read, "
-        "write, "
-        "admin\n"
+        "  --new-user NAME:ROLE      ask for a password, print a line for --users-file; "
+        "read, write, admin\n"
         "  --new-token NAME:ROLE     the same with a drawn secret, which is told on stderr\n";
     text +=
         "  --version                 print the version\n  --help                    print this\n\n";

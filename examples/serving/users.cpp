@@ -39,8 +39,7 @@ std::string read_user(std::string_view line, user& into) {
     if (first == line.npos) return "write NAME:HASH:ROLE, as --new-user NAME:ROLE prints it";
     if (first == last) {
         return "a part of NAME:HASH:ROLE is missing. Behind a line of htpasswd add :read, :write "
-               "or "
-               ":admin";
+               "or :admin";
     }
     const std::string why = read_name_and_role(line.substr(0, first), line.substr(last + 1), into);
     if (!why.empty()) return why;

@@ -164,7 +164,8 @@ void refuse_call(sqlite3_context* call, int, sqlite3_value**) {
 }
 
 // With two arguments SQLite takes the second for an address of code, and calls that later: whoever
-// may send SQL could do whatever this process can.
+// may send SQL could do whatever this process can. An entry is executed as ever, so writers are
+// refused before the log: names_addresses().
 int refuse_addresses(sqlite3* db) {
     const auto refuse = [](sqlite3_context* call, int, sqlite3_value**) {
         sqlite3_result_error(call, "fts3_tokenizer() takes no address here: leave it out", -1);
@@ -205,7 +206,6 @@ raftkit::result<void> prepare_replay(const connection& writer) {
                                                 refuse_call, nullptr, nullptr);
         if (why != SQLITE_OK) return error_of(why);
     }
-    if (const int why = refuse_addresses(db); why != SQLITE_OK) return error_of(why);
     if (auto done = charge_for_functions(writer); !done) return done;
     // A statement that needs more memory than this fails everywhere, not where there is less.
     sqlite3_limit(db, SQLITE_LIMIT_LENGTH, value_bytes_max);

@@ -69,6 +69,12 @@ void execute_if_exact(session& from, const request& asked) {
 void execute(session& from, request& asked) {
     if (const std::string why = take_statements(asked.body); !why.empty())
         return from.answer(400, error_json(why));
+    if (from.who.may() != role::admin && names_addresses(asked.body)) {
+        return from.answer(
+            400,
+            error_json("fts3_tokenizer() can make the server run any code, so SQL with that name "
+                       "in it needs the role admin. If it is mere text, give it as a value"));
+    }
     from.host().values().refuse_inexact ? execute_if_exact(from, asked)
                                         : log_statements(from, asked);
 }

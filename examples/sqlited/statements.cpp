@@ -176,6 +176,14 @@ std::string check_statements(std::string_view text) {
     return {};
 }
 
+bool names_addresses(std::string_view text) {
+    for (const json& each : json::parse(text, nullptr, false)) {
+        const auto& sql = (each.is_array() ? each[0] : each).get_ref<const std::string&>();
+        if (sqlite3_strlike("%fts3\\_tokenizer%", sql.c_str(), '\\') == 0) return true;
+    }
+    return false;
+}
+
 answer run_statements(const connection& on, std::string_view text, std::size_t bytes_max) {
     answer made{R"({"results":[)", SQLITE_OK, {}};
     int number = 0;

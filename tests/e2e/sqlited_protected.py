@@ -255,6 +255,7 @@ def test_roles():
                   "PRAGMA temp_store_directory = '%s'" % os.path.dirname(outside),
                   "SELECT load_extension('%s')" % outside, "CREATE TEMP TABLE u(a)",
                   "SELECT fts3_tokenizer('same', fts3_tokenizer('simple'))",
+                  "SELECT [FTS3_tokenizer]('same', x'00')",
                   "DELETE FROM raftkit_position", "CREATE TABLE raftkit_load(at, load, bytes)"]
         writers = ["INSERT INTO t VALUES(1) RETURNING a", "PRAGMA user_version = 7",
                    "WITH n AS (SELECT 1) INSERT INTO t SELECT * FROM n", "ANALYZE", "DROP TABLE t"]

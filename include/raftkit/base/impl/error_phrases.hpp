@@ -287,7 +287,7 @@ inline constexpr placed_phrase placed_phrases[] = {
       "Check the network between the two nodes. It is asked for again"}},
     {"transport: no hello",
      {"no answer from [@|a member]: something accepts connections there, but is no member",
-      "Check that address. Perhaps it is the port for clients"}},
+      "Check that address. Perhaps it is the port for clients, or that node wants TLS"}},
 
     {"core.propose: command_bytes_max",
      {"the command has # bytes, more than command_bytes_max allows",
