@@ -15,8 +15,8 @@ namespace sqlited {
 
 // Why this is no list of statements; empty if it is one.
 std::string check_statements(std::string_view json);
-// Whether fts3_tokenizer stands in their SQL. A function can't be called without its letters, however
-// they are quoted. Requires: check_statements() found nothing.
+// Whether fts3_tokenizer stands in their SQL. A function can't be called without its letters,
+// however they are quoted. Requires: check_statements() found nothing.
 bool names_addresses(std::string_view json);
 
 struct answer {

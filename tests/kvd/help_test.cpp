@@ -52,9 +52,9 @@ TEST_CASE("instead of Redis's other commands those are named that this server ha
     CHECK(
         answer_to({"hget", "a", "b"}).ends_with("(all values are strings here: SET and GET them)"));
     for (const char* each :
-         {"expire", "hset",     "type",      "getrange",    "keys",    "flushdb", "unlink",
-          "touch",  "getset",   "getdel",    "incrbyfloat", "rename",  "eval",    "bgsave",
-          "wait",   "failover", "replicaof", "auth",        "publish", "memory",  "time"}) {
+         {"expire", "hset",     "type",      "getrange",    "keys",   "flushdb", "unlink",
+          "touch",  "getset",   "getdel",    "incrbyfloat", "rename", "eval",    "bgsave",
+          "wait",   "failover", "replicaof", "publish",     "memory", "time"}) {
         CAPTURE(each);
         CHECK(find_command(each) == nullptr);
         const std::string said = unknown_command(std::vector<std::string_view>{each});

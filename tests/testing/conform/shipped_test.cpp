@@ -60,6 +60,8 @@ constexpr kind_of_part kinds[] = {
 // Not parts that somebody chooses, and why no suite sees them alone.
 const std::map<std::string, std::string> exempt = {
     {"detail::worker", "the inside of thread_executor"},
+    {"tcp_streams::basic_tcp_transport",
+     "the suite sees it as tcp_transport, and in stream_test.cpp and tls_stream_test.cpp"},
     {"chain_image", "the state is in a store, not in a machine"},
     {"merged_map_image", "the state is in a store, not in a machine"},
     {"witness_machine", "has no state that commands could change: node/witness_test.cpp"},
