@@ -41,7 +41,7 @@ std::string read_user(std::string_view line, user& into) {
         return "a part of NAME:HASH:ROLE is missing. Behind a line of htpasswd add :read, :write "
                "or :admin";
     }
-    const std::string why = read_name_and_role(line.substr(0, first), line.substr(last + 1), into);
+    std::string why = read_name_and_role(line.substr(0, first), line.substr(last + 1), into);
     if (!why.empty()) return why;
     into.hash = trimmed(line.substr(first + 1, last - first - 1));
     if (is_hash(into.hash)) return {};
@@ -64,8 +64,10 @@ std::optional<secret> from_base64(std::string_view text) {
         const std::size_t value = letters.find(each);
         if (value == letters.npos) return std::nullopt;
         bits = (bits << 6 | static_cast<unsigned>(value)) & 0xffff;
-        if ((count += 6) < 8) continue;
-        const char byte = static_cast<char>(bits >> (count -= 8) & 0xff);
+        count += 6;
+        if (count < 8) continue;
+        count -= 8;
+        const char byte = static_cast<char>(bits >> count & 0xff);
         made.add({&byte, 1});
     }
     return made;

@@ -3,7 +3,7 @@
 are not in old_files.txt.
 
   tests/lint/run.py [--only PART_OF_A_PATH]    the last line is `N passed, N failed`
-  tests/lint/run.py --quick                    clang-tidy leaves out the tests, which take it longest
+  tests/lint/run.py --quick                    clang-tidy leaves out the tests, and follows fewer paths
   tests/lint/run.py --list                     writes old_files.txt anew (needs the repository's history)
 
 Most of what clang-tidy costs are the headers that a file includes, so files that fit together are looked
@@ -141,7 +141,7 @@ def text_of(unit):
     return "".join(dict.fromkeys(includes)) + "".join(bodies)
 
 
-def findings(unit):
+def findings(unit, quick):
     with tempfile.TemporaryDirectory() as place:
         source = unit[0]  # with its header, if there are two
         if not source.endswith(".cpp") or unit[1:] not in ([], [source[:-3] + "hpp"]):
@@ -151,6 +151,9 @@ def findings(unit):
         mine = "(^|/)(%s)$" % "|".join(map(re.escape, unit))
         less = ["--checks=-performance-*"] if unit[0].startswith("tests/") else []
         mode = ["-DRAFTKIT_COMPILED"] if unit[0].startswith("tests/compiled/") else []
+        mode += [] if "no_certificates" in unit[0] else ["-DSERVING_TLS"]
+        # Two thirds of the time go into the analyzer's longest paths.
+        mode += ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=20000"] if quick else []
         done = subprocess.run(["clang-tidy-16", "--quiet", "--config-file=.clang-tidy", "--warnings-as-errors=*",
                                "--header-filter=" + mine, *less, source, "--", "-I.", *FLAGS, *mode],
                               capture_output=True, text=True)
@@ -189,7 +192,7 @@ def main():
     units = units_of(path for path in mine if path not in old and not
                      (asked.quick and path.startswith("tests/")))
     with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("JOBS", len(os.sched_getaffinity(0))))) as pool:
-        for unit, wrong in zip(units, pool.map(findings, units)):
+        for unit, wrong in zip(units, pool.map(findings, units, [asked.quick] * len(units))):
             judge("clang-tidy-16 in " + ", ".join(unit), wrong)
     print("%d passed, %d failed" % (passed, failed))
     sys.exit(failed > 0)
