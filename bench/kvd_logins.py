@@ -12,6 +12,7 @@ is missed does not change the exit status."""
 
 import argparse
 import asyncio
+import concurrent.futures
 import contextlib
 import multiprocessing
 import os
@@ -58,6 +59,8 @@ class Cluster:
                      for _ in range(6)]
         self.peers, self.clients, self.keys = ports[:3], ports[3:], keys
         self.context = ssl.create_default_context(cafile=keys.place + "/ca.pem") if tls else None
+        if tls:  # a system may be set to begin with P-384, and this process would be measured
+            self.context.set_ecdh_curve("prime256v1")
         self.data = tempfile.TemporaryDirectory(dir=keys.place)
 
     def __enter__(self):
@@ -138,6 +141,15 @@ def write_steadily(cluster, node, pipe):
         pipe.send(sorted(times)[len(times) * 99 // 100] * 1000)
 
 
+def in_spare_time(work):
+    """The crowd stands for other machines, so it gets the processors that the cluster leaves."""
+    def lowered():
+        os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))  # of this thread
+        return work()
+    with concurrent.futures.ThreadPoolExecutor(1) as thread:
+        return thread.submit(lowered).result()
+
+
 def beside(cluster, node, seconds, work):
     """(p99 before, p99 meanwhile, elections, what `work` returned)"""
     forks = multiprocessing.get_context("fork")
@@ -152,7 +164,7 @@ def beside(cluster, node, seconds, work):
     term = cluster.term(node)
     p99()
     time.sleep(seconds)
-    before, outcome, meanwhile = p99(), work(), p99()
+    before, outcome, meanwhile = p99(), in_spare_time(work), p99()
     writer.kill()
     writer.join()
     return before, meanwhile, cluster.term(node) - term, outcome
@@ -212,8 +224,10 @@ def log_in(cluster, node, count):
 
 def client_hello():
     written = ssl.MemoryBIO()
+    context = ssl.create_default_context()
+    context.set_ecdh_curve("prime256v1")  # one that the node takes at once, and signs for
     with contextlib.suppress(ssl.SSLWantReadError):
-        ssl.create_default_context().wrap_bio(ssl.MemoryBIO(), written).do_handshake()
+        context.wrap_bio(ssl.MemoryBIO(), written).do_handshake()
     return written.read()
 
 

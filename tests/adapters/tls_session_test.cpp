@@ -154,6 +154,17 @@ TEST_CASE("a client that wants to renegotiate is told so, and loses its connecti
     CHECK_FALSE(client.ours.unsent());
 }
 
+TEST_CASE("a client that begins with P-384 gets a quicker group, if it knows one") {
+    place here;
+    for (const auto& [groups, taken] :
+         {std::pair("P-384:X25519", NID_X25519), std::pair("P-384", NID_secp384r1)}) {
+        meeting client(here.keys(true));
+        REQUIRE(SSL_set1_groups_list(client.theirs.get(), groups) == 1);
+        REQUIRE(client.showing(issue({"DNS:app"}, &here.ca)).shakes());
+        CHECK(SSL_get_negotiated_group(client.theirs.get()) == taken);
+    }
+}
+
 TEST_CASE("a client may change its key, but not without end") {
     place here;
     meeting client(here.keys(true));

@@ -68,6 +68,7 @@ private:
     static inner::handshake& going_on(const SSL* at) noexcept {
         return *static_cast<inner::handshake*>(SSL_get_ex_data(at, 0));
     }
+    static int prefer_quick_groups(SSL* ssl, int*, void*) noexcept;
     static int verify(X509_STORE_CTX* shown, void*) noexcept;
     static SSL_TICKET_RETURN take_ticket(SSL* ssl, SSL_SESSION* earlier, const unsigned char*,
                                          std::size_t, SSL_TICKET_STATUS state, void*) noexcept;
@@ -106,7 +107,8 @@ inline void context::set_rules() noexcept {
                                      : "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256");
     SSL_CTX_set_cipher_list(to, "ECDHE+AESGCM:ECDHE+CHACHA20");
     // Not the finite fields: a stranger who names ffdhe8192 would have the loop for 0.1 s.
-    SSL_CTX_set1_groups_list(to, "X25519:P-256:P-384");
+    SSL_CTX_set1_groups_list(to, from_.for_clients ? "X25519:P-256:P-384" : "X25519:P-256");
+    if (from_.for_clients) SSL_CTX_set_client_hello_cb(to, &prefer_quick_groups, nullptr);
     // What is cut off is seen by the lengths of what TLS carries.
     SSL_CTX_set_options(to, SSL_OP_IGNORE_UNEXPECTED_EOF | SSL_OP_NO_RENEGOTIATION |
                                 SSL_OP_CIPHER_SERVER_PREFERENCE);
@@ -161,6 +163,23 @@ inline std::string context::take_certificates(const inner::texts& read) {
     for (int at = 0; at < sk_X509_num(authorities_.get()); ++at)
         X509_STORE_add_cert(trusted(), sk_X509_value(authorities_.get(), at));
     return {};
+}
+
+// OpenSSL takes the group that a client has sent a share for, and P-384 costs it 4 ms, twenty times
+// the others. One more round trip is cheaper. In TLS 1.2 the list also limits certificates.
+inline int context::prefer_quick_groups(SSL* ssl, int*, void*) noexcept {
+    const unsigned char* list = nullptr;
+    std::size_t bytes = 0;
+    if (SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_key_share, &list, &bytes) != 1 ||
+        SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_supported_groups, &list, &bytes) != 1)
+        return SSL_CLIENT_HELLO_SUCCESS;
+    constexpr int p_256 = 23, x25519 = 29;  // RFC 8446 §4.2.7: u16 bytes | u16 each
+    for (std::size_t at = 2; at + 1 < bytes; at += 2) {
+        if (list[at] != 0 || (list[at + 1] != p_256 && list[at + 1] != x25519)) continue;
+        SSL_set1_groups_list(ssl, "X25519:P-256");
+        break;
+    }
+    return SSL_CLIENT_HELLO_SUCCESS;
 }
 
 inline int context::verify(X509_STORE_CTX* shown, void*) noexcept {
