@@ -454,7 +454,8 @@ void host<Node, Server, Session>::welcome(channel client) {
 template <class Node, class Server, class Session>
 void host<Node, Server, Session>::accept(client_port& at) {
     const bool strange = at.secured || guard.door.passwords.known() != nullptr;
-    for (int burst = 0; burst < 64; ++burst) {
+    // Each stranger brings work with it, and those who are served go on in between.
+    for (int burst = 0; burst < (strange ? 4 : 64); ++burst) {
         if (strange && !guard.door.waiting.has_room(raftkit::monotonic_now()))
             return listen(at, false);
         auto next = raftkit::accept_tcp(at.listener);

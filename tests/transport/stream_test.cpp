@@ -94,7 +94,7 @@ TEST_CASE("handshakes of strangers get their share of time and no more, and all 
         return std::all_of(callers.begin(), callers.end(),
                            [](raw_peer& each) { return each.listen() && !each.received.empty(); });
     }));
-    // A tenth, after a burst of 5 ms; the last step is not paid for yet.
+    // A tenth, with a margin; the last step is not paid for yet.
     CHECK(monotonic_now() - begun >= (step * (count - 1) - milliseconds(5)) * 10);
     CHECK(net.calls < 10 * count);  // who waits does not wake the loop
 }

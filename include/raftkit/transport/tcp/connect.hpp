@@ -159,7 +159,12 @@ void tcp_state<Stream>::dial_next(node_id id, tcp_peer& peer, wire_lane lane) no
 // while.
 template <class Stream>
 void tcp_state<Stream>::accept_waiting() noexcept {
-    for (int share = 0; share < 16; ++share) {
+    int share_max = 16;
+    if constexpr (Stream::
+                      secures) {  // each may push out a handshake; members' messages pass between
+        if (setup_.mode() != tcp_streams::mode::plain) share_max = 1;
+    }
+    for (int share = 0; share < share_max; ++share) {
         auto taken = accept_tcp(listener_socket_);
         if (!taken) {
             ++counters_.accept_paused;

@@ -194,7 +194,7 @@ private:
         std::string text;
     };
     lean_vector<explained_refusal> explained_;
-    time_share strangers_time_{10, milliseconds(5)};  // for their handshakes
+    time_share strangers_time_{10, microseconds(100)};  // for their handshakes
     lean_vector<peer_unreached> unreached_;
     std::optional<core::about> own_program_;  // none: the host speaks wire 1
     lean_vector<core::note_envelope> programs_;
