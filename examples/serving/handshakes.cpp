@@ -24,6 +24,7 @@ void handshakes::begin(raftkit::tcp_socket with) {
     caller& who = going_.emplace_back();
     who.at = std::prev(going_.end());
     who.fd = with.fd();
+    who.host = raftkit::detail::remote_host(with);
     who.socket = std::move(with);
     who.tls = std::make_unique<client_tls>(keys_, false, "");
     who.call = [this, &who](raftkit::u32) { on_ready(who); };
@@ -32,10 +33,9 @@ void handshakes::begin(raftkit::tcp_socket with) {
 }
 
 void handshakes::on_ready(caller& who) {
-    if (who.place.queued()) return end(who);  // only an error wakes it
     if (paused_.empty() && time_.has_some(monotonic_now())) return step(who);
     who.place.queue(monotonic_now());
-    loop_->change(who, 0);
+    loop_->unwatch(who);  // its step also finds an error, and the alert before it
     paused_.push_back(&who);
     timer_.arm(time_.again());
 }
@@ -47,7 +47,7 @@ void handshakes::resume() {
         caller& who = *paused_.front();
         paused_.pop_front();
         who.place.dequeue(monotonic_now());
-        step(who);
+        loop_->watch(who, raftkit::poll_in) ? step(who) : end(who);
     }
     timer_.arm(raftkit::never);
     if (!paused_.empty()) timer_.arm(time_.again());
@@ -84,8 +84,7 @@ void handshakes::refuse(caller& who) {
     if (before.at != instant{} && now - before.at < raftkit::seconds(10)) return;
     before.at = now;
     loop_->warn(
-        "client=" + raftkit::detail::remote_host(who.socket) +
-        " count=" + std::to_string(std::exchange(before.held_back, 0)) +
+        "client=" + who.host + " count=" + std::to_string(std::exchange(before.held_back, 0)) +
         (why.cause == raftkit::tls::fault::by_peer ? " refuses this node: " : " refused: ") +
         why.text);
 }

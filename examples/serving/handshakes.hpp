@@ -28,6 +28,7 @@ public:
 private:
     struct caller : calling_watcher {
         raftkit::tcp_socket socket;
+        std::string host;  // which a socket that was reset does not tell
         std::unique_ptr<client_tls> tls;
         strangers::place place;
         std::list<caller>::iterator at;

@@ -60,6 +60,7 @@ public:
     bool readable = false;            // listed by the transport for its next drain
     void* owner = nullptr;            // for `ready`
     bool plain = false;               // dialled: its stream is not to be secured
+    std::string caller;               // its host, which a socket that was reset does not tell
     [[no_unique_address]] Stream stream;
 
     bool dialled() const noexcept { return dialled_; }
@@ -85,12 +86,17 @@ public:
     }
     // A step of its stream's handshake.
     result<void> secure() noexcept {
+        if (const result<void> watched = is_paused() ? watch() : result<void>(); !watched)
+            return watched;
         const result<void> done = stream.secure(socket_);
         mark_stuck(stream.unsent());
         return done;
     }
-    // The poller says nothing but errors until the next step.
-    void pause() noexcept { (void)loop_->change(*this, interest_ = 0); }
+    // Until the next step, which also finds an error, and the last words before it.
+    void pause() noexcept {
+        loop_->remove(*this);
+        interest_ = 0;
+    }
     bool is_paused() const noexcept { return interest_ == 0; }
     void drop_input() noexcept {
         if (input_ != nullptr) release_block(std::exchange(input_, nullptr));

@@ -14,7 +14,8 @@ template <class Stream>
 void tcp_state<Stream>::begin_securing(tcp_connection& which) noexcept {
     which.phase = connection_phase::securing;
     which.stream.begin(setup_, self_, which.peer);
-    if (which.dialled()) secure_step(which);
+    if (which.dialled()) return secure_step(which);
+    which.caller = remote_host(which.socket());
 }
 
 // A server signs before it has seen a certificate, so strangers can make it work. What this node
@@ -22,7 +23,6 @@ void tcp_state<Stream>::begin_securing(tcp_connection& which) noexcept {
 template <class Stream>
 void tcp_state<Stream>::securing_ready(tcp_connection& which) noexcept {
     if (which.dialled()) return secure_step(which);
-    if (which.is_paused()) return end(which);  // only an error wakes it
     if (!stranger_step(which)) which.pause(), rearm();
 }
 
@@ -59,7 +59,7 @@ void tcp_state<Stream>::tell_failure(const tcp_connection& which, node_id who) n
     const std::optional<tcp_streams::failure> failed = which.stream.failure();
     if (!failed) return;
     ++counters_.refused;
-    const std::string address = address_of(who, which);
+    const std::string address = who ? address_of(who, which) : which.caller;
     const std::string name = who ? "node " + std::to_string(who.value) : "a caller";
     explained_.push_back({{who, refusal_reason::certificate, failed->by_peer,
                            about_peer(errc::foreign, failed->place, who, address)},
