@@ -44,7 +44,6 @@ public:
             queued_ = false;
             queued_for_ = queued_for_ + (now - queued_at_);
         }
-        bool queued() const { return queued_; }
         bool waits = false;   // for its password to be judged
         bool failed = false;  // it has given a wrong password
 
