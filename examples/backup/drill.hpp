@@ -75,6 +75,11 @@ private:
         return from.read([](const table& now) { return now.rows; }, seconds(20));
     }
 
+    // On the loop: other threads get a status that may be a moment old.
+    static result<index_t> applied(node& at) {
+        return at.read([&](const table&) { return at.status().applied; }, seconds(20));
+    }
+
     // Any key opens what it has just sealed. What counts is the real backup.
     error try_keys() {
         if (!keys_.given()) return {};
@@ -90,13 +95,16 @@ private:
         if (const error why = write(*here, 0, 1500, "right")) return why;
         auto right = read(*here);
         if (!right) return right.why();
-        moments_.push_back({"at an index", {.index = here->status().applied}, *right});
+        const result<index_t> then = applied(*here);
+        if (!then) return then.why();
+        moments_.push_back({"at an index", {.index = *then}, *right});
         moments_.push_back({"at a time", {.unix_ns = unix_ns()}, *right});
         if (const error why = write(*here, 700, 1600, "a mistake")) return why;
         auto last = read(*here);
         if (!last) return last.why();
         moments_.push_back({"the newest state", newest, *last});
-        return wait_for_bucket(here->status().applied);
+        const result<index_t> end = applied(*here);
+        return end ? wait_for_bucket(*end) : end.why();
     }
     error wait_for_bucket(index_t wanted) {
         for (const instant end = monotonic_now() + minutes(1); monotonic_now() < end; nap()) {
