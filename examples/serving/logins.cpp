@@ -21,7 +21,7 @@ void logins::ask(const std::shared_ptr<attempt>& one) {
     // Who hangs up leaves nothing here, however fast others come.
     const auto gone = [](const std::weak_ptr<attempt>& waits) { return waits.expired(); };
     std::erase_if(quick_, gone);
-    refused += std::erase_if(slow_, gone);  // no prompt answer told it enough
+    refused += std::erase_if(slow_, gone);  // the delay told them: a wrong guess
     quick_.push_back(one);
     go_on();
 }
@@ -33,7 +33,7 @@ bool logins::was_right(const attempt& one) const {
 
 void logins::go_on() {
     while (!hashing_.busy() && !(quick_.empty() && slow_.empty())) {
-        // Else those who come and go would keep every first login waiting.
+        // Slow hashes get a turn, or a stream of new attempts would starve every first login.
         const raftkit::instant now = raftkit::monotonic_now();
         if (slow_.empty() || !last_was_quick_) quick_since_ = now;
         const bool quickly = !quick_.empty() && now - quick_since_ < quick_run_max;

@@ -23,7 +23,7 @@ void visitor::log_in(login given, std::function<void(bool right)> then) {
     attempt_ = std::make_shared<logins::attempt>();
     attempt_->given = std::move(given);
     attempt_->then = [this, then = std::move(then)](const user* right) {
-        attempt_ = nullptr;  // whoever calls this holds it
+        attempt_ = nullptr;  // logins keeps it alive during this call
         place_.waits = false;
         place_.failed = true;
         if (right != nullptr) {

@@ -50,7 +50,6 @@ struct world {
     }
 
     swarm plan;
-    bool raise_divides = false;  // the voters, so that only an operator can help
     scheduler time;
     network net;
     trace log;
@@ -65,6 +64,8 @@ struct world {
     std::string failure;
     index_t raised_at = index_max;  // somebody has called level 2 agreed with so much committed
     u32 late_transfers = 0;         // since the faults ended
+    // A raise is open that neither old nor new programs have a majority to decide.
+    bool raise_divides = false;
 };
 
 }  // namespace testing

@@ -26,7 +26,7 @@ void tcp_state<Stream>::securing_ready(tcp_connection& which) noexcept {
     if (!stranger_step(which)) which.pause(), rearm();
 }
 
-// False: their time is used up.
+// False: strangers have used up their share of the loop's time, and no step was made.
 template <class Stream>
 bool tcp_state<Stream>::stranger_step(tcp_connection& which) noexcept {
     const instant now = monotonic_now();
@@ -74,13 +74,13 @@ void tcp_state<Stream>::judge_again() noexcept {
     for (const auto& each : connections_) {
         if (!each->is_closed() && !each->stream.still_trusted()) end(*each);
     }
-    for (auto& [id, peer] : peers_) {  // it may be what was missing
+    for (auto& [id, peer] : peers_) {  // the new files may mend a link: try at once
         for (tcp_link* link : {&peer.control, &peer.bulk}) link->trial_at = link->retry_at = {};
     }
 }
 
-// Bulk does what control found. A name may have addresses that lead nowhere: `plain_next` lasts
-// until one has answered.
+// The bulk lane is plain if the control lane had to be. A name may have addresses that lead
+// nowhere: `plain_next` lasts until one has answered.
 template <class Stream>
 bool tcp_state<Stream>::dials_plain(tcp_peer& peer, wire_lane lane) noexcept {
     if (setup_.mode() != tcp_streams::mode::both) return setup_.mode() == tcp_streams::mode::plain;
