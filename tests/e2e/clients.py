@@ -11,6 +11,9 @@ from support import Cluster, HERE, NotRun, SLOW, run, spawn, tests_of, wait_unti
 
 MODES = ["ioredis-plain", "ioredis-cluster", "ioredis-sentinel", "redis-plain", "redis-cluster",
          "redis-sentinel"]
+FOLLOWING = [mode for mode in MODES if not mode.endswith("plain")]  # plain ones keep their address
+# A leader whose write is held up by a busy disk for an election time-out hands over unasked.
+PATIENT = "2000-3000"
 
 
 def need_libraries():
@@ -20,72 +23,92 @@ def need_libraries():
         raise NotRun("the libraries are not installed (npm ci --ignore-scripts in tests/e2e/clients)")
 
 
-def run_modes(cluster, seconds, act):
+class Writers:
+    """One process a mode. They write until they are told to end, so no check depends on how fast
+    the machine is."""
+
+    def __init__(self, cluster, ports, first, **env):
+        self.books = {mode: os.path.join(cluster.folder, mode) for mode in MODES}
+        addresses = ",".join("127.0.0.1:%d" % port for port in ports)
+        self.running = {
+            mode: spawn(["node", os.path.join(HERE, "clients", "client.js"), mode, addresses,
+                         str(first), book], env=dict(os.environ, **env), stdout=subprocess.PIPE,
+                        stderr=subprocess.STDOUT)
+            for mode, book in self.books.items()}
+        self.go_on(MODES)
+
+    def written(self, mode):
+        process, book = self.running[mode], self.books[mode]
+        assert process.poll() is None, (mode, process.stdout.read())
+        return os.path.getsize(book) if os.path.exists(book) else 0
+
+    def go_on(self, modes):
+        """Until each has a hundred more writes acknowledged."""
+        had = {mode: self.written(mode) for mode in modes}
+        for mode in modes:
+            wait_until(lambda: self.written(mode) > had[mode] + 5000, 40, "writes of " + mode)
+
+    def end(self, cluster):
+        """Reads back what was acknowledged. The errors of each mode, by kind."""
+        errors = {}
+        for process in self.running.values():
+            process.terminate()
+        for mode, process in self.running.items():
+            said = process.communicate(timeout=60 * SLOW)[0]
+            heard.append(said)
+            assert process.returncode == 0, (mode, said)
+            errors[mode] = json.loads(said.splitlines()[-1])
+            assert "wrong value" not in errors[mode], (mode, errors[mode])
+        with cluster.leader().connect() as one:
+            for mode, book in self.books.items():
+                with open(book, "rb") as file:
+                    pairs = [line.split() for line in file]
+                for begin in range(0, len(pairs), 500):
+                    keys, values = zip(*pairs[begin:begin + 500])
+                    assert tuple(one.ask("MGET", *keys)) == values, mode
+        return errors
+
+
+def plain_writers(cluster):
+    return Writers(cluster, [node.client for node in cluster.nodes], cluster.leader().client)
+
+
+def kill_the_leader(cluster, writers):
     leader = cluster.leader()
-    running = {}
-    for mode in MODES:
-        book = os.path.join(cluster.folder, mode + "-" + act)
-        running[mode] = spawn(["node", os.path.join(HERE, "clients", "client.js"), mode, cluster.addresses(),
-                               str(leader.client), str(seconds), book], stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True)
-    return running
-
-
-def wait_for_writes(cluster, act):
-    """Until all of them are at work: a busy machine takes seconds to start six."""
-    books = [os.path.join(cluster.folder, mode + "-" + act) for mode in MODES]
-    wait_until(lambda: all(os.path.exists(book) and os.path.getsize(book) > 2000 for book in books),
-               what="writes of all modes")
-
-
-def outcome(cluster, running, act):
-    made = {}
-    for mode, process in running.items():
-        said = process.communicate(timeout=60 * SLOW)[0]
-        assert process.returncode == 0, (mode, said)
-        made[mode] = json.loads(said.strip().split("\n")[-1])
-        assert made[mode]["errors"].get("wrong value", 0) == 0, (mode, made[mode])
-        print("        %-17s %s" % (mode, json.dumps(made[mode])))
-        cluster.verify(mode + "-" + act)
-    return made
+    leader.kill()
+    cluster.leader()
+    leader.start()
+    writers.go_on(FOLLOWING)
+    writers.end(cluster)
 
 
 def test_steady():
     """all modes of both libraries write and read without an error while nothing happens"""
     need_libraries()
-    with Cluster() as cluster:
-        for mode, seen in outcome(cluster, run_modes(cluster, 3, "steady"), "steady").items():
-            assert sum(seen["halves"]) > 50, (mode, seen)
-            assert seen["errors"] == {}, (mode, seen)
+    with Cluster(election=PATIENT) as cluster:
+        writers = plain_writers(cluster)
+        writers.go_on(MODES)
+        errors = writers.end(cluster)
+        assert not any(errors.values()), errors
 
 
 def test_leader_killed():
     """the leader is killed under all modes: cluster and sentinel modes go on with the next one, and
     every write that was acknowledged is read back"""
     need_libraries()
-    with Cluster() as cluster:
-        running = run_modes(cluster, 12, "killed")
-        wait_for_writes(cluster, "killed")
-        leader = cluster.leader()
-        leader.kill()
-        cluster.leader()
-        leader.start()
-        for mode, seen in outcome(cluster, running, "killed").items():
-            assert seen["halves"][0] > 20, (mode, seen)
-            if not mode.endswith("plain"):  # those stay with the address that they were given
-                assert seen["halves"][1] > 20, (mode, seen)
+    with Cluster(election=PATIENT) as cluster:
+        kill_the_leader(cluster, plain_writers(cluster))
 
 
 def test_leader_changed():
     """the lead passes to another node while all run: cluster and sentinel modes follow, with few errors"""
     need_libraries()
-    with Cluster() as cluster:
-        running = run_modes(cluster, 12, "changed")
-        wait_for_writes(cluster, "changed")
+    with Cluster(election=PATIENT) as cluster:
+        writers = plain_writers(cluster)
         assert cluster.leader().ask("RAFT", "TRANSFER") == "OK"
-        for mode, seen in outcome(cluster, running, "changed").items():
-            if not mode.endswith("plain"):
-                assert seen["halves"][1] > 20 and sum(seen["errors"].values()) <= 20, (mode, seen)
+        writers.go_on(FOLLOWING)
+        errors = writers.end(cluster)
+        assert all(sum(errors[mode].values()) <= 20 for mode in FOLLOWING), errors
 
 
 def guarded_cluster():
@@ -93,7 +116,7 @@ def guarded_cluster():
     need_tls()
     authority = Authority()
     (admin, one), (password, other) = new_user("root", "admin"), new_user("app", "write")
-    cluster = Guarded().admit(one + other, ("root", admin))
+    cluster = Guarded(election=PATIENT).admit(one + other, ("root", admin))
     cluster.certify(authority, "--tls-cluster", "yes", "--tls-auth-clients", "no", clients=True)
     return cluster, authority, password
 
@@ -133,35 +156,9 @@ def test_leader_killed_with_tls():
     cluster, authority, password = guarded_cluster()
     with cluster:
         cluster.start()
-        leader = cluster.leader()
-        books = {mode: os.path.join(cluster.folder, mode + "-tls") for mode in MODES}
-        ports = ",".join("127.0.0.1:%d" % node.tls for node in cluster.nodes)
-        env = dict(os.environ, KVD_LOGIN="app:" + password, KVD_CA=authority.pem, KVD_NAME=NAME,
-                   KVD_PAUSE="20")
-        running = [spawn(["node", os.path.join(HERE, "clients", "client.js"), mode, ports,
-                          str(leader.tls), "300", book], env=env, stdout=subprocess.PIPE,
-                         stderr=subprocess.STDOUT) for mode, book in books.items()]
-        wait_for_writes(cluster, "tls")
-        leader.kill()
-        cluster.leader()
-        had = {mode: os.path.getsize(book) for mode, book in books.items()}
-        leader.start()
-        for mode in (each for each in MODES if not each.endswith("plain")):
-            wait_until(lambda: os.path.getsize(books[mode]) > had[mode] + 2000, 40,
-                       "%s to go on" % mode)
-        for process in running:
-            process.terminate()
-        for process in running:
-            said = process.communicate(timeout=60 * SLOW)[0]
-            heard.append(said)
-            assert process.returncode == 0 and b"wrong value" not in said, said
-        with cluster.leader().connect() as one:  # kvload has no login
-            for mode, book in books.items():
-                with open(book, "rb") as file:
-                    pairs = [line.split() for line in file]
-                for begin in range(0, len(pairs), 500):
-                    keys, values = zip(*pairs[begin:begin + 500])
-                    assert tuple(one.ask("MGET", *keys)) == values, mode
+        kill_the_leader(cluster, Writers(cluster, [node.tls for node in cluster.nodes],
+                                         cluster.leader().tls, KVD_LOGIN="app:" + password,
+                                         KVD_CA=authority.pem, KVD_NAME=NAME))
 
 
 if __name__ == "__main__":

@@ -1,18 +1,18 @@
-// Writes unique keys through one mode of one client library, for some seconds or until SIGTERM,
-// and writes every acknowledged key to a file, in the form that kvload reads back.
+// Writes unique keys through one mode of one client library until SIGTERM, and writes every
+// acknowledged key with its value to a file.
 //
-//     node client.js MODE HOST:PORT,... LEADER-PORT SECONDS FILE
+//     node client.js MODE HOST:PORT,... LEADER-PORT FILE
 //
 // With KVD_LOGIN=USER:PASSWORD it logs in, and with KVD_CA=FILE it speaks TLS. KVD_NAME is the
-// cluster's name, for sentinels; KVD_PAUSE the milliseconds between writes.
+// cluster's name, for sentinels.
 //
-// The last line of its output is JSON: what was acknowledged in each half, and the errors by kind.
+// The last line of its output is JSON: the errors by kind.
 // What a library repeats by itself is switched off: a write that was repeated unasked could be
 // executed twice.
 'use strict';
 const fs = require('fs');
 
-const [mode, nodeList, leaderPort, seconds, file] = process.argv.slice(2);
+const [mode, nodeList, leaderPort, file] = process.argv.slice(2);
 const nodes = nodeList.split(',').map((text) => ({ host: text.split(':')[0], port: +text.split(':')[1] }));
 const leader = { host: '127.0.0.1', port: +leaderPort };
 const [username, password] = process.env.KVD_LOGIN ? process.env.KVD_LOGIN.split(':') : [];
@@ -21,7 +21,8 @@ const login = { username, password };
 const tls = process.env.KVD_CA && { ca: fs.readFileSync(process.env.KVD_CA) };
 const errors = {};
 const count = (error) => {
-  const kind = String((error && error.message) || error).split(/[ :]/).slice(0, 3).join(' ');
+  const words = String((error && error.message) || error).split(/[ :]/);
+  const kind = words.slice(0, words[0] === 'MOVED' ? 1 : 3).join(' ');  // each has another slot
   errors[kind] = (errors[kind] || 0) + 1;
 };
 
@@ -69,18 +70,14 @@ async function main() {
   client.on('error', count);
   if (library === 'redis') await within(client.connect(), 10000);
   const book = fs.createWriteStream(file);
-  const begun = Date.now(), end = begun + seconds * 1000;
-  const halves = [0, 0];
   let told = false;
   process.on('SIGTERM', () => { told = true; });
   const worker = async (self) => {
-    for (let next = 0; Date.now() < end && !told; ++next) {
+    for (let next = 0; !told; ++next) {
       const key = `${mode}:${self}:${next}`, value = `value-of-${key}`;
       try {
         if ((await within(client.set(key, value), 3000)) !== 'OK') throw new Error('not OK');
         book.write(`${key} ${value}\n`);
-        halves[Date.now() < begun + seconds * 500 ? 0 : 1] += 1;
-        if (process.env.KVD_PAUSE) await new Promise((go) => setTimeout(go, process.env.KVD_PAUSE));
         if (next % 20 === 0 && (await within(client.get(key), 3000)) !== value) count('wrong value');
       } catch (error) {
         count(error);
@@ -90,7 +87,7 @@ async function main() {
   };
   await Promise.all([0, 1, 2, 3].map(worker));
   await new Promise((go) => book.end(go));
-  console.log(JSON.stringify({ halves, errors }));
+  console.log(JSON.stringify(errors));
   process.exit(0);
 }
 
