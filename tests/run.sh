@@ -22,6 +22,7 @@ declare -A minutes_of=([clients]=0 [release]=19 [compat]=1 [lint]=2 [fuzz]=2 [pa
 passed=0
 failed=0
 not_run=()
+causes=()
 logs=build/test-logs
 mkdir -p "$logs"
 jobs=$(nproc)
@@ -153,6 +154,10 @@ configure_and_build() { # step, preset, extra configure arguments... -- build ar
         build "$step" cmake --build "$directory" "$@"
 }
 
+# Lines of ctest, of doctest, of sanitizers and of the end-to-end tests. They are repeated at the end of
+# the run, where they are looked for.
+tells_a_failure='\*\*\*(Failed|Timeout|Exception)|: (FATAL )?ERROR: |^SUMMARY: |^failed: '
+
 # Runs ctest and adds its test cases to the totals: those that doctest counts, a line of the form
 # `N passed, N failed` of any other program, else the test itself.
 run_ctest() { # step, directory, ctest arguments...
@@ -165,6 +170,7 @@ run_ctest() { # step, directory, ctest arguments...
     in_time ctest --test-dir "$directory" --no-tests=error --output-on-failure "$@" >"$log" 2>&1 ||
         status=$?
     grep -vE '^ *(Start +[0-9]+:|[0-9]+/[0-9]+ Test +#[0-9]+:.*Passed )' "$log" | tail -n 200
+    mapfile -t -O "${#causes[@]}" causes < <(grep -E "$tells_a_failure" "$log" | head -n 12 | cut -c -600)
     counts=$(awk -f tests/count.awk "$log" "$directory/Testing/Temporary/LastTest.log")
     read -r ran failures <<<"${counts:-0 0}"
     while IFS= read -r line; do not_run+=("$step: $line"); done < <(tail -n +2 <<<"$counts")
@@ -391,6 +397,7 @@ for step in install "${steps[@]}"; do
 done
 printf '%-10s %23s\n\n' total "$(minutes $total)"
 for line in "${not_run[@]}"; do say "not run: $line"; done
+((${#causes[@]})) && printf '%s\n' "${causes[@]}"
 ((${#problems[@]})) && say "failed steps: ${problems[*]}"
 status=0
 if [[ $limited ]] && ((total > minutes_max * 60)); then

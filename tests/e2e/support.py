@@ -454,6 +454,10 @@ def run_one(test):
             raise
         print("FAILED  %5.1f s  %s (%s)" % (time.monotonic() - begun, test.__doc__, test.__name__))
         traceback.print_exc(file=sys.stdout)
+        places = ["%s:%d" % (os.path.basename(each.filename), each.lineno)
+                  for each in traceback.extract_tb(why.__traceback__)[1:]]
+        # One line, which tests/run.sh repeats at its end.
+        print("failed: %s at %s: %.400r" % (test.__name__, " ".join(places), why), flush=True)
         return False
 
 
