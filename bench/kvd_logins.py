@@ -6,6 +6,9 @@ stop halfway through a handshake, or begin one again and again.
    bench/kvd_logins.py [--clients 1000] [--strangers 200] [--seconds 2] [--rounds 8]
                        [--directory DIR] [--report-only]                               KVD=path
 
+One processor stands for the machines of the nodes and of that client, another for those of the
+crowd. The latter is also the leader's spare one, for its hashes, unless the case says otherwise.
+
 Wanted: all are served within 2 s; no election; p99 of the one client's writes at most twice that
 before; the leader's memory grows by at most 10 MiB for strangers. With --report-only a figure that
 is missed does not change the exit status."""
@@ -34,6 +37,7 @@ from support.record import record
 
 SCRIPT = pathlib.Path(__file__).parent.parent / "examples/certificates.sh"
 USERS = 10
+NODES_CPU, CROWD_CPU = min(os.sched_getaffinity(0)), max(os.sched_getaffinity(0))
 
 
 class Keys:
@@ -58,9 +62,10 @@ class Cluster:
             ports = [held.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
                      for _ in range(6)]
         self.peers, self.clients, self.keys = ports[:3], ports[3:], keys
-        self.context = ssl.create_default_context(cafile=keys.place + "/ca.pem") if tls else None
-        if tls:  # a system may be set to begin with P-384, and this process would be measured
-            self.context.set_ecdh_curve("prime256v1")
+        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT) if tls else None
+        if tls:  # this one process stands for many, so it spares itself what the node does not feel
+            self.context.check_hostname, self.context.verify_mode = False, ssl.CERT_NONE
+            self.context.set_ecdh_curve("prime256v1")  # a system may be set to begin with P-384
         self.data = tempfile.TemporaryDirectory(dir=keys.place)
 
     def __enter__(self):
@@ -117,6 +122,11 @@ class Cluster:
     def term(self, node):
         return int(re.search(rb"\nterm:(\d+)", self.ask(node, b"INFO raft"))[1])
 
+    def give_spare_processor(self, node):
+        threads = pathlib.Path("/proc/%d/task" % self.processes[node].pid).iterdir()
+        hashes, = (each for each in threads if (each / "comm").read_text() == "passwords\n")
+        os.sched_setaffinity(int(hashes.name), {CROWD_CPU})
+
     def mib(self, node):
         status = pathlib.Path("/proc/%d/status" % self.processes[node].pid).read_text()
         return int(re.search(r"VmRSS:\s*(\d+)", status)[1]) / 1024
@@ -137,17 +147,17 @@ def write_steadily(cluster, node, pipe):
             while not write():  # an election: it counts as this write's time
                 one = cluster.log_in(cluster.leader())
             times.append(time.perf_counter() - begun)
+            time.sleep(0.001)  # a virtual machine whose processors never rest may be throttled
         pipe.recv()
         pipe.send(sorted(times)[len(times) * 99 // 100] * 1000)
 
 
-def in_spare_time(work):
-    """The crowd stands for other machines, so it gets the processors that the cluster leaves."""
-    def lowered():
-        os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))  # of this thread
+def elsewhere(work):
+    def moved():
+        os.sched_setaffinity(0, {CROWD_CPU})  # of this thread
         return work()
     with concurrent.futures.ThreadPoolExecutor(1) as thread:
-        return thread.submit(lowered).result()
+        return thread.submit(moved).result()
 
 
 def beside(cluster, node, seconds, work):
@@ -164,7 +174,7 @@ def beside(cluster, node, seconds, work):
     term = cluster.term(node)
     p99()
     time.sleep(seconds)
-    before, outcome, meanwhile = p99(), in_spare_time(work), p99()
+    before, outcome, meanwhile = p99(), elsewhere(work), p99()
     writer.kill()
     writer.join()
     return before, meanwhile, cluster.term(node) - term, outcome
@@ -198,28 +208,22 @@ def one_login(cluster, node, line, crowd):
         one.close()
 
 
-def log_in(cluster, node, count):
+def log_in(cluster, node, count, crowd):
     """Seconds until the last one has its PONG. asyncio's TLS would cost more than the server."""
-    crowd, waiting, begun = [], selectors.DefaultSelector(), time.monotonic()
+    waiting, begun = selectors.DefaultSelector(), time.monotonic()
 
     def go_on(login):
         if wanted := next(login, None):
             waiting.register(*wanted, login)
-    coming = [one_login(cluster, node, cluster.keys.logins[number % USERS], crowd)
-              for number in range(count)]
+    for number in range(count):
+        go_on(one_login(cluster, node, cluster.keys.logins[number % USERS], crowd))
     while len(crowd) < count:
-        # Answers are looked at in between: separate clients would not wait for each other.
-        for _ in range(min(16, len(coming))):
-            go_on(coming.pop())
         if time.monotonic() > begun + 60:
             sys.exit("only %d of %d were served within 60 s" % (len(crowd), count))
-        for key, _ in waiting.select(0 if coming else 1):
+        for key, _ in waiting.select(1):
             waiting.unregister(key.fileobj)
             go_on(key.data)
-    took = time.monotonic() - begun
-    for each in crowd:
-        each.close()
-    return took
+    return time.monotonic() - begun
 
 
 def client_hello():
@@ -282,12 +286,14 @@ def main():
     if not has_tls:
         print("kvd is built without OpenSSL: only logins without TLS are measured")
 
-    def logins(tls):
+    def logins(tls=False, spare=True):
         with Cluster(keys, tls) as cluster:
             cluster.processes[cluster.leader()].kill()
-            node = cluster.leader()
+            node, crowd = cluster.leader(), []
+            if spare:
+                cluster.give_spare_processor(node)
             return beside(cluster, node, asked.seconds,
-                          lambda: log_in(cluster, node, asked.clients))
+                          lambda: log_in(cluster, node, asked.clients, crowd))
 
     def strangers(whole):
         with Cluster(keys, True) as cluster:
@@ -295,14 +301,16 @@ def main():
             return beside(cluster, node, asked.seconds, lambda: asyncio.run(
                 pester(cluster, node, asked.strangers, asked.seconds, whole)))
     served, grown = ("s until all are served", 2), ("MiB more", 10)
-    cases = [("%d logins" % asked.clients, logins, False, served),
-             ("%d logins over TLS" % asked.clients, logins, True, served),
-             ("%d half handshakes" % asked.strangers, strangers, False, grown),
-             ("%d endless handshakes" % asked.strangers, strangers, True, grown)]
+    cases = [("%d logins" % asked.clients, logins, served),
+             ("%d logins, no spare processor" % asked.clients, lambda: logins(spare=False), served),
+             ("%d logins over TLS" % asked.clients, lambda: logins(tls=True), served),
+             ("%d half handshakes" % asked.strangers, lambda: strangers(False), grown),
+             ("%d endless handshakes" % asked.strangers, lambda: strangers(True), grown)]
+    os.sched_setaffinity(0, {NODES_CPU})  # and so of all that is started here
     with tempfile.TemporaryDirectory(prefix="logins-", dir=asked.directory) as place:
         keys = Keys(place, has_tls)
-        met = [report(case, [measure(how) for _ in range(asked.rounds)], *figure)
-               for case, measure, how, figure in cases[:4 if has_tls else 1]]
+        met = [report(case, [measure() for _ in range(asked.rounds)], *figure)
+               for case, measure, figure in cases[:None if has_tls else 2]]
     print("load average %.2f; %s" % (os.getloadavg()[0],
                                      "as wanted" if all(met) else "NOT as wanted"))
     sys.exit(0 if all(met) or asked.report_only else 1)

@@ -18,7 +18,7 @@ constexpr std::size_t stranger_requests_max = 64, stranger_out_pause = 64u << 10
 }  // namespace
 
 session::session(server& of, serving::channel link, raftkit::u64 id)
-    : who(of.door(), [this] { leave(); }),
+    : who(of.door(), raftkit::detail::remote_host(link.socket()), [this] { leave(); }),
       server_(&of),
       link_(std::move(link)),
       id_(id),

@@ -51,7 +51,7 @@ private:
     std::function<void(channel)> welcome_;
     std::list<caller> going_, over_;  // the second until the turn ends: it may be on the stack
     std::deque<caller*> paused_;
-    raftkit::detail::time_share time_{2, raftkit::milliseconds(1)};
+    raftkit::detail::time_share time_{2, raftkit::microseconds(100)};
     raftkit::timer timer_;
     calling_watcher alarm_;
     std::map<raftkit::tls::fault, told> told_;

@@ -1,12 +1,20 @@
 #include "logins.hpp"
 
-#include <vector>
-
 #include <raftkit/io/clock.hpp>
 
 namespace serving {
 
 using raftkit::detail::same_in_even_time;
+
+bool logins::open(const loop_calls& loop) {
+    if (!next_group_.open()) return false;
+    admits_.fd = next_group_.fd();
+    admits_.call = [this](raftkit::u32) {
+        next_group_.drain();
+        admit_some();
+    };
+    return loop.watch(admits_, raftkit::poll_in) && hashing_.open(loop);
+}
 
 void logins::use(std::shared_ptr<const users> now) {
     if (quick_setting_.empty()) quick_setting_ = new_setting(hash_cost::quick);
@@ -15,13 +23,18 @@ void logins::use(std::shared_ptr<const users> now) {
         return next == nullptr || next->hash != users_->find(each.first)->hash;
     });
     users_ = std::move(now);
+    // They were right by the file before.
+    quick_.insert(quick_.begin(), admitted_.begin(), admitted_.end());
+    admitted_.clear();
+    go_on();
 }
 
 void logins::ask(const std::shared_ptr<attempt>& one) {
     // Who hangs up leaves nothing here, however fast others come.
     const auto gone = [](const std::weak_ptr<attempt>& waits) { return waits.expired(); };
     std::erase_if(quick_, gone);
-    refused += std::erase_if(slow_, gone);  // the delay told them: a wrong guess
+    // The delay told them: a wrong guess.
+    refused += std::erase_if(slow_, gone) + std::erase_if(last_, gone);
     quick_.push_back(one);
     go_on();
 }
@@ -32,12 +45,12 @@ bool logins::was_right(const attempt& one) const {
 }
 
 void logins::go_on() {
-    while (!hashing_.busy() && !(quick_.empty() && slow_.empty())) {
+    while (!hashing_.busy() && (!quick_.empty() || slow_ones_wait())) {
         // Slow hashes get a turn, or a stream of new attempts would starve every first login.
         const raftkit::instant now = raftkit::monotonic_now();
-        if (slow_.empty() || !last_was_quick_) quick_since_ = now;
+        if (!slow_ones_wait() || !last_was_quick_) quick_since_ = now;
         const bool quickly = !quick_.empty() && now - quick_since_ < quick_run_max;
-        queue& from = quickly ? quick_ : slow_;
+        queue& from = quickly ? quick_ : slow_.empty() ? last_ : slow_;
         const std::shared_ptr<attempt> next = from.front().lock();
         from.pop_front();
         refused += next == nullptr && !quickly ? 1 : 0;
@@ -56,7 +69,7 @@ void logins::hash(const std::shared_ptr<attempt>& one, bool quickly) {
     const auto made = std::make_shared<std::string>();
     hashing_.run(
         [made, setting, password = one->given.password] { *made = hash_of(password, setting); },
-        [this, made, quickly, waits = std::weak_ptr(one)] {
+        [this, made, quickly, waits = std::weak_ptr(one), host = one->host] {
             if (const std::shared_ptr<attempt> it = waits.lock()) {
                 const user* const now = users_->find(it->given.name);  // the file may be another
                 if (quickly) it->quick = *made;
@@ -64,35 +77,56 @@ void logins::hash(const std::shared_ptr<attempt>& one, bool quickly) {
                             : now != nullptr && same_in_even_time(now->hash, *made)) {
                     accept(it);
                 } else if (quickly) {
-                    if (slow_.empty()) quick_since_ = raftkit::monotonic_now();
-                    slow_.push_back(it);
+                    if (!slow_ones_wait()) quick_since_ = raftkit::monotonic_now();
+                    wait_for_slow(it);
                 } else {
-                    ++refused;
+                    refuse(host);
                     it->then(nullptr);
                 }
             } else if (!quickly) {
-                ++refused;
+                refuse(host);
             }
             go_on();
         });
 }
 
+void logins::wait_for_slow(const std::shared_ptr<attempt>& one) {
+    if (!guessers_.has(one->host, raftkit::monotonic_now())) return slow_.push_back(one);
+    last_.push_back(one);
+    one->put_last();
+}
+
+void logins::refuse(const std::string& host) {
+    ++refused;
+    guessers_.was_wrong(host, raftkit::monotonic_now());
+    for (const std::weak_ptr<attempt>& each : std::exchange(slow_, {})) {
+        const std::shared_ptr<attempt> waits = each.lock();
+        waits != nullptr ? wait_for_slow(waits) : void(++refused);
+    }
+}
+
 void logins::accept(const std::shared_ptr<attempt>& one) {
     if (!one->quick.empty()) right_[one->given.name] = one->quick;
-    std::vector<std::weak_ptr<attempt>> same{one};
-    for (queue* each : {&slow_, &quick_}) {
+    admitted_.push_back(one);
+    for (queue* each : {&slow_, &last_, &quick_}) {
         std::erase_if(*each, [&](const std::weak_ptr<attempt>& waits) {
             const std::shared_ptr<attempt> other = waits.lock();
             const bool alike = other != nullptr && other->given.name == one->given.name &&
                                other->given.password == one->given.password;
-            if (alike) same.push_back(other);
+            if (alike) admitted_.push_back(other);
             return alike;
         });
     }
-    const user* const right = users_->find(one->given.name);
-    for (const std::weak_ptr<attempt>& each : same) {
-        if (const std::shared_ptr<attempt> it = each.lock()) it->then(right);
+    if (next_group_.armed_for() == raftkit::never) admit_some();
+}
+
+void logins::admit_some() {
+    for (int count = 0; count < group_max && !admitted_.empty(); ++count) {
+        const std::shared_ptr<attempt> next = admitted_.front().lock();
+        admitted_.pop_front();
+        if (next != nullptr) next->then(users_->find(next->given.name));
     }
+    if (!admitted_.empty()) next_group_.arm(raftkit::monotonic_now() + between_groups);
 }
 
 }  // namespace serving

@@ -9,7 +9,10 @@
 #include <map>
 #include <memory>
 
+#include <raftkit/io/timer.hpp>
+
 #include "errand.hpp"
+#include "guessers.hpp"
 #include "users.hpp"
 
 namespace serving {
@@ -19,35 +22,48 @@ public:
     struct attempt {
         login given;
         std::function<void(const user* right)> then;  // null: wrong
-        std::string quick{};
+        std::string host;
+        std::function<void()> put_last;  // it waits for a slow hash, and its host guesses
+        std::string quick;
     };
 
-    bool open(const loop_calls& loop) { return hashing_.open(loop); }
+    bool open(const loop_calls& loop);
     void use(std::shared_ptr<const users> now);
     const users* known() const { return users_.get(); }  // null: everybody may do everything
     // It is given up when the caller lets go of it. Requires: there are users.
     void ask(const std::shared_ptr<attempt>& one);
 
-    raftkit::u64 refused =
-        0;  // with those that left when their password was not the one of last time
+    // With those that left when their password was not the one of last time.
+    raftkit::u64 refused = 0;
 
 private:
     using queue = std::deque<std::weak_ptr<attempt>>;
 
     static constexpr raftkit::duration quick_run_max = raftkit::milliseconds(20);
 
+    // Each brings its first requests along, and those who are served go on in between.
+    static constexpr int group_max = 4;
+    static constexpr raftkit::duration between_groups = raftkit::milliseconds(1);
+
     void go_on();
+    void wait_for_slow(const std::shared_ptr<attempt>& one);
+    void refuse(const std::string& host);
+    void admit_some();
     void hash(const std::shared_ptr<attempt>& one, bool quickly);
     void accept(const std::shared_ptr<attempt>& one);
+    bool slow_ones_wait() const { return !slow_.empty() || !last_.empty(); }
     bool was_right(const attempt& one) const;
 
     std::shared_ptr<const users> users_;
     std::string quick_setting_;
     std::map<std::string, std::string> right_;  // by name: the quick hash of its password
-    queue quick_, slow_;
+    queue quick_, slow_, last_, admitted_;      // `last_` has its turn when `slow_` is empty
+    guessers guessers_;
     bool last_was_quick_ = false;
     raftkit::instant quick_since_{};  // while slow ones wait
-    errand hashing_;
+    raftkit::timer next_group_;
+    calling_watcher admits_;
+    errand hashing_{"passwords"};
 };
 
 }  // namespace serving

@@ -84,28 +84,11 @@ bool is_label(std::string_view text) {
                "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-") == text.npos;
 }
 
-bool is_pattern(std::string text) {
-    for (const char* place : {"{id}", "{group}"}) {
-        for (std::size_t at = 0; (at = text.find(place)) != text.npos;)
-            text.replace(at, std::strlen(place), "1");
-    }
-    for (std::size_t at = 0; at <= text.size();
-         at = std::min(text.find('.', at), text.size()) + 1) {
-        if (!is_label(text.substr(at, text.find('.', at) - at))) return false;
-    }
-    return text.size() <= 200;
-}
-
 // The default name is the program's: a cluster for tests, of the same CA, would pass for this one.
 std::string settle_peer_name(options& values) {
     protection_options& told = values.protection;
     if (told.tls_cluster == "no" || !told.cluster_secret_file.empty()) return {};
-    if (!told.peer_name.empty()) {
-        if (is_pattern(told.peer_name)) return {};
-        return "--tls-expected-peer-name: give a DNS name with {id} in it, such as "
-               "node-{id}.orders, " +
-               not_this(told.peer_name);
-    }
+    if (!told.peer_name.empty()) return {};
     const std::string other_way =
         "A cluster that has begun keeps its name: give --tls-expected-peer-name 'node-{id}.orders'";
     if (!values.cluster_name_given) {

@@ -45,7 +45,7 @@ public:
             queued_for_ = queued_for_ + (now - queued_at_);
         }
         bool waits = false;   // for its password to be judged
-        bool failed = false;  // it has given a wrong password
+        bool failed = false;  // it has given a wrong password, or most likely one
 
     private:
         friend strangers;

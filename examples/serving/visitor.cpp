@@ -4,7 +4,8 @@
 
 namespace serving {
 
-visitor::visitor(gate& at, std::function<void()> end) : gate_(&at), end_(std::move(end)) {
+visitor::visitor(gate& at, std::string host, std::function<void()> end)
+    : gate_(&at), host_(std::move(host)), end_(std::move(end)) {
     log_out();
 }
 
@@ -22,6 +23,8 @@ void visitor::log_in(login given, std::function<void(bool right)> then) {
     place_.waits = true;
     attempt_ = std::make_shared<logins::attempt>();
     attempt_->given = std::move(given);
+    attempt_->host = host_;
+    attempt_->put_last = [this] { place_.failed = true; };
     attempt_->then = [this, then = std::move(then)](const user* right) {
         attempt_ = nullptr;  // logins keeps it alive during this call
         place_.waits = false;

@@ -22,7 +22,7 @@ public:
     static constexpr std::size_t stranger_bytes_max = 256u << 10;
 
     // `end`: of the connection, if it stays a stranger for too long.
-    visitor(gate& at, std::function<void()> end);
+    visitor(gate& at, std::string host, std::function<void()> end);
 
     role may() const { return who_.may; }
     const std::string& name() const { return who_.name; }
@@ -46,6 +46,7 @@ public:
 
 private:
     gate* gate_;
+    std::string host_;
     std::function<void()> end_;
     user who_, by_header_;
     secret header_;

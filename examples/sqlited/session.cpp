@@ -58,7 +58,7 @@ std::string request::parameter(std::string_view name) const {
 }
 
 session::session(server& of, serving::channel link, raftkit::u64)
-    : who(of.door(), [this] { leave(); }),
+    : who(of.door(), raftkit::detail::remote_host(link.socket()), [this] { leave(); }),
       server_(&of),
       link_(std::move(link)),
       handle_(std::make_shared<session*>(this)) {

@@ -33,7 +33,7 @@ struct door : gate {
         passwords.use(people);
     }
     visitor& come() {
-        return all.emplace_back(*this, [] {});
+        return all.emplace_back(*this, host, [] {});
     }
     visitor& come(const std::string& name, std::string_view password) {
         visitor& who = come();
@@ -41,21 +41,22 @@ struct door : gate {
                    [this, name](bool right) { said += name + (right ? "+" : "-"); });
         return who;
     }
-    // Returns how many hashes it took.
+    void turn() {
+        const raftkit::instant now = raftkit::monotonic_now();
+        const auto events = loop.wait(now, now + seconds(30));
+        REQUIRE((events && *events > 0));
+    }
+    // Returns how many turns it took: one for each hash, and for each group that is let in.
     int settle() {
-        int hashes = 0;
-        const raftkit::instant end = raftkit::monotonic_now() + seconds(30);
-        while (std::ranges::any_of(all, &visitor::is_checked)) {
-            REQUIRE(raftkit::monotonic_now() < end);
-            hashes += static_cast<int>(*loop.wait(raftkit::monotonic_now(), end));
-        }
-        return hashes;
+        int turns = 0;
+        for (; std::ranges::any_of(all, &visitor::is_checked); ++turns) turn();
+        return turns;
     }
 
     raftkit::poller loop;
     loop_calls calls;
     std::deque<visitor> all;
-    std::string said;
+    std::string said, host = "10.0.0.1";
 };
 
 TEST_CASE("a users file that is wrong names its line, and repeats nothing of it") {
@@ -131,9 +132,63 @@ TEST_CASE("who was right before goes first, and many with one password cost few 
     CHECK(here.settle() == 2);  // as a wrong password does
     here.said.clear();
     here.come("app", "wrong");
-    for (int each = 0; each < 100; ++each) here.come("app", "right");
+    for (int each = 0; each < 4; ++each) here.come("app", "right");
     CHECK(here.settle() == 3);
-    CHECK(here.said.ends_with("app+app-"));
+    CHECK(here.said == "app+app+app+app+app-");
+}
+
+TEST_CASE("a crowd is let in a few at a time, and by the file of that moment") {
+    door here(line_of("app", "right", "write"));
+    for (int each = 0; each < 100; ++each) here.come("app", "right");
+    while (here.said.empty()) here.turn();
+    CHECK(std::ranges::count(here.said, '+') == 4);
+    here.turn();
+    CHECK(std::ranges::count(here.said, '+') == 8);
+    here.use(line_of("other", "right", "write"));
+    here.settle();
+    CHECK(std::ranges::count(here.said, '+') == 8);
+    CHECK(std::ranges::count(here.said, '-') == 92);
+}
+
+TEST_CASE("a host that guesses waits behind others, but is not locked out") {
+    door here(line_of("app", "right", "write") + line_of("ops", "other", "admin"));
+    for (std::size_t each = 1; each < strangers::count_max; ++each) here.come("app", "wrong");
+    const visitor& among_them = here.come("ops", "other");
+    while (here.passwords.refused < guessers::wrong_max) here.turn();
+    here.host = "10.0.0.2";
+    const visitor& first = here.come("app", "right");
+    while (first.is_checked()) here.turn();
+    CHECK(first.may() == role::write);
+    CHECK(among_them.is_checked());
+    here.settle();
+    CHECK(among_them.may() == role::admin);
+}
+
+TEST_CASE("who waits behind all others has no claim to a place") {
+    door here(line_of("app", "right", "write"));
+    for (raftkit::u32 each = 0; each < guessers::wrong_max; ++each) here.come("app", "wrong");
+    here.settle();
+    for (visitor& each : here.all) each.leave();
+    const visitor& guess = here.come("app", "wrong");
+    for (std::size_t each = 1; each < strangers::count_max; ++each) here.come();
+    CHECK_FALSE(here.waiting.has_room(raftkit::instant{}));
+    here.turn();
+    CHECK(guess.is_checked());
+    CHECK(here.waiting.has_room(raftkit::instant{}));
+}
+
+TEST_CASE("a host guesses from its eighth wrong password on, until it has been quiet") {
+    guessers known;
+    const raftkit::instant begin = raftkit::instant{} + seconds(100);
+    for (raftkit::u32 each = 0; each < guessers::wrong_max; ++each) {
+        CHECK_FALSE(known.has("a", begin));
+        known.was_wrong("a", begin);
+    }
+    CHECK(known.has("a", begin + seconds(59)));
+    CHECK_FALSE(known.has("b", begin));
+    CHECK_FALSE(known.has("a", begin + seconds(60)));
+    known.was_wrong("a", begin + seconds(60));
+    CHECK_FALSE(known.has("a", begin + seconds(60)));
 }
 
 TEST_CASE("those who come and go keep no first login waiting, and are counted") {
@@ -142,7 +197,7 @@ TEST_CASE("those who come and go keep no first login waiting, and are counted") 
     for (int turns = 0; first.is_checked(); ++turns) {
         REQUIRE(turns < 2000);
         for (int each = 0; each < 2; ++each) here.come("x", "y");
-        REQUIRE(here.loop.wait(raftkit::monotonic_now(), raftkit::monotonic_now() + seconds(30)));
+        here.turn();
     }
     CHECK(first.may() == role::write);
     for (visitor& each : here.all) each.leave();

@@ -99,6 +99,21 @@ TEST_CASE("handshakes of strangers get their share of time and no more, and all 
     CHECK(net.calls < 10 * count);  // who waits does not wake the loop
 }
 
+TEST_CASE("callers wait in the system's queue while strangers have no time, and push nobody out") {
+    basic_network<odd_transport> net;
+    tcp_options patient;
+    patient.greeting_max = minutes(1);
+    constexpr duration step = milliseconds(20);
+    auto& node = net.add(who(1), patient, odd_setup{.step_takes = step});
+    const instant begun = monotonic_now();
+    raw_peer first(node);
+    first.put(as_bytes(std::string_view("?")));
+    REQUIRE(net.until([&] { return first.listen() && !first.received.empty(); }));
+    raw_peer second(node);
+    REQUIRE(net.until([&] { return node.transport.counters().accepted == 2; }));
+    CHECK(monotonic_now() - begun >= step * 9);
+}
+
 TEST_CASE("a share of time is a burst after a rest, and then its part") {
     detail::time_share tenth(10, milliseconds(5));
     duration worked{};

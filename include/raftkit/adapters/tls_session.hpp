@@ -66,7 +66,8 @@ public:
     std::size_t memory() const noexcept { return out_.capacity() + early_.capacity(); }
 
     // RFC 8446 §5.5 allows AES-GCM 2^24.5 records a key, and OpenSSL does not count them.
-    u64 records_a_key = u64{1} << 23;
+    static constexpr u64 usual_records_a_key = u64{1} << 23;
+    u64 records_a_key = usual_records_a_key;
 
 private:
     static constexpr std::size_t block_bytes = 256u << 10, small_piece = 4u << 10;

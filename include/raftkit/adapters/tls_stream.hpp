@@ -52,7 +52,7 @@ public:
         : keys_(std::move(keys)), peer_name_(std::move(peer_name)), mode_(how) {}
 
     duration try_again = minutes(1);  // mode::both: TLS beside a link that is plain
-    u64 records_a_key = u64{1} << 23;
+    u64 records_a_key = session::usual_records_a_key;
 
     // For the transport.
     tls::mode mode() const noexcept { return mode_; }

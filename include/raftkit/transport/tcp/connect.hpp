@@ -155,31 +155,34 @@ void tcp_state<Stream>::dial_next(node_id id, tcp_peer& peer, wire_lane lane) no
     if (lane == wire_lane::control) dial_failed(id, peer, why);
 }
 
-// Descriptors ran out: the connection still waits and would wake us for ever, so we look away for a
-// while.
 template <class Stream>
 void tcp_state<Stream>::accept_waiting() noexcept {
-    int share_max = 16;
-    if constexpr (Stream::
-                      secures) {  // each may push out a handshake; members' messages pass between
-        if (setup_.mode() != tcp_streams::mode::plain) share_max = 1;
+    if constexpr (Stream::secures) {
+        if (setup_.mode() != tcp_streams::mode::plain) return accept_stranger();
     }
-    for (int share = 0; share < share_max; ++share) {
-        auto taken = accept_tcp(listener_socket_);
-        if (!taken) {
-            ++counters_.accept_paused;
-            accept_again_ = monotonic_now() + accept_pause;
-            (void)loop_->change(listener_, 0);
-            return rearm();
-        }
-        if (!taken->is_open()) return;
-        ++counters_.accepted;
-        end_oldest_stranger();
-        [[maybe_unused]] tcp_connection* made = adopt(*std::move(taken), false);
-        if constexpr (Stream::secures) {
-            if (made != nullptr && setup_.mode() != tcp_streams::mode::plain) begin_securing(*made);
-        }
+    for (int share = 0; share < 16 && accept_one() != nullptr;) ++share;
+}
+
+// Null: nobody waits, or nobody can be taken now.
+template <class Stream>
+auto tcp_state<Stream>::accept_one() noexcept -> tcp_connection* {
+    auto taken = accept_tcp(listener_socket_);
+    if (!taken) {  // descriptors ran out
+        ++counters_.accept_paused;
+        look_away_until(monotonic_now() + accept_pause);
     }
+    if (!taken || !taken->is_open()) return nullptr;
+    ++counters_.accepted;
+    end_oldest_stranger();
+    return adopt(*std::move(taken), false);
+}
+
+// A connection that waits would wake us for ever.
+template <class Stream>
+void tcp_state<Stream>::look_away_until(instant again) noexcept {
+    accept_again_ = again;
+    (void)loop_->change(listener_, 0);
+    rearm();
 }
 
 template <class Stream>

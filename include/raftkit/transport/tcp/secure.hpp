@@ -10,6 +10,17 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
+// To take one and to push another out is work, too. Without time they wait in the system's queue,
+// so those who are in get their steps before they are the oldest.
+template <class Stream>
+void tcp_state<Stream>::accept_stranger() noexcept {
+    const instant now = monotonic_now();
+    if (!strangers_time_.has_some(now)) return look_away_until(strangers_time_.again());
+    const duration before = thread_time();
+    if (tcp_connection* const made = accept_one()) begin_securing(*made);
+    strangers_time_.spend(now, thread_time() - before);
+}
+
 template <class Stream>
 void tcp_state<Stream>::begin_securing(tcp_connection& which) noexcept {
     which.phase = connection_phase::securing;

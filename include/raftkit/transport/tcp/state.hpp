@@ -102,6 +102,8 @@ private:
     bool resolve(node_id id, tcp_peer& peer, wire_lane lane) noexcept;
     void resolved() noexcept;
     void accept_waiting() noexcept;
+    tcp_connection* accept_one() noexcept;
+    void look_away_until(instant again) noexcept;
     tcp_connection* adopt(tcp_socket socket, bool dialled) noexcept;
     void connection_ready(tcp_connection& which, u32 events) noexcept;
     void connected(tcp_connection& which) noexcept;
@@ -110,6 +112,7 @@ private:
     void mark_readable(tcp_connection& which) noexcept;
 
     // ---- secure.hpp: only for a stream that secures
+    void accept_stranger() noexcept;
     void begin_securing(tcp_connection& which) noexcept;
     void securing_ready(tcp_connection& which) noexcept;
     bool stranger_step(tcp_connection& which) noexcept;
@@ -194,7 +197,7 @@ private:
         std::string text;
     };
     lean_vector<explained_refusal> explained_;
-    time_share strangers_time_{10, microseconds(100)};  // for their handshakes
+    time_share strangers_time_{10, microseconds(100)};  // to accept them and shake hands
     lean_vector<peer_unreached> unreached_;
     std::optional<core::about> own_program_;  // none: the host speaks wire 1
     lean_vector<core::note_envelope> programs_;
