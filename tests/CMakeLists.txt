@@ -160,7 +160,7 @@ else()
         target_sources(raftkit_kvd_tests PRIVATE ${serving_options_sources}
             "${PROJECT_SOURCE_DIR}/examples/serving/overview.cpp"
             "${PROJECT_SOURCE_DIR}/examples/serving/overview_page.cpp")
-        foreach(part IN ITEMS logins users visitor)
+        foreach(part IN ITEMS giving_way logins users visitor)
             target_sources(raftkit_kvd_tests PRIVATE "${PROJECT_SOURCE_DIR}/examples/serving/${part}.cpp")
         endforeach()
         target_link_libraries(raftkit_kvd_tests PRIVATE crypt)

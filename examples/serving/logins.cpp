@@ -2,6 +2,8 @@
 
 #include <raftkit/io/clock.hpp>
 
+#include "giving_way.hpp"
+
 namespace serving {
 
 using raftkit::detail::same_in_even_time;
@@ -68,7 +70,10 @@ void logins::hash(const std::shared_ptr<attempt>& one, bool quickly) {
         quickly ? quick_setting_ : (named != nullptr ? *named : stand_in).hash;
     const auto made = std::make_shared<std::string>();
     hashing_.run(
-        [made, setting, password = one->given.password] { *made = hash_of(password, setting); },
+        [made, setting, password = one->given.password] {
+            const giving_way meanwhile;
+            *made = hash_of(password, setting);
+        },
         [this, made, quickly, waits = std::weak_ptr(one), host = one->host] {
             if (const std::shared_ptr<attempt> it = waits.lock()) {
                 const user* const now = users_->find(it->given.name);  // the file may be another

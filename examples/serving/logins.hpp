@@ -63,7 +63,7 @@ private:
     raftkit::instant quick_since_{};  // while slow ones wait
     raftkit::timer next_group_;
     calling_watcher admits_;
-    errand hashing_{"passwords"};
+    errand hashing_;
 };
 
 }  // namespace serving
