@@ -4,6 +4,7 @@ canary: a `Guarded` cluster is searched for all of them when its test ends."""
 
 import base64
 import collections
+import contextlib
 import functools
 import os
 import pathlib
@@ -234,6 +235,71 @@ class Watched(Connection):
         had = len(self.data)
         super().fill()
         heard.append(bytes(self.data[had:]))
+
+
+class Counting(threading.Thread):
+    """Counts up on one connection; an error or a gap ends it, and fails the test."""
+
+    def __init__(self, connection):
+        super().__init__(daemon=True)
+        self.connection, self.wrong = connection, None
+        self.count = int(connection.ask("GET", "counted") or 0)
+        self.over = threading.Event()
+
+    def run(self):
+        try:
+            while not self.over.wait(0.005):
+                self.count += 1
+                answer = self.connection.ask("INCR", "counted")
+                assert answer == self.count, answer
+        except (AssertionError, Closed, OSError) as why:
+            self.wrong = why
+
+    def goes_on(self):
+        goal = self.count + 10
+        wait_until(lambda: self.count > goal or self.wrong, what="writes")
+        assert self.wrong is None, repr(self.wrong)
+
+    def __enter__(self):
+        self.start()
+        return self
+
+    def __exit__(self, kind, *_):
+        if kind is None:
+            self.goes_on()
+        self.over.set()
+        self.join()
+        self.connection.close()
+
+
+def last_words(port, context, request):
+    """Sends it together with close_notify, leaves the socket open, and returns all that is answered
+    until the server closes."""
+    incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+    tls = context.wrap_bio(incoming, outgoing, server_hostname="127.0.0.1")
+    with Connection(port) as one:
+        def exchange():
+            one.send(outgoing.read())
+            one.fill()
+            incoming.write(one.data)
+            one.data.clear()
+        while True:
+            try:
+                tls.do_handshake()
+                break
+            except ssl.SSLWantReadError:
+                exchange()
+        tls.write(request)
+        with contextlib.suppress(ssl.SSLWantReadError):
+            tls.unwrap()
+        one.send(outgoing.read())
+        assert one.closed_by_peer(), "the server has not seen the end"
+        incoming.write(one.data)
+    said = b""
+    with contextlib.suppress(ssl.SSLZeroReturnError):
+        while more := tls.read():
+            said += more
+    return said
 
 
 def http(port, path, *headers, context=None):

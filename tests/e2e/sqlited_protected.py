@@ -18,8 +18,8 @@ import subprocess
 import threading
 
 from protection import (Authority, Guarded, GuardedNode, Watched, basic, canary, client_context,
-                        heard, need_tls, new_password, new_token, new_user, places_of_process,
-                        write)
+                        heard, last_words, need_tls, new_password, new_token, new_user,
+                        places_of_process, write)
 from support import NotRun, SLOW, folder, free_port, run, tests_of, wait_until
 
 SQLITED = os.environ["SQLITED"]
@@ -316,6 +316,8 @@ def test_strangers():
                 one.send(last.encode())
                 assert one.closed_by_peer() and one.data.count(b"HTTP/1.1") == 2, one.data[:300]
         assert node.rows("SELECT count(*) FROM t") == [[2]]
+        said = last_words(node.tls, cluster.context, (execute + writer + body).encode())
+        assert said.startswith(b"HTTP/1.1 200"), said
 
         probe = "GET /readyz HTTP/1.1\r\n%sFilling: " + "x" * 50000 + "\r\n\r\n"
         for login, served in (("", 5), (writer, 8)):

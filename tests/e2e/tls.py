@@ -11,12 +11,11 @@ import socket
 import ssl
 import stat
 import subprocess
-import threading
 import time
 
-from protection import (DAY, NAME, Authority, Guarded, Leaf, Watched, client_context, encrypted,
-                        joined, leaks, need_tls, new_password, new_shared_secret, new_user,
-                        note_key, time_text, why_no_tls, write)
+from protection import (DAY, NAME, Authority, Counting, Guarded, Leaf, Watched, client_context,
+                        encrypted, joined, last_words, leaks, need_tls, new_password,
+                        new_shared_secret, new_user, note_key, time_text, why_no_tls, write)
 from support import (HERE, SLOW, Closed, Error, NotRun, alone, encode, folder, free_port, run,
                      tests_of, wait_until)
 from wires import PROXY, lay_wires
@@ -45,40 +44,6 @@ def shown_by(node, context):
 
 def der_of(leaf):
     return ssl.PEM_cert_to_DER_cert(joined(leaf.pem).decode())
-
-
-class Counting(threading.Thread):
-    """Counts up on one connection; an error or a gap ends it, and fails the test."""
-
-    def __init__(self, connection):
-        super().__init__(daemon=True)
-        self.connection, self.count, self.wrong = connection, 0, None
-        self.over = threading.Event()
-
-    def run(self):
-        try:
-            while not self.over.wait(0.005):
-                self.count += 1
-                answer = self.connection.ask("INCR", "counted")
-                assert answer == self.count, answer
-        except (AssertionError, Closed, OSError) as why:
-            self.wrong = why
-
-    def goes_on(self):
-        goal = self.count + 10
-        wait_until(lambda: self.count > goal or self.wrong, what="writes")
-        assert self.wrong is None, repr(self.wrong)
-
-    def __enter__(self):
-        self.start()
-        return self
-
-    def __exit__(self, kind, *_):
-        if kind is None:
-            self.goes_on()
-        self.over.set()
-        self.join()
-        self.connection.close()
 
 
 @alone  # the others would find what it plants
@@ -318,6 +283,16 @@ def test_passphrase_and_reloads():
                        == node.leaf.not_after, what="its end among the metrics")
             node.show_all()
             assert node.stop() == 0
+
+
+def test_end_behind_a_request():
+    """close_notify in one piece with a request: that is answered, and the connection ends"""
+    need_tls()
+    ours = Authority()
+    with Guarded(1).certify(ours, "--tls-auth-clients", "no", clients=True) as cluster:
+        cluster.start()
+        said = last_words(cluster.nodes[0].tls, client_context(ours.pem), encode("SET", "k", "v"))
+        assert said == b"+OK\r\n", said
 
 
 def test_who_may_be_a_client():

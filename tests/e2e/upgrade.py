@@ -10,7 +10,7 @@ import subprocess
 import threading
 import time
 
-from protection import Authority, Guarded, need_tls
+from protection import Authority, Counting, Guarded, need_tls
 from recorder import History, Mixed
 from support import KVD, Cluster, Error, info, run, tests_of, wait_until
 
@@ -85,7 +85,7 @@ def test_rolling():
 
 
 def test_from_plain_to_tls_and_back():
-    """plain, both, yes and back, node by node: linearizable, and no election but the transfers"""
+    """plain, both, yes and back, node by node: linearizable, and no gap but at the transfers"""
     need_tls()
     authority = Authority()
     with Guarded(3, ("--request-ms", 1500), "2000-2500") as cluster:
@@ -99,10 +99,11 @@ def test_from_plain_to_tls_and_back():
                 cluster.make_leader(cluster.followers()[0])
             leader = cluster.leader()
             term = leader.raft()["term"]
-            assert node.stop() == 0
-            node.options = node.files() + ["--tls-cluster", mode] if mode else []
-            begin(node, KVD if mode else OLD)
-            cluster.caught_up(node)
+            with Counting(leader.connect()):  # a gap of --request-ms would be an error
+                assert node.stop() == 0
+                node.options = node.files() + ["--tls-cluster", mode] if mode else []
+                begin(node, KVD if mode else OLD)
+                cluster.caught_up(node)
             goal = answered() + 20
             wait_until(lambda: answered() > goal, what="answers")
             assert [each.raft()["term"] for each in cluster.nodes] == [term] * 3, (node.id, mode)

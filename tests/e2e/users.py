@@ -2,11 +2,13 @@
 cost, the users file, and HTTP."""
 
 import os
+import pathlib
 import pty
 import re
 import resource
 import select
 import signal
+import socket
 import subprocess
 import time
 
@@ -225,6 +227,9 @@ def test_thousand_logins():
         cluster.leader().kill()
         leader = cluster.leader()
         term, crowd = leader.raft()["term"], []
+        # The loop would sleep while the system makes its table of descriptors larger.
+        status = pathlib.Path("/proc/%d/status" % leader.process.pid).read_text()
+        assert int(re.search(r"FDSize:\s*(\d+)", status)[1]) >= 2048, status
         for number in range(1000):
             name = ("app", "default")[number % 2]
             crowd.append(Watched(leader.client, timeout=30))
@@ -234,6 +239,33 @@ def test_thousand_logins():
         assert [node.raft()["term"] for node in cluster.alive()] == [term, term]
         for one in crowd:
             one.close()
+
+
+def test_a_host_that_guesses():
+    """a first login passes 400 wrong ones from another address, and strangers get no hints"""
+    with with_users() as cluster:
+        cluster.start()
+        node, guesses = cluster.nodes[0], []
+        for _ in range(400):
+            guesses.append(socket.create_connection(("127.0.0.1", node.client), None,
+                                                    ("127.0.0.2", 0)))
+            guesses[-1].sendall(encode("AUTH", "app", WRONG))
+        with logged_in(node, "app") as member, Watched(node.client) as stranger:
+            told = [one for one in guesses if answer_of(one)]
+            assert len(told) < 200, len(told)
+            for one in guesses:
+                one.close()
+            for words in (("GTE", "k"), ("RAFT", "STATSU")):
+                plain, helpful = stranger.ask(*words), member.ask(*words)
+                assert len(plain) < len(helpful), (plain, helpful)
+
+
+def answer_of(one):
+    """Nothing, if it still waits, or was sent away without one."""
+    try:
+        return one.recv(100, socket.MSG_DONTWAIT)
+    except (BlockingIOError, ConnectionError):
+        return b""
 
 
 def test_the_file():

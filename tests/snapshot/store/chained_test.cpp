@@ -250,3 +250,23 @@ TEST_CASE("after damage the last chain that is whole is left") {
         for (const u64 index : each.left) CHECK(conform::read_snapshot(again, id_at(index), 64));
     }
 }
+
+TEST_CASE("a recover() that could not list is tried again, and the store inside recovers once") {
+    static int recoveries, failures;
+    struct flaky : memory_snapshots {
+        result<store_report> recover(const identity& who) {
+            ++recoveries;
+            return memory_snapshots::recover(who);
+        }
+        result<std::vector<snapshot_manifest>> list() {
+            if (failures-- > 0) return error{errc::io, 0, "flaky: list"};
+            return memory_snapshots::list();
+        }
+    };
+    recoveries = 0;
+    failures = 1;
+    chained<flaky> made((flaky()));
+    CHECK(made.recover(conform::store_owner).why().code == errc::io);
+    CHECK(made.recover(conform::store_owner));
+    CHECK(recoveries == 1);
+}

@@ -191,3 +191,19 @@ TEST_CASE("after a save that did not fit near, the next one goes far") {
     where.disk.set_capacity(testing::sim_disk::unlimited);
     CHECK(where.places() == counts{0, 1});
 }
+
+TEST_CASE("a recover() that failed at any call to the bucket is tried again") {
+    u64 nth = 1;
+    for (;; ++nth) {
+        CAPTURE(nth);
+        tiers where;
+        auto before = where.both();
+        REQUIRE(conform::save(before, captured_at(5), large, 100));
+        tiered store(near_store("other", where.disk.files()), where.far(), {});
+        where.bucket.fail(bucket_call::list, nth, errc::incompatible);
+        if (store.recover(conform::store_owner)) break;
+        REQUIRE(store.recover(conform::store_owner));
+        CHECK(reads(store, 5, large));
+    }
+    CHECK(nth > 2);  // the far store's own listing, and the one after it
+}
