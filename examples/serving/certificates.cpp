@@ -91,7 +91,8 @@ peer_transport certificates::transport(const raftkit::tcp_options& numbers) cons
 std::string certificates::load() {
     std::string why;
     const protection_options& of = state_->of->protection;
-    if (!of.peer_name.empty() && !tls::is_name_pattern(of.peer_name)) {
+    const bool named = of.tls_cluster != "no" && of.cluster_secret_file.empty();
+    if (named && !tls::is_name_pattern(of.peer_name)) {
         return "--tls-expected-peer-name: give a DNS name with {id} in it, such as "
                "node-{id}.orders, " +
                not_this(of.peer_name);

@@ -3,7 +3,10 @@
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
+#include <time.h>
 #include <unistd.h>
+
+#include <cerrno>
 
 #include <raftkit/io/clock.hpp>
 
@@ -14,23 +17,30 @@ namespace {
 // Nobody else wants this one, and debuggers pass it on in silence.
 constexpr int nudge = SIGURG;
 
+thread_local timer_t timer;
 thread_local raftkit::instant begun;
 thread_local raftkit::duration worked_before;
 
-void offer(int) noexcept {
-    const raftkit::duration worked = raftkit::detail::thread_time() - worked_before;
-    if (giving_way::can_afford(raftkit::monotonic_now() - begun - worked, worked)) ::sched_yield();
+void nudge_in(long microseconds) noexcept {
+    const itimerspec once{{}, {0, microseconds * 1000}};
+    ::timer_settime(timer, 0, &once, nullptr);
 }
 
-bool listen_for_nudges() noexcept {
-    struct sigaction how {};
-    how.sa_handler = &offer;
-    how.sa_flags = SA_RESTART;
+// No fixed period: under a tracer a signal takes longer than that, and nothing else would run.
+void offer(int) noexcept {
+    const int was = errno;
+    const raftkit::duration worked = raftkit::detail::thread_time() - worked_before;
+    const bool offers = giving_way::can_afford(raftkit::monotonic_now() - begun - worked, worked);
+    if (offers) ::sched_yield();
+    nudge_in(offers ? 100 : 2000);
+    errno = was;
+}
+
+void mask_nudges(int how) noexcept {
     sigset_t one;
     ::sigemptyset(&one);
     ::sigaddset(&one, nudge);
-    return ::sigaction(nudge, &how, nullptr) == 0 &&
-           ::pthread_sigmask(SIG_UNBLOCK, &one, nullptr) == 0;
+    ::pthread_sigmask(how, &one, nullptr);
 }
 
 }  // namespace
@@ -42,14 +52,20 @@ giving_way::giving_way() noexcept {
     to_this_thread.sigev_notify = SIGEV_THREAD_ID;
     to_this_thread.sigev_signo = nudge;
     to_this_thread._sigev_un._tid = ::gettid();  // glibc 2.36 has no sigev_notify_thread_id
-    made_ = listen_for_nudges() && ::timer_create(CLOCK_MONOTONIC, &to_this_thread, &timer_) == 0;
-    constexpr timespec every{0, 100'000};
-    const itimerspec again_and_again{every, every};
-    if (made_) ::timer_settime(timer_, 0, &again_and_again, nullptr);
+    struct sigaction how {};
+    how.sa_handler = &offer;
+    how.sa_flags = SA_RESTART;
+    made_ = ::sigaction(nudge, &how, nullptr) == 0 &&
+            ::timer_create(CLOCK_MONOTONIC, &to_this_thread, &timer) == 0;
+    if (!made_) return;
+    mask_nudges(SIG_UNBLOCK);
+    nudge_in(100);
 }
 
 giving_way::~giving_way() {
-    if (made_) ::timer_delete(timer_);
+    if (!made_) return;
+    mask_nudges(SIG_BLOCK);  // a late one must not arm a timer that has become another's
+    ::timer_delete(timer);
 }
 
 }  // namespace serving

@@ -4,15 +4,14 @@
 // processor, would each wait for the scheduler's tick of up to 10 ms. A low priority would do the
 // same, but could starve the thread while it holds a lock of the process.
 
-#include <time.h>
-
 #include <raftkit/base/instant.hpp>
 
 namespace serving {
 
 class giving_way {
 public:
-    giving_way() noexcept;  // without a timer of the system it does nothing
+    // Without a timer of the system it does nothing. Requires: this thread has no other.
+    giving_way() noexcept;
     giving_way(giving_way&&) = delete;
     ~giving_way();
 
@@ -22,7 +21,6 @@ public:
     }
 
 private:
-    timer_t timer_{};
     bool made_ = false;
 };
 

@@ -74,54 +74,54 @@ void logins::hash(const std::shared_ptr<attempt>& one, bool quickly) {
             const giving_way meanwhile;
             *made = hash_of(password, setting);
         },
-        [this, made, quickly, waits = std::weak_ptr(one), host = one->host] {
-            if (const std::shared_ptr<attempt> it = waits.lock()) {
-                const user* const now = users_->find(it->given.name);  // the file may be another
-                if (quickly) it->quick = *made;
-                if (quickly ? was_right(*it)
-                            : now != nullptr && same_in_even_time(now->hash, *made)) {
-                    accept(it);
-                } else if (quickly) {
-                    if (!slow_ones_wait()) quick_since_ = raftkit::monotonic_now();
-                    wait_for_slow(it);
-                } else {
-                    refuse(host);
-                    it->then(nullptr);
-                }
-            } else if (!quickly) {
-                refuse(host);
-            }
+        [this, made, quickly, asked = claim(*one), waits = std::weak_ptr(one)] {
+            quickly ? judge_quickly(waits, *made) : judge_slowly(asked, waits, *made);
             go_on();
         });
+}
+
+void logins::judge_quickly(const std::weak_ptr<attempt>& waits, const std::string& made) {
+    const std::shared_ptr<attempt> one = waits.lock();
+    if (one == nullptr) return;
+    one->quick = made;
+    if (was_right(*one)) return accept(*one, one);
+    if (!slow_ones_wait()) quick_since_ = raftkit::monotonic_now();
+    wait_for_slow(one);
+}
+
+// Also for who has lost its place meanwhile: it comes again, and must not begin anew each time.
+void logins::judge_slowly(const claim& asked, const std::weak_ptr<attempt>& waits,
+                          const std::string& made) {
+    const user* const now = users_->find(asked.given.name);  // the file may be another
+    if (now != nullptr && same_in_even_time(now->hash, made)) return accept(asked, waits);
+    ++refused;
+    guessers_.was_wrong(asked.host, raftkit::monotonic_now());
+    for (const std::weak_ptr<attempt>& each : std::exchange(slow_, {})) {
+        const std::shared_ptr<attempt> other = each.lock();
+        other != nullptr ? wait_for_slow(other) : void(++refused);
+    }
+    if (const std::shared_ptr<attempt> one = waits.lock()) one->then(nullptr);
 }
 
 void logins::wait_for_slow(const std::shared_ptr<attempt>& one) {
     if (!guessers_.has(one->host, raftkit::monotonic_now())) return slow_.push_back(one);
     last_.push_back(one);
-    one->put_last();
+    one->stands_last(true);
 }
 
-void logins::refuse(const std::string& host) {
-    ++refused;
-    guessers_.was_wrong(host, raftkit::monotonic_now());
-    for (const std::weak_ptr<attempt>& each : std::exchange(slow_, {})) {
-        const std::shared_ptr<attempt> waits = each.lock();
-        waits != nullptr ? wait_for_slow(waits) : void(++refused);
-    }
-}
-
-void logins::accept(const std::shared_ptr<attempt>& one) {
-    if (!one->quick.empty()) right_[one->given.name] = one->quick;
-    admitted_.push_back(one);
-    for (queue* each : {&slow_, &last_, &quick_}) {
-        std::erase_if(*each, [&](const std::weak_ptr<attempt>& waits) {
-            const std::shared_ptr<attempt> other = waits.lock();
-            const bool alike = other != nullptr && other->given.name == one->given.name &&
-                               other->given.password == one->given.password;
-            if (alike) admitted_.push_back(other);
-            return alike;
-        });
-    }
+void logins::accept(const claim& right, const std::weak_ptr<attempt>& first) {
+    if (!right.quick.empty()) right_[right.given.name] = right.quick;
+    const auto admit_if_alike = [&](const std::weak_ptr<attempt>& waits) {
+        const std::shared_ptr<attempt> one = waits.lock();
+        const bool alike = one != nullptr && one->given.name == right.given.name &&
+                           one->given.password == right.given.password;
+        if (!alike) return false;
+        one->stands_last(false);
+        admitted_.push_back(one);
+        return true;
+    };
+    admit_if_alike(first);
+    for (queue* each : {&slow_, &last_, &quick_}) std::erase_if(*each, admit_if_alike);
     if (next_group_.armed_for() == raftkit::never) admit_some();
 }
 

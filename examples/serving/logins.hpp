@@ -19,12 +19,13 @@ namespace serving {
 
 class logins {
 public:
-    struct attempt {
+    struct claim {
         login given;
+        std::string host, quick;
+    };
+    struct attempt : claim {
         std::function<void(const user* right)> then;  // null: wrong
-        std::string host;
-        std::function<void()> put_last;  // it waits for a slow hash, and its host guesses
-        std::string quick;
+        std::function<void(bool)> stands_last;        // for a slow hash, because its host guesses
     };
 
     bool open(const loop_calls& loop);
@@ -47,10 +48,12 @@ private:
 
     void go_on();
     void wait_for_slow(const std::shared_ptr<attempt>& one);
-    void refuse(const std::string& host);
     void admit_some();
     void hash(const std::shared_ptr<attempt>& one, bool quickly);
-    void accept(const std::shared_ptr<attempt>& one);
+    void judge_quickly(const std::weak_ptr<attempt>& waits, const std::string& made);
+    void judge_slowly(const claim& asked, const std::weak_ptr<attempt>& waits,
+                      const std::string& made);
+    void accept(const claim& right, const std::weak_ptr<attempt>& first);
     bool slow_ones_wait() const { return !slow_.empty() || !last_.empty(); }
     bool was_right(const attempt& one) const;
 

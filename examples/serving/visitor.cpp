@@ -24,7 +24,7 @@ void visitor::log_in(login given, std::function<void(bool right)> then) {
     attempt_ = std::make_shared<logins::attempt>();
     attempt_->given = std::move(given);
     attempt_->host = host_;
-    attempt_->put_last = [this] { place_.failed = true; };
+    attempt_->stands_last = [this](bool last) { place_.failed = last; };
     attempt_->then = [this, then = std::move(then)](const user* right) {
         attempt_ = nullptr;  // logins keeps it alive during this call
         place_.waits = false;

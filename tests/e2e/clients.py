@@ -35,7 +35,13 @@ class Writers:
                          str(first), book], env=dict(os.environ, **env), stdout=subprocess.PIPE,
                         stderr=subprocess.STDOUT)
             for mode, book in self.books.items()}
-        self.go_on(MODES)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        for process in self.running.values():
+            process.kill()
 
     def written(self, mode):
         process, book = self.running[mode], self.books[mode]
@@ -74,19 +80,21 @@ def plain_writers(cluster):
 
 
 def kill_the_leader(cluster, writers):
-    leader = cluster.leader()
-    leader.kill()
-    cluster.leader()
-    leader.start()
-    writers.go_on(FOLLOWING)
-    writers.end(cluster)
+    with writers:
+        writers.go_on(MODES)
+        leader = cluster.leader()
+        leader.kill()
+        cluster.leader()
+        leader.start()
+        writers.go_on(FOLLOWING)
+        writers.end(cluster)
 
 
 def test_steady():
     """all modes of both libraries write and read without an error while nothing happens"""
     need_libraries()
-    with Cluster(election=PATIENT) as cluster:
-        writers = plain_writers(cluster)
+    with Cluster(election=PATIENT) as cluster, plain_writers(cluster) as writers:
+        writers.go_on(MODES)
         writers.go_on(MODES)
         errors = writers.end(cluster)
         assert not any(errors.values()), errors
@@ -103,8 +111,8 @@ def test_leader_killed():
 def test_leader_changed():
     """the lead passes to another node while all run: cluster and sentinel modes follow, with few errors"""
     need_libraries()
-    with Cluster(election=PATIENT) as cluster:
-        writers = plain_writers(cluster)
+    with Cluster(election=PATIENT) as cluster, plain_writers(cluster) as writers:
+        writers.go_on(MODES)
         assert cluster.leader().ask("RAFT", "TRANSFER") == "OK"
         writers.go_on(FOLLOWING)
         errors = writers.end(cluster)

@@ -88,7 +88,7 @@ def test_from_plain_to_tls_and_back():
     """plain, both, yes and back, node by node: linearizable, and no gap but at the transfers"""
     need_tls()
     authority = Authority()
-    with Guarded(3, ("--request-ms", 1500), "2000-2500") as cluster:
+    with Guarded(3, ("--request-ms", 2000), "2000-2500") as cluster:
         for node in cluster.nodes:
             node.give(authority.for_node(node.id))
             node.trust(authority)

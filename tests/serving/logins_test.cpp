@@ -144,7 +144,7 @@ TEST_CASE("a crowd is let in a few at a time, and by the file of that moment") {
     CHECK(std::ranges::count(here.said, '+') == 4);
     here.turn();
     CHECK(std::ranges::count(here.said, '+') == 8);
-    here.use(line_of("other", "right", "write"));
+    here.use(line_of("app", "changed", "write"));
     here.settle();
     CHECK(std::ranges::count(here.said, '+') == 8);
     CHECK(std::ranges::count(here.said, '-') == 92);
@@ -175,6 +175,18 @@ TEST_CASE("who waits behind all others has no claim to a place") {
     here.turn();
     CHECK(guess.is_checked());
     CHECK(here.waiting.has_room(raftkit::instant{}));
+}
+
+TEST_CASE("a right password is remembered though its caller has lost its place during the hash") {
+    door here(line_of("app", "right", "write"));
+    visitor& sent_away = here.come("app", "right");
+    here.turn();  // the quick hash; the slow one has begun
+    sent_away.leave();
+    here.turn();
+    const visitor& again = here.come("app", "right");
+    CHECK(here.settle() == 1);
+    CHECK(again.may() == role::write);
+    CHECK(here.passwords.refused == 0);
 }
 
 TEST_CASE("a host guesses from its eighth wrong password on, until it has been quiet") {

@@ -114,6 +114,23 @@ TEST_CASE("callers wait in the system's queue while strangers have no time, and 
     CHECK(monotonic_now() - begun >= step * 9);
 }
 
+TEST_CASE("strangers that never stop sending keep no other caller from its turn") {
+    basic_network<odd_transport> net;
+    tcp_options patient;
+    patient.greeting_max = minutes(10);
+    auto& node =
+        net.add(who(1), patient, odd_setup{.steps = 1'000'000, .step_takes = milliseconds(1)});
+    std::vector<raw_peer> callers;
+    const byte_span word = as_bytes(std::string_view("?"));
+    for (int each = 0; each < 4; ++each) {
+        raw_peer& last = callers.emplace_back(node);
+        REQUIRE(net.until([&] {
+            for (raw_peer& one : callers) one.put(word);
+            return last.listen() && !last.received.empty();
+        }));
+    }
+}
+
 TEST_CASE("a share of time is a burst after a rest, and then its part") {
     detail::time_share tenth(10, milliseconds(5));
     duration worked{};

@@ -11,11 +11,13 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 // To take one and to push another out is work, too. Without time they wait in the system's queue,
-// so those who are in get their steps before they are the oldest.
+// so those who are in get their steps before they are the oldest; but those can't keep all out.
 template <class Stream>
 void tcp_state<Stream>::accept_stranger() noexcept {
     const instant now = monotonic_now();
-    if (!strangers_time_.has_some(now)) return look_away_until(strangers_time_.again());
+    if (!strangers_time_.has_some(now) && steps_since_accept_ < steps_an_accept_max)
+        return look_away_until(strangers_time_.again());
+    steps_since_accept_ = 0;
     const duration before = thread_time();
     if (tcp_connection* const made = accept_one()) begin_securing(*made);
     strangers_time_.spend(now, thread_time() - before);
@@ -43,15 +45,19 @@ bool tcp_state<Stream>::stranger_step(tcp_connection& which) noexcept {
     const instant now = monotonic_now();
     if (!strangers_time_.has_some(now)) return false;
     const duration before = thread_time();
+    ++steps_since_accept_;
     secure_step(which);
     strangers_time_.spend(now, thread_time() - before);
     return true;
 }
 
+// In turn, or one that never stops sending would have all of the time.
 template <class Stream>
 void tcp_state<Stream>::resume_strangers() noexcept {
-    for (const auto& each : connections_) {
-        if (!each->is_closed() && each->is_paused() && !stranger_step(*each)) return;
+    for (std::size_t left = connections_.size(); left > 0; --left, ++next_resumed_) {
+        next_resumed_ %= connections_.size();
+        tcp_connection& each = *connections_[next_resumed_];
+        if (!each.is_closed() && each.is_paused() && !stranger_step(each)) return;
     }
 }
 
