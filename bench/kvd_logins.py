@@ -7,7 +7,7 @@ stop halfway through a handshake, or begin one again and again.
                        [--directory DIR] [--report-only]                               KVD=path
 
 One processor stands for the machines of the nodes and of that client, another for those of the
-crowd.
+crowd. In one case the latter is also a spare one of the leader, for its hashes.
 
 Wanted: all are served within 2 s; no election; p99 of the one client's writes at most twice that
 before; the leader's memory grows by at most 10 MiB for strangers. With --report-only a figure that
@@ -121,6 +121,11 @@ class Cluster:
 
     def term(self, node):
         return int(re.search(rb"\nterm:(\d+)", self.ask(node, b"INFO raft"))[1])
+
+    def give_spare_processor(self, node):
+        threads = pathlib.Path("/proc/%d/task" % self.processes[node].pid).iterdir()
+        hashes, = (each for each in threads if (each / "comm").read_text() == "passwords\n")
+        os.sched_setaffinity(int(hashes.name), {CROWD_CPU})
 
     def mib(self, node):
         status = pathlib.Path("/proc/%d/status" % self.processes[node].pid).read_text()
@@ -281,10 +286,12 @@ def main():
     if not has_tls:
         print("kvd is built without OpenSSL: only logins without TLS are measured")
 
-    def logins(tls):
+    def logins(tls=False, spare=False):
         with Cluster(keys, tls) as cluster:
             cluster.processes[cluster.leader()].kill()
             node, crowd = cluster.leader(), []
+            if spare:
+                cluster.give_spare_processor(node)
             return beside(cluster, node, asked.seconds,
                           lambda: log_in(cluster, node, asked.clients, crowd))
 
@@ -294,15 +301,16 @@ def main():
             return beside(cluster, node, asked.seconds, lambda: asyncio.run(
                 pester(cluster, node, asked.strangers, asked.seconds, whole)))
     served, grown = ("s until all are served", 2), ("MiB more", 10)
-    cases = [("%d logins" % asked.clients, logins, False, served),
-             ("%d logins over TLS" % asked.clients, logins, True, served),
-             ("%d half handshakes" % asked.strangers, strangers, False, grown),
-             ("%d endless handshakes" % asked.strangers, strangers, True, grown)]
+    cases = [("%d logins" % asked.clients, logins, served),
+             ("%d logins, spare processor" % asked.clients, lambda: logins(spare=True), served),
+             ("%d logins over TLS" % asked.clients, lambda: logins(tls=True), served),
+             ("%d half handshakes" % asked.strangers, lambda: strangers(False), grown),
+             ("%d endless handshakes" % asked.strangers, lambda: strangers(True), grown)]
     os.sched_setaffinity(0, {NODES_CPU})  # and so of all that is started here
     with tempfile.TemporaryDirectory(prefix="logins-", dir=asked.directory) as place:
         keys = Keys(place, has_tls)
-        met = [report(case, [measure(how) for _ in range(asked.rounds)], *figure)
-               for case, measure, how, figure in cases[:4 if has_tls else 1]]
+        met = [report(case, [measure() for _ in range(asked.rounds)], *figure)
+               for case, measure, figure in cases[:None if has_tls else 2]]
     print("load average %.2f; %s" % (os.getloadavg()[0],
                                      "as wanted" if all(met) else "NOT as wanted"))
     sys.exit(0 if all(met) or asked.report_only else 1)

@@ -2,6 +2,8 @@
 // Work that must not stop the loop, one piece at a time: it runs on a thread, and what follows it
 // on the loop again.
 
+#include <pthread.h>
+
 #include <atomic>
 #include <functional>
 #include <utility>
@@ -15,6 +17,9 @@ namespace serving {
 
 class errand : raftkit::operation {
 public:
+    // `name`: of the thread, as top -H shows it; up to 15 letters.
+    explicit errand(const char* name) : name_(name) {}
+
     bool open(const loop_calls& loop) {
         if (!back_.open()) return false;
         hears_.fd = back_.fd();
@@ -24,6 +29,7 @@ public:
         };
         finish = [](raftkit::operation& self, raftkit::error why, raftkit::byte_span) noexcept {
             auto& mine = static_cast<errand&>(self);
+            if (!why) (void)::pthread_setname_np(::pthread_self(), mine.name_);
             // Without a thread the loop has to wait for it.
             if (why.code != raftkit::errc::stopped) std::exchange(mine.work_, nullptr)();
             mine.over_ = true;
@@ -40,6 +46,7 @@ public:
     }
 
 private:
+    const char* name_;
     std::function<void()> work_, then_;
     std::atomic<bool> over_{false};
     raftkit::waker back_;

@@ -66,7 +66,7 @@ private:
     raftkit::instant quick_since_{};  // while slow ones wait
     raftkit::timer next_group_;
     calling_watcher admits_;
-    errand hashing_;
+    errand hashing_{"passwords"};
 };
 
 }  // namespace serving

@@ -68,7 +68,7 @@ private:
     raftkit::timer timer_;
     raftkit::waker hangups_;
     calling_watcher alarm_, hung_up_;
-    errand reading_;  // ends first
+    errand reading_{"reload"};  // ends first
 };
 
 }  // namespace serving
