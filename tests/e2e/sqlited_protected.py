@@ -279,7 +279,8 @@ def test_strangers():
                 (basic("long", long), 200, "cluster_id"),
                 (basic("long", long[:-1]), 401, "no user with this name and password"),
                 (basic(cluster.passwords["read"], "a-read"), 401, "no user with this name"),
-                ("Authorization: Basic " + cluster.passwords["read"], 401, "can't be read"),
+                # Without the mark a drawn password may be base64 of something with a colon.
+                ("Authorization: Basic !" + cluster.passwords["read"], 401, "can't be read"),
                 ("Authorization: Bearer a-read." + "x" * 5000, 401, "no user with this name")):
             got = node.http("GET /status", "none", headers=[login])
             assert got.status == status and words in got.text, got
