@@ -48,7 +48,13 @@ public:
     // True: propose it again.
     bool ended(std::uint32_t slot, bool good, std::int64_t now) {
         --open_;
-        ++all_;
+        // The first answer may be late: keys wait until a new cluster has agreed on them.
+        if (all_++ == 0) {
+            from_ += now - began_[slot];
+            until_ += now - began_[slot];
+        }
+        // A short run on a busy machine is slow, but has a result.
+        if (now >= until_ && seen_.count() == 0) until_ = now + 1;
         if (!good) failed_ = true;
         if (now >= from_ && now < until_) seen_.add(now - began_[slot]);
         if (now >= until_ || failed_) wants_ = false;
