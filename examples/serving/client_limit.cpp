@@ -16,9 +16,9 @@ namespace {
 constexpr int kept_max = 128;
 
 // Linux doubles its table of descriptors when that is full, and in a process with threads the call
-// that caused it sleeps for tens of milliseconds: on the loop, just when a crowd comes. A place
+// that caused it sleeps for about 10 ms: on the loop, just when a crowd comes. An entry
 // costs eight bytes.
-void make_places(int count) noexcept {
+void grow_descriptor_table(int count) noexcept {
     const int any = ::open("/", O_RDONLY | O_CLOEXEC);
     if (any < 0) return;
     if (const int last = ::fcntl(any, F_DUPFD_CLOEXEC, count - 1); last >= 0) ::close(last);
@@ -35,7 +35,7 @@ void client_limit::open() noexcept {
     }
     constexpr rlim_t most = std::numeric_limits<int>::max();
     limit_ = static_cast<int>(std::min(files.rlim_cur, most));
-    make_places(std::min(limit_, 65'536));
+    grow_descriptor_table(std::min(limit_, 65'536));
     const int kept = std::min(kept_max, limit_ / 8);
     end_ = limit_ - kept;
     places_ = static_cast<std::size_t>(std::clamp(kept / 8, 1, static_cast<int>(refused_.size())));

@@ -25,7 +25,7 @@ void logins::use(std::shared_ptr<const users> now) {
         return next == nullptr || next->hash != users_->find(each.first)->hash;
     });
     users_ = std::move(now);
-    // They were right by the file before.
+    // They were right by the old file, and must be so by this one before they are let in.
     quick_.insert(quick_.begin(), admitted_.begin(), admitted_.end());
     admitted_.clear();
     go_on();
@@ -96,6 +96,7 @@ void logins::judge_slowly(const claim& asked, const std::weak_ptr<attempt>& wait
     if (now != nullptr && same_in_even_time(now->hash, made)) return accept(asked, waits);
     ++refused;
     guessers_.was_wrong(asked.host, raftkit::monotonic_now());
+    // That host may just have become a guesser, and its other attempts go behind.
     for (const std::weak_ptr<attempt>& each : std::exchange(slow_, {})) {
         const std::shared_ptr<attempt> other = each.lock();
         other != nullptr ? wait_for_slow(other) : void(++refused);

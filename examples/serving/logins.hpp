@@ -4,6 +4,8 @@
 //
 //   ask ─▶ quick hash ─┬─ as last time ─────────────▶ right, as are all who wait with the same
 //                      └─ else ─▶ the user's hash ─▶ right and remembered, or wrong
+//
+// Those who are right are told so in small groups; addresses that guess get their hashes last.
 
 #include <deque>
 #include <map>
@@ -19,13 +21,15 @@ namespace serving {
 
 class logins {
 public:
+    // What is judged; a copy of it outlives a caller that hangs up.
     struct claim {
         login given;
-        std::string host, quick;
+        std::string host;
+        std::string quick;  // the quick hash of its password, once that is made
     };
     struct attempt : claim {
         std::function<void(const user* right)> then;  // null: wrong
-        std::function<void(bool)> stands_last;        // for a slow hash, because its host guesses
+        std::function<void(bool)> stands_last;  // true: it waits behind all others, as a guess
     };
 
     bool open(const loop_calls& loop);

@@ -446,3 +446,12 @@ TEST_CASE("a transport does not open without credentials, or with a name that st
     }
     CHECK(tls::name_of("n{id}.g{group}.{id}", {12}, 3) == "n12.g3.12");
 }
+
+TEST_CASE("a pattern of names consists of DNS labels") {
+    for (const char* good : {"node-{id}.orders", "{id}.g{group}.example.org", "localhost"})
+        CHECK_MESSAGE(tls::is_name_pattern(good), good);
+    for (const char* bad : {"", ".orders", "a..b", "a.", "node_{id}", "-{id}.a", "a-.b", "*.a"})
+        CHECK_MESSAGE(!tls::is_name_pattern(bad), bad);
+    CHECK(tls::is_name_pattern(std::string(63, 'a')));
+    CHECK_FALSE(tls::is_name_pattern(std::string(64, 'a')));
+}

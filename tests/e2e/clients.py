@@ -94,7 +94,7 @@ def test_steady():
     """all modes of both libraries write and read without an error while nothing happens"""
     need_libraries()
     with Cluster(election=PATIENT) as cluster, plain_writers(cluster) as writers:
-        writers.go_on(MODES)
+        writers.go_on(MODES)  # the last one has only just begun
         writers.go_on(MODES)
         errors = writers.end(cluster)
         assert not any(errors.values()), errors

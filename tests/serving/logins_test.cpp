@@ -135,6 +135,8 @@ TEST_CASE("who was right before goes first, and many with one password cost few 
     for (int each = 0; each < 4; ++each) here.come("app", "right");
     CHECK(here.settle() == 3);
     CHECK(here.said == "app+app+app+app+app-");
+    for (int each = 0; each < 100; ++each) here.come("app", "right");
+    CHECK(here.settle() == 100 / 4);  // one hash, which lets the first group in
 }
 
 TEST_CASE("a crowd is let in a few at a time, and by the file of that moment") {

@@ -99,7 +99,7 @@ TEST_CASE("handshakes of strangers get their share of time and no more, and all 
     CHECK(net.calls < 10 * count);  // who waits does not wake the loop
 }
 
-TEST_CASE("callers wait in the system's queue while strangers have no time, and push nobody out") {
+TEST_CASE("callers wait in the system's queue while strangers have no time") {
     basic_network<odd_transport> net;
     tcp_options patient;
     patient.greeting_max = minutes(1);

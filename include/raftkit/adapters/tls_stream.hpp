@@ -31,13 +31,19 @@ inline std::string name_of(std::string pattern, node_id id, u64 group) {
     return pattern;
 }
 
-// One that begins with a dot would stand for all names below it.
+// DNS labels with dots between them. An empty first one would stand for all names below the rest.
 inline bool is_name_pattern(const std::string& pattern) {
+    constexpr std::string_view letters =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-";
     const std::string name = name_of(pattern, {1}, 1);
-    return !name.empty() && name.size() <= 200 && name.front() != '.' && name.back() != '.' &&
-           name.find("..") == name.npos &&
-           name.find_first_not_of(
-               "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.") == name.npos;
+    for (std::size_t at = 0; at <= name.size();) {
+        const std::string_view label = std::string_view(name).substr(at, name.find('.', at) - at);
+        if (label.empty() || label.size() > 63 || label.front() == '-' || label.back() == '-' ||
+            label.find_first_not_of(letters) != label.npos)
+            return false;
+        at += label.size() + 1;
+    }
+    return name.size() <= 200;
 }
 
 // What the connections of one transport share.

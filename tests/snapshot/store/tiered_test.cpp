@@ -192,7 +192,7 @@ TEST_CASE("after a save that did not fit near, the next one goes far") {
     CHECK(where.places() == counts{0, 1});
 }
 
-TEST_CASE("a recover() that failed at any call to the bucket is tried again") {
+TEST_CASE("a recover() that failed at any listing of the bucket is tried again") {
     u64 nth = 1;
     for (;; ++nth) {
         CAPTURE(nth);

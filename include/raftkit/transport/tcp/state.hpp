@@ -78,7 +78,7 @@ private:
     static constexpr u64 control_bytes_a_drain = 4u << 20, bulk_bytes_a_drain = 1u << 20;
     static constexpr u64 gathered_bytes_max = 1u << 20;  // for one call; more saves nothing
     static constexpr u64 small_frames_max = 64u << 10;   // may wait before one that fills a buffer
-    static constexpr u64 steps_an_accept_max = 8;
+    static constexpr u64 steps_an_accept_max = 8;        // of handshakes; then a caller is taken
     static constexpr u32 spare_blocks_max = 8;
     static constexpr duration accept_pause = milliseconds(100);
     static constexpr duration twin_memory = seconds(10);  // one that restarts takes over only once
