@@ -1,24 +1,19 @@
 #!/usr/bin/env bash
 # Installs what the tests need, builds and runs them on a fresh Debian 12, where bash and apt are all
-# there is. Ends with the minutes of every step; more than 40 in total are a failure.
+# there is. No step is skipped or failed because of elapsed time. The run ends with a table of the
+# minutes that each step took.
 #
-#   tests/run.sh              the steps in their order; a machine that is too slow for all of them
-#                             in 40 minutes leaves the last ones out, and names them
+#   tests/run.sh              the steps in their order
 #   tests/run.sh --long       the long run: also whole nodes under sanitizers and the browser, and
-#                             every step with all that it has, however long it takes
-#   tests/run.sh STEP...      only these, of the table at `minutes_of`
+#                             every step with all that it has
+#   tests/run.sh STEP...      only these: any of `steps` below, `nodes` or `browser`
 #
 # The last line is `N passed, N failed`: the test cases that really ran, over all steps. A build that
 # breaks counts as one failure; what cannot run here is listed as `not run`, with the reason.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
 
-minutes_max=40
-# In the order in which they run, with what they take where nothing is cached and the release build and
-# its tests take 19: from there it is judged whether a step still fits.
 steps=(clients release compat lint fuzz parts tsan headers benches mutants)
-declare -A minutes_of=([clients]=0 [release]=19 [compat]=1 [lint]=2 [fuzz]=2 [parts]=5 [tsan]=5 [headers]=3
-                       [benches]=2 [nodes]=30 [browser]=3 [mutants]=0)
 passed=0
 failed=0
 not_run=()
@@ -105,18 +100,6 @@ install_conan() {
 
 # ---- steps ---------------------------------------------------------------------------------------
 
-# Steps that must not take longer than is left have a deadline, in SECONDS; `late` says that it passed.
-deadline=
-late=
-in_time() {
-    [[ $deadline ]] || { "$@"; return; }
-    local left=$((deadline - SECONDS)) status=0
-    timeout -k 10 $((left > 0 ? left : 1)) "$@" || status=$?
-    # A process that somebody else killed before that is a failure.
-    ((status >= 124 && SECONDS >= deadline)) && late=yes
-    return "$status"
-}
-
 # A build; its output is shown when it fails. What it takes is told apart from what its tests take.
 declare -A built_in
 build() {
@@ -124,10 +107,9 @@ build() {
     # Huge pages spare the compilers page faults. Not for tests, which measure memory.
     local -x GLIBC_TUNABLES=glibc.malloc.hugetlb=1
     shift
-    in_time "$@" >>"$log" 2>&1 || status=$?
+    "$@" >>"$log" 2>&1 || status=$?
     built_in[$step]=$((${built_in[$step]:-0} + SECONDS - from))
     ((status == 0)) && return 0
-    [[ $late ]] && return 1
     tail -n 60 "$log"
     say "failed: $* (all of it: $log)"
     return 1
@@ -135,7 +117,6 @@ build() {
 
 # The end of a step whose build did not come to its end.
 not_built() {
-    [[ $late ]] && return 0
     ((failed += 1))
     return 1
 }
@@ -167,17 +148,14 @@ run_ctest() { # step, directory, ctest arguments...
     local -x UBSAN_OPTIONS=print_stacktrace=1
     local -x TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1
     rm -f "$directory/Testing/Temporary/LastTest.log"
-    in_time ctest --test-dir "$directory" --no-tests=error --output-on-failure "$@" >"$log" 2>&1 ||
+    ctest --test-dir "$directory" --no-tests=error --output-on-failure "$@" >"$log" 2>&1 ||
         status=$?
     grep -vE '^ *(Start +[0-9]+:|[0-9]+/[0-9]+ Test +#[0-9]+:.*Passed )' "$log" | tail -n 200
     mapfile -t -O "${#causes[@]}" causes < <(grep -E "$tells_a_failure" "$log" | head -n 12 | cut -c -600)
     counts=$(awk -f tests/count.awk "$log" "$directory/Testing/Temporary/LastTest.log")
     read -r ran failures <<<"${counts:-0 0}"
     while IFS= read -r line; do not_run+=("$step: $line"); done < <(tail -n +2 <<<"$counts")
-    # Whatever ctest complains about is at least one failure; to be cut off is none, but what failed before is.
-    if [[ $late ]]; then
-        grep -qE '\*\*\*(Failed|Timeout|Exception|Not Run)' "$log" && status=1 || status=0
-    fi
+    # Any complaint of ctest counts as at least one failure.
     ((status != 0 && failures == 0)) && failures=1
     say "$step: $ran test cases passed, $failures failed"
     ((passed += ran, failed += failures))
@@ -188,9 +166,8 @@ run_ctest() { # step, directory, ctest arguments...
 run_counted() { # step, command...
     local log=$logs/$1.log status=0 ran failures
     shift
-    in_time "$@" >"$log" 2>&1 || status=$?
+    "$@" >"$log" 2>&1 || status=$?
     tail -n 200 "$log"
-    [[ $late ]] && return 0
     read -r ran failures <<<"$(sed -n 's/^\([0-9]*\) passed, \([0-9]*\) failed$/\1 \2/p' "$log" | tail -n 1)"
     ((passed += ${ran:-0}, failed += ${failures:-1}))
     return "$status"
@@ -229,11 +206,10 @@ step_lint() {
         return 0
     fi
     run_counted lint tail -n +1 -f --pid="$lint_job" "$logs/lint.job.log"
-    [[ $late ]] && kill "$lint_job" 2>/dev/null
     local status=0
     wait "$lint_job" || status=$?
     lint_job=
-    [[ $late ]] || return "$status"
+    return "$status"
 }
 
 # Whether the defects of tests/mutants/list.txt still have their places. One that has not is a warning.
@@ -343,7 +319,6 @@ show_progress() { # step
 run_step() {
     local from=$SECONDS watcher=
     say "== $1"
-    late=
     rm -f "$logs/$1".{build,ctest}.log
     if [[ -t 1 ]]; then
         show_progress "$1" &
@@ -357,20 +332,12 @@ run_step() {
     fi
     took[$1]=$((SECONDS - from))
     say "== $1: $(minutes "${took[$1]}") minutes"
-    [[ $late ]] && not_run+=("$1: cut off, the $minutes_max minutes were over; run tests/run.sh $1")
-}
-
-# Whether a step would end in time here, where the release build took as long as it did.
-fits() {
-    local usual=$((minutes_of[release] * 60)) here=${took[release]:-0}
-    ((here < usual)) && here=$usual
-    ((SECONDS - begin + ${minutes_of[$1]:-0} * 60 * here / usual <= minutes_max * 60))
 }
 
 # The clients come first: the tests of the release build use what they bring.
-limited=yes long=
-[[ ${1-} == --long ]] && limited= long=yes steps+=(nodes browser) && shift
-(($#)) && limited= && steps=("$@")
+long=
+[[ ${1-} == --long ]] && long=yes steps+=(nodes browser) && shift
+(($#)) && steps=("$@")
 
 run_step install install
 install_conan
@@ -380,30 +347,22 @@ for tool in cmake g++; do
 done
 for step in "${steps[@]}"; do
     declare -F "step_$step" >/dev/null || { say "there is no step $step"; exit 2; }
-    if [[ $limited && ${took[release]:-} ]]; then
-        fits "$step" || { not_run+=("$step: no time left for it; run tests/run.sh $step"); continue; }
-        deadline=$((begin + minutes_max * 60 - 20))
-    fi
     run_step "$step" "step_$step"
 done
 
 total=$((SECONDS - begin))
-printf '\n%-10s %7s %7s %7s %7s\n' minutes build run all usual
+printf '\n%-10s %7s %7s %7s\n' minutes build run all
 for step in install "${steps[@]}"; do
     [[ ${took[$step]:-} ]] || continue
     compiled=${built_in[$step]:-0}
-    printf '%-10s %7s %7s %7s %7s\n' "$step" "$(minutes "$compiled")" \
-        "$(minutes $((took[$step] - compiled)))" "$(minutes "${took[$step]}")" "${minutes_of[$step]:-}"
+    printf '%-10s %7s %7s %7s\n' "$step" "$(minutes "$compiled")" \
+        "$(minutes $((took[$step] - compiled)))" "$(minutes "${took[$step]}")"
 done
 printf '%-10s %23s\n\n' total "$(minutes $total)"
 for line in "${not_run[@]}"; do say "not run: $line"; done
 ((${#causes[@]})) && printf '%s\n' "${causes[@]}"
 ((${#problems[@]})) && say "failed steps: ${problems[*]}"
 status=0
-if [[ $limited ]] && ((total > minutes_max * 60)); then
-    say "That is more than $minutes_max minutes."
-    status=1
-fi
 ((failed > 0 || passed == 0 || ${#problems[@]} > 0)) && status=1
 say "$passed passed, $failed failed"
 exit $status
