@@ -109,6 +109,7 @@ groups:
         annotations:
           summary: "group {{ $labels.group }} still waits for a voter to come; its leader's status page says which"
 
+      # A file's value is the earliest expiry in its chain, which may be that of an intermediate CA.
       # Of files alone: a peer's is the one that it connected with, perhaps long before a renewal.
       - alert: RaftCertificateEndsSoon
         expr: raftkit_certificate_not_after_seconds{file!=""} - time() < 14 * 86400

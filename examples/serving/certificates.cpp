@@ -156,8 +156,12 @@ certificate_facts certificates::facts(const peer_transport& wire) const {
     for (const tls::credentials& each : state_->used) {
         for (const tls::ending& one : each.in_force()->endings()) {
             const auto same = [&](const auto& file) { return file.first == one.file; };
-            if (std::ranges::none_of(made.files, same))
+            const auto known = std::ranges::find_if(made.files, same);
+            if (known == made.files.end()) {
                 made.files.emplace_back(one.file, one.not_after);
+            } else {  // peers and clients may use different chains of one file
+                known->second = std::min(known->second, one.not_after);
+            }
         }
     }
     for (std::size_t at = 1; !state_->used.empty() && at < std::size(tls::fault_names); ++at) {

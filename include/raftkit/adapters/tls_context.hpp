@@ -36,11 +36,30 @@ struct handshake {
     shared_secret used;
 };
 
+inline i64 expiry_of(const X509* certificate) noexcept {
+    return seconds_of(X509_get0_notAfter(certificate));
+}
+
+// Returns the certificate in `candidates` that expires last among the issuers of `subject`, or
+// among all if `subject` is null. A renewed CA takes over from its predecessor in the same file.
+inline X509* longest_lived_issuer(STACK_OF(X509) * candidates, X509* subject) noexcept {
+    X509* best = nullptr;
+    for (int at = 0; at < sk_X509_num(candidates); ++at) {
+        X509* const each = sk_X509_value(candidates, at);
+        if (subject != nullptr && X509_check_issued(each, subject) != X509_V_OK) continue;
+        if (best == nullptr || expiry_of(each) > expiry_of(best)) best = each;
+    }
+    return best;
+}
+
 }  // namespace inner
 
 struct ending {
     std::string file;
     i64 not_after = 0;  // seconds since 1970
+    /// The subject of the intermediate CA in `file` that expires at `not_after`, before the
+    /// certificate that it issued; empty if there is none.
+    std::string intermediate{};
 };
 
 class context {
@@ -60,6 +79,8 @@ public:
     bool trusts_all_of(const context& earlier) const noexcept;
     // What the other side will say of this one. The CA of a port for clients is theirs, not ours.
     verdict own_fault(const std::string& own_name, i64 now) const;
+    /// Returns the earliest expiry along the chain in use, for the certificate file and then for
+    /// the CA file. Certificates that are not part of that chain do not count.
     std::vector<ending> endings() const;
 
 private:
@@ -273,21 +294,30 @@ inline verdict context::own_fault(const std::string& own_name, i64 now) const {
     return dates ? dates : judge_usage(leaf(), asked);
 }
 
-// Of the CAs the one that ends last; of those that issued the own chain, if any did.
+// Walks from the leaf towards the root. For peers the chain ends at the first CA of the CA file,
+// as in judge(). Clients have their own CA files, so they may need every intermediate that is sent.
 inline std::vector<ending> context::endings() const {
     if (leaf() == nullptr) return {};
-    std::vector<ending> all{{from_.cert_file, seconds_of(X509_get0_notAfter(leaf()))}};
-    if (authorities_ == nullptr || from_.ca_file == from_.cert_file) return all;
-    std::pair<bool, i64> counts{};
-    for (int at = 0; at < sk_X509_num(authorities_.get()); ++at) {
-        X509* const each = sk_X509_value(authorities_.get(), at);
-        bool issued = false;
-        for (int own = 0; own < sk_X509_num(own_.get()); ++own)
-            issued = issued || X509_check_issued(each, sk_X509_value(own_.get(), own)) == X509_V_OK;
-        counts = std::max(counts, {issued, seconds_of(X509_get0_notAfter(each))});
+    ending own{from_.cert_file, inner::expiry_of(leaf())};
+    X509* anchor = nullptr;
+    X509* link = leaf();
+    for (int steps = sk_X509_num(own_.get()); steps > 0; --steps) {
+        if (anchor == nullptr) anchor = inner::longest_lived_issuer(authorities_.get(), link);
+        if (anchor != nullptr && !from_.for_clients) break;
+        link = inner::longest_lived_issuer(own_.get(), link);
+        // A verifier uses its own copy of a root, not the one that it is sent.
+        if (link == nullptr || X509_check_issued(link, link) == X509_V_OK) break;
+        if (inner::expiry_of(link) >= own.not_after) continue;
+        own.not_after = inner::expiry_of(link);
+        own.intermediate = inner::text_of(X509_get_subject_name(link));
     }
-    all.push_back({from_.ca_file, counts.second});
-    return all;
+    if (from_.ca_file == from_.cert_file) {
+        if (anchor != nullptr) own.not_after = std::min(own.not_after, inner::expiry_of(anchor));
+        return {own};
+    }
+    if (anchor == nullptr) anchor = inner::longest_lived_issuer(authorities_.get(), nullptr);
+    if (anchor == nullptr) return {own};
+    return {own, {from_.ca_file, inner::expiry_of(anchor)}};
 }
 
 }  // namespace tls

@@ -133,15 +133,24 @@ inline std::vector<std::string> credentials::warnings(i64 now) const {
     const std::shared_ptr<const context> used = in_force();
     std::vector<std::string> all;
     if (used == nullptr || used->leaf() == nullptr) return all;
-    if (const verdict wrong = used->own_fault(own_name(), now))
-        all.push_back("others will refuse this node: " + wrong.text);
+    const verdict wrong = used->own_fault(own_name(), now);
+    if (wrong) all.push_back("others will refuse this node: " + wrong.text);
     for (const ending& each : used->endings()) {
         const i64 left = each.not_after - now, days = left / 86'400;
-        if (left < 0 || days >= 30) continue;
+        if (days >= 30 || (left < 0 && wrong)) continue;
+        const std::string remedy = each.intermediate.empty()
+                                       ? ": renew it; that needs no restart"
+                                       : ", with its intermediate CA " + each.intermediate +
+                                             ": renew that CA in the file; that needs no restart";
+        if (left < 0) {
+            all.push_back("certificate " + each.file + " ended " + time_text(each.not_after) +
+                          remedy);
+            continue;
+        }
         const std::string when =
             days > 1 ? std::to_string(days) + " days" : std::to_string(left / 3600) + " hours";
         all.push_back("certificate " + each.file + " ends in " + when + ", " +
-                      time_text(each.not_after) + ": renew it; that needs no restart");
+                      time_text(each.not_after) + remedy);
     }
     const EVP_PKEY* key = X509_get0_pubkey(used->leaf());
     if (key != nullptr && EVP_PKEY_get_bits(key) >= 4096) {

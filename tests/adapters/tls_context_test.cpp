@@ -1,0 +1,81 @@
+// Which expiry dates of a certificate chain are reported.
+
+#include <raftkit/adapters/tls_context.hpp>
+
+#include <doctest/doctest.h>
+
+#include <support/certificates.hpp>
+
+using namespace tls_support;
+using doctest::Contains;
+
+namespace {
+
+struct chain {
+    folder files;
+    certificate root = issue({.to = 3650 * day, .subject = "root"}, nullptr);
+    certificate intermediate = issue({.to = 5 * day, .subject = "between"}, &root);
+    certificate leaf = issue({.names = name_of_node(1), .to = 365 * day}, &intermediate);
+
+    // `sent` follows the leaf in the certificate file.
+    tls::credentials load(const std::string& sent, const std::string& trusted,
+                          bool for_clients = false) const {
+        tls::files made = files.put("node", leaf, trusted);
+        made.cert_file = files.put("node.pem", leaf.pem() + sent);
+        made.for_clients = for_clients;
+        return keys_of(made);
+    }
+};
+
+// Days until the expiry of the certificate file, and of the CA file.
+std::vector<i64> days_left(const tls::credentials& keys) {
+    std::vector<i64> all;
+    for (const tls::ending& each : keys.in_force()->endings())
+        all.push_back((each.not_after - tls::seconds_now() + day / 2) / day);
+    return all;
+}
+
+certificate renewed(const certificate& old, i64 lifetime, const certificate& issuer) {
+    const certificate made{{X509_dup(old.made.get()), X509_free}, old.key};
+    X509_gmtime_adj(X509_getm_notAfter(made.made.get()), lifetime);
+    REQUIRE(X509_sign(made.made.get(), issuer.key.get(), EVP_sha256()) > 0);
+    return made;
+}
+
+}  // namespace
+
+TEST_CASE("an intermediate CA that expires first counts for the certificate file, and is named") {
+    const chain given;
+    const tls::credentials keys = given.load(given.intermediate.pem(), given.root.pem());
+    CHECK(days_left(keys) == std::vector<i64>{5, 3650});
+    REQUIRE(keys.warnings().size() == 1);
+    CHECK(keys.warnings().front().c_str() == Contains("its intermediate CA \"CN=between\""));
+}
+
+TEST_CASE("an intermediate CA in the CA file is not hidden by the root beside it") {
+    const chain given;
+    const std::string both = given.root.pem() + given.intermediate.pem();
+    CHECK(days_left(given.load(given.intermediate.pem(), both)) == std::vector<i64>{365, 5});
+}
+
+TEST_CASE("certificates outside the chain in use do not count") {
+    const chain given;
+    const std::string unrelated = issue({.to = day, .subject = "other"}, &given.root).pem();
+    const std::string old_root = renewed(given.root, day, given.root).pem();
+    const std::string successor = renewed(given.intermediate, 100 * day, given.root).pem();
+    const std::string sent = unrelated + given.intermediate.pem() + successor + old_root;
+    for (const bool for_clients : {false, true}) {
+        CHECK(days_left(given.load(sent, old_root + given.root.pem(), for_clients)) ==
+              std::vector<i64>{100, 3650});
+    }
+}
+
+TEST_CASE("a port for clients reports its intermediate CA, also after it has expired") {
+    const chain given;
+    const tls::credentials keys =
+        given.load(given.intermediate.pem(), authority("clients").pem(), true);
+    CHECK(days_left(keys) == std::vector<i64>{5, 90});
+    const std::vector<std::string> later = keys.warnings(tls::seconds_now() + 6 * day);
+    REQUIRE(later.size() == 1);
+    CHECK(later.front().c_str() == Contains("node.pem ended "));
+}
