@@ -62,7 +62,7 @@ constexpr subcommand_row subcommands[] = {
     {"raft", "promote", -3, role::admin, " <id> [FORCE]", "Let a member vote that has caught up."},
     {"raft", "reload", 2, role::admin, "", "Read certificates and users again, on this node."},
     {"raft", "remove", -3, role::admin, " <id> [FORCE]",
-     "Remove a member. FORCE: also if the others could not write then."},
+     "Remove a member. FORCE: even if that leaves no quorum, which stops all writes."},
     {"raft", "replace", -4, role::admin, " <id> <new id> [<host:port>]",
      "Let a new member catch up, and take the place of another."},
     {"raft", "snapshot", 2, role::admin, "", "Save a snapshot now; the answer is its index."},

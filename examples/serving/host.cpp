@@ -41,9 +41,11 @@ void set_level(raftkit::presets::log_lines& lines, log_level wanted) {
 int say_damaged(const char* program, const std::string& file, raftkit::u64 offset,
                 const char* what) {
     const std::string place = damage_place(file, offset, what);
-    say("%s: data directory damaged: %s: %s. Check the disk. If a majority of the members is well, "
-        "remove this one and add it again with an empty --data and --join; if not, restore a "
-        "backup with --begin-with\n",
+    say("%s: data directory damaged: %s: %s. Keep the directory, and check the disk. Start the "
+        "other members and remove this one on their leader; only once that has succeeded, add it "
+        "again with a new --data and --join. If half of the voters or more are lost for good, use "
+        "inspect recover on the survivor with the newest log, or else restore a backup with "
+        "--begin-with; either may lack the latest writes\n",
         program, place.c_str(), raftkit::detail::damage_words(what).c_str());
     return 3;
 }
@@ -65,7 +67,7 @@ int say_not_opened(const char* program, const options& of, const error& why) {
         return say_damaged(program, of.data, raftkit::detail::number_in(why), why.where);
     const char* advice = "";
     if (why.code == errc::foreign && of.join != 0)
-        advice = ". --join is for an empty directory: leave it out where a node has started before";
+        advice = ". --join needs a new directory: leave it out where a node has started before";
     say("%s: --data %s: %s%s\n", program, of.data.c_str(), text.c_str(), advice);
     return why.code == errc::no_space ? 1 : 3;
 }

@@ -71,7 +71,7 @@ inline std::string no_majority_text(raftkit::u64 missing, const char* status, co
            " more of the voters that would be left must answer first, or nothing could be written "
            "and no member be changed any more. " +
            status + " names the silent members: bring one back, or remove that one. With " + force +
-           " the command is carried out all the same";
+           " the command is carried out all the same, and writes stop until those voters answer";
 }
 
 }  // namespace serving

@@ -69,9 +69,8 @@ inline phrase phrase_of(errc code, bool numbered) noexcept {
                     "Nothing that was acknowledged is lost: make room on the disk"};
         case errc::corrupt:
             return {"data is damaged[ in @]",
-                    "Look for errors of this machine's disk and memory; other members, if there "
-                    "are any, have "
-                    "the data too"};
+                    "Keep the files, and check this host's disk and memory; other members, if "
+                    "there are any, may have an intact copy"};
         case errc::incompatible:
             return {"this can't be read", "Use the program that wrote it, in its version"};
         case errc::foreign: return {"this belongs to another node or cluster"};
@@ -91,7 +90,8 @@ inline const char* remedy_of(int os, bool of_socket) noexcept {
         case ENOTDIR: return "A part of that path is no directory: check it";
         case ENOSPC:
         case EDQUOT: return "Nothing that was acknowledged is lost: make room there";
-        case EIO: return "The disk fails: see the system's log, and replace it";
+        case EIO:
+            return "The disk fails: see the system's log, and copy its data before replacing it";
         case EMFILE:
         case ENFILE: return "Raise the limit of open files (ulimit -n, LimitNOFILE=)";
         case EADDRINUSE:

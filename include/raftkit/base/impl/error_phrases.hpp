@@ -68,22 +68,22 @@ inline constexpr placed_phrase placed_phrases[] = {
       "Stop that one, or give this node a directory of its own"}},
     {"node.identity: the directory belongs to another node",
      {"the data directory[ @] belongs to another node, whose id is #",
-      "Give this node the directory that is its own, or a new one"}},
+      "Keep that directory for that node, and give this node its own"}},
     {"node.identity: the directory belongs to another cluster",
      {"the data directory[ @] belongs to another cluster",
-      "Start the node with the name and the members that the directory was made with, or give it "
-      "a new one"}},
+      "Start the node with the cluster name and the members that the directory was made with. To "
+      "put the node into another cluster, keep this directory and name a new one"}},
     {"node.identity: the directory belongs to another group",
      {"the data directory[ @] belongs to group #", "Start the node with that group"}},
     {"node.identity: of another version",
      {"the data directory[ @] was written by another version, in format #", "Start that version"}},
     {"node.identity is damaged",
      {"the file node.identity[ in @] is damaged",
-      "Look for errors of this machine's disk; other members, if there are any, have the data "
-      "too"}},
+      "Keep the directory, and check this host's disk. If the cluster has a leader, remove this "
+      "member there; once that has succeeded, add it again with a new directory"}},
     {"wal-*.log: of another",
      {"a file of the log belongs to another node or cluster",
-      "Take away what was copied into the data directory"}},
+      "Move the files that were copied into the data directory elsewhere, and keep the others"}},
     {"wal-*.log: ", {"a file of the log was written by a newer version", "Start that version"}},
     {"node: no space for the log",
      {"the disk has no room for the log",
@@ -98,10 +98,12 @@ inline constexpr placed_phrase placed_phrases[] = {
      {"the end of the log never reached the disk", "Start the node again"}},
     {"beyond repair: remove this member",
      {"the data of this node is damaged[ in @], and it can't repair it by itself",
-      "Remove this member, add it again as a learner with an empty directory, then promote it"}},
+      "Keep the directory, and remove this member on the leader. Once that has succeeded, add it "
+      "again as a learner with a new directory, then promote it"}},
     {"beyond repair: no other",
      {"the data of this node is damaged[ in @], and no other member has it",
-      "Restore a backup, or recover what is left"}},
+      "Keep the directory. Recover what is left with inspect recover, or restore a backup into a "
+      "new directory; either may lack the latest writes"}},
 
     {"who.self", {"the node has no id", "Set who.self to a number above 0"}},
     {"who.cluster",
@@ -123,13 +125,13 @@ inline constexpr placed_phrase placed_phrases[] = {
       "Start the wrong one with the name that the members share"}},
     {"transport: of another cluster",
      {"[@|a node] is of a cluster that began with other members or another state, and is refused",
-      "At the first start give every node the same members and the same state. Who began with "
-      "others needs an empty data directory"}},
+      "Keep the data of both nodes. A longer member list adds no member: a new node joins with "
+      "who.cluster (--join for a server), and the leader adds it"}},
     {"transport: refused, of another cluster",
      {"[@|a member] refuses this node, because their cluster names, their first members or the "
       "states they began with differ",
-      "Give this node what the others have. If it began with something else, it also needs an "
-      "empty data directory"}},
+      "Keep the data of both nodes, and compare their options. A longer member list adds no "
+      "member: a new node joins with who.cluster (--join for a server), and the leader adds it"}},
     {"transport: of another group",
      {"[@|a node] is of another group, and is refused", "Give all members the same who.group"}},
     {"transport: refused, of another group",
@@ -145,14 +147,14 @@ inline constexpr placed_phrase placed_phrases[] = {
      {"[@|a member] came back without its data directory, and is refused, because it may have "
       "voted for what it lost",
       "If the directory still exists, start the node with it. If not, and its log does not say "
-      "that it asks to be taken back, remove the node from the members, and add it again with an "
-      "empty one"}},
+      "that it asks to be taken back, remove that member on the leader. Only once that has "
+      "succeeded, add it again with a new directory"}},
     {"transport: refused, with another directory",
-     {"[@|a member] refuses this node, which has lost its data: it came back with another data "
-      "directory, and may have voted for what it had",
+     {"[@|a member] refuses this node, which it knows by another data directory: either this node "
+      "has lost its data, or that member has missed this node's replacement",
       "If the old directory still exists, start this node with it. If not, and this log does not "
-      "say that it asks to be taken back, remove this node from the members, and add it again with "
-      "an empty one"}},
+      "say that it asks to be taken back, remove this member on the leader. Only once that has "
+      "succeeded, add it again with a new directory"}},
     {"transport: has this node's id",
      {"[@|another node] has the same id as this node, and is refused",
       "Give each node an id and a data directory of its own, never a copy"}},
@@ -377,7 +379,8 @@ inline constexpr placed_phrase placed_phrases[] = {
       "Remove it from the members, then add it again as a learner"}},
     {"core.change_members: the members that answer",
      {"too few members answer: after this change nobody could lead (# more are needed)",
-      "Start them first. Force the change only if they are gone for good"}},
+      "Start them first, or remove a silent member instead. A forced change stops all writes "
+      "until enough of the new voters answer"}},
     {"change_members: add a new node",
      {"a new node can't vote at once",
       "Add it as a learner, and promote it when it has caught up"}},

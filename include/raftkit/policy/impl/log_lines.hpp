@@ -144,7 +144,9 @@ RAFTKIT_INLINE void log_lines::on(const damage_found& now) noexcept {
 RAFTKIT_INLINE void log_lines::on(const divergence_found& now) noexcept {
     say(level::problems, log_text::key_of('d', now.leader.value),
         "state differs index=%llu digest=%llx leader=%llu has=%llx: one of the two computed a "
-        "command otherwise. Compare them, and give the wrong one an empty directory",
+        "command otherwise, and it may be the leader. Keep both directories, and compare the "
+        "digests of all members. Remove the member that differs from the majority, and once that "
+        "has succeeded, add it again with a new directory",
         log_text::n(now.at.value), log_text::n(now.mine), log_text::n(now.leader.value),
         log_text::n(now.theirs));
 }
