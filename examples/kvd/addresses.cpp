@@ -28,8 +28,11 @@ std::string session::own_port() const {
 std::string session::moved(raftkit::node_id leader, unsigned slot) const {
     if (!leader || leader == server_->values().id) {
         if (server_->removed()) return "CLUSTERDOWN " + server_->removal_text();
-        return "CLUSTERDOWN no leader elected" +
-               serving::first_start_note(server_->values(), server_->status());
+        const raftkit::node_status now = server_->status();
+        const bool joins = now.readiness == raftkit::node_readiness::state::not_added;
+        return (joins ? "CLUSTERDOWN this node is not a member yet"
+                      : "CLUSTERDOWN no leader elected") +
+               serving::first_start_note(server_->values(), now);
     }
     const address there = address_of(leader);
     if (!there.known()) return "CLUSTERDOWN " + unknown_address(*server_, leader);

@@ -16,7 +16,7 @@ using serving::http_text;
 constexpr std::size_t headers_max = 64 * 1024;
 
 std::string plain_answer(const server& of, std::string_view path) {
-    if (path == "/readyz") return serving::ready_text(of.ready());
+    if (path == "/readyz") return serving::ready_text(of.readiness());
     if (path != "/metrics") {
         return http_text("404 Not Found", "text/plain",
                          "try /overview for people, or /metrics for Prometheus\n");

@@ -31,6 +31,10 @@ constexpr serving::option_row rows[] = {
      }},
 };
 
+std::string add_and_promote(const std::string& id, const std::string& address) {
+    return "RAFT ADD " + id + " " + address + ", and RAFT PROMOTE " + id + " when it has caught up";
+}
+
 }  // namespace
 
 const serving::program program{
@@ -40,6 +44,7 @@ parsed parse_options(int count, char** words) {
     parsed made;
     static_cast<serving::parsed&>(made) =
         serving::parse_options(program, made.values, count, words);
+    made.values.add_and_promote = add_and_promote;
     return made;
 }
 

@@ -58,9 +58,9 @@ std::string server::way_back_of(raftkit::node_id lost) const {
     const std::string id = std::to_string(lost.value);
     const std::string cluster = serving::cluster_id_text(status().cluster);
     return "to bring node " + id + " back without its data, send the leader RAFT REMOVE " + id +
-           ", start node " + id + " with an empty --data and --join " + cluster +
-           ", then send RAFT ADD " + id + " " + host_->peer_address(lost) + ", and RAFT PROMOTE " +
-           id + " when it has caught up";
+           ". Only once that has succeeded, start node " + id + " with a new --data and --join " +
+           cluster + ", then send " + options_.add_and_promote(id, host_->peer_address(lost)) +
+           ". Without a leader, keep every directory and start the missing members";
 }
 std::string server::way_on_of(raftkit::node_id small) const {
     return "node " + std::to_string(small.value) +
@@ -78,7 +78,7 @@ std::string server::removal_text() const {
 bool server::removed() const { return host_->removed; }
 bool server::serving() const { return host_->serving; }
 bool server::leading() const { return host_->leading; }
-bool server::ready() const { return host_->ready(); }
+serving::readiness_report server::readiness() const { return host_->readiness(); }
 serving::gate& server::door() { return host_->guard.door; }
 void server::reload(std::function<void(const std::string& why)> then) {
     host_->guard.reload(std::move(then));

@@ -14,6 +14,7 @@
 #include <raftkit/port/operation.hpp>
 #include <serving/channel.hpp>
 #include <serving/overview.hpp>
+#include <serving/readiness.hpp>
 #include <serving/visitor.hpp>
 
 #include "growth.hpp"
@@ -56,7 +57,7 @@ public:
     serving::overview overview(const serving::channel& asks) const;  // for one of its clients
     bool serving() const;
     bool leading() const;
-    bool ready() const;  // for probes
+    serving::readiness_report readiness() const;
     serving::gate& door();
     void reload(std::function<void(const std::string& why)> then);
     std::vector<std::pair<std::string, std::string>> protection() const;

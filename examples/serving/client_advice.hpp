@@ -9,10 +9,26 @@
 
 namespace serving {
 
-// Who holds up the first start, in parentheses after a blank; empty: nobody. A node that joins
-// passes through old lists of members, which say nothing about that.
+/// Returns the steps by which the node of `of` joins a cluster, in the server's own terms.
+inline raftkit::detail::join_steps join_steps_of(const options& of) {
+    const std::string id = std::to_string(of.id.value);
+    const auto own = of.cluster.find(of.id);
+    const std::string address = own != of.cluster.end() ? own->second : "HOST:PEER_PORT";
+    if (of.add_and_promote == nullptr)
+        return {"--join ", "on the leader, add node " + id + " at " + address + " and promote it"};
+    return {"--join ", "send the leader " + of.add_and_promote(id, address)};
+}
+
+/// Says what the node's first start waits for; empty if it does not wait. A joining node passes
+/// through old configurations while it catches up, and does not wait for their members.
+inline std::string first_start_text(const options& of, const raftkit::node_status& now) {
+    if (of.join != 0 && now.readiness != raftkit::node_readiness::state::not_added) return {};
+    return raftkit::detail::first_start_text(now, join_steps_of(of));
+}
+
+/// Returns `first_start_text` in parentheses after a blank, or nothing if that is empty.
 inline std::string first_start_note(const options& of, const raftkit::node_status& now) {
-    const std::string text = of.join == 0 ? raftkit::detail::first_start_text(now) : "";
+    const std::string text = first_start_text(of, now);
     return text.empty() ? text : " (" + text + ")";
 }
 

@@ -33,15 +33,18 @@
 #include <raftkit/storage/wal/wal.hpp>
 
 #include "client_address.hpp"
+#include "client_advice.hpp"
 #include "client_limit.hpp"
 #include "client_memory.hpp"
 #include "client_sockets.hpp"
 #include "cluster_view.hpp"
+#include "member_changes.hpp"
 #include "metrics_port.hpp"
 #include "numbers.hpp"
 #include "options.hpp"
 #include "overview.hpp"
 #include "protection.hpp"
+#include "readiness.hpp"
 #include "recent_lines.hpp"
 #include "save_trigger.hpp"
 #include "server_lines.hpp"
@@ -106,7 +109,12 @@ public:
                                    std::to_string(options_->id.value) + '"';
         return text + guard.metrics(labels, node.transport());
     }
-    bool ready() { return serving && !removed && status().leader; }
+    /// Returns the answer for /readyz. Call it on the node's event loop.
+    readiness_report readiness() {
+        const raftkit::node_status now = status();
+        return {now.ready(), name_of(now.readiness),
+                why_not_ready(now) + first_start_note(*options_, now)};
+    }
     const loop_calls& calls() const { return calls_; }
 
     overview overview_for(const channel& asks);  // for one of the clients
@@ -325,7 +333,7 @@ int host<Node, Server, Session>::listen_for_clients() {
     }
     if (!told.metrics.empty()) {
         const auto done = metrics_.open(
-            calls_, told.metrics, [this] { return metrics(); }, [this] { return ready(); });
+            calls_, told.metrics, [this] { return metrics(); }, [this] { return readiness(); });
         if (!done) return failed("--metrics", told.metrics, done.why());
     }
     const auto users_changed = [this] {
@@ -398,6 +406,7 @@ overview host<Node, Server, Session>::overview_for(const channel& asks) {
     made.without_leader = view.since_leader_changed();
     made.unix_ms = raftkit::unix_ms();
     made.removed = removed;
+    made.join = first_start_.how;
     made.secured = asks.secured();
     made.warnings.assign(problems_.all().rbegin(), problems_.all().rend());
     const raftkit::configuration* const members = node.members();
@@ -504,6 +513,7 @@ void host<Node, Server, Session>::tell_refused(int os) {
 template <class Node, class Server, class Session>
 void host<Node, Server, Session>::log_first_start() {
     first_start_.to = &lines();
+    first_start_.how = join_steps_of(*options_);
     const auto keep = std::exchange(lines().keep, nullptr);
     (void)first_start_.begin(status(), options_->data);
     lines().keep = keep;
@@ -527,8 +537,9 @@ void host<Node, Server, Session>::tell_ignored() {
     if (named == members) return;
     lines().line(
         "--cluster names nodes=%s, the members are nodes=%s: the list chooses them at the "
-        "first start alone, later it only says where they are",
-        named.c_str(), members.c_str());
+        "first start alone, later it only says where they are. A new member is started with "
+        "--join %s and added on the leader",
+        named.c_str(), members.c_str(), cluster_id_text(status().cluster).c_str());
 }
 
 // Each client about once a second, a few at a time: there may be thousands, and the others don't
@@ -610,12 +621,18 @@ void host<Node, Server, Session>::turn_end() {
     const raftkit::node_status now = status();
     // Members that start together wait for a moment, and one that joins passes through old lists of
     // members: neither is worth a warning.
-    const bool held_up = now.waits_for_count != 0 && options_->join == 0 &&
-                         raftkit::monotonic_now() - begun_ > raftkit::seconds(1);
+    const bool waits = now.readiness == raftkit::node_readiness::state::not_added ||
+                       (now.waits_for_count != 0 && options_->join == 0);
+    const bool held_up = waits && raftkit::monotonic_now() - begun_ > raftkit::seconds(1);
     if (held_up || waits_) waits_ = first_start_.look(now);
     if constexpr (requires(raftkit::node_id who) { server_->way_back_of(who); }) {
         const raftkit::node_id lost = view().take_lost_member(options_->id);
-        if (lost == now.self && now.role == raftkit::role_kind::leader) {
+        if (lost == now.self && now.role == raftkit::role_kind::leader && now.peer_count == 0) {
+            lines().line(
+                "this node leads a cluster of one, but another node knows it by another data "
+                "directory: it may have lost its data and founded a second cluster. Stop it, keep "
+                "every directory, and check which nodes have the data");
+        } else if (lost == now.self && now.role == raftkit::role_kind::leader) {
             lines().line(
                 "this node leads, so its data is good: do not empty it. The member that refuses it "
                 "has not yet seen that it was replaced. Transfer the lead to another member until "

@@ -13,16 +13,15 @@ std::string http_text(const char* status, const char* type, const std::string& b
            more_headers + "\r\n" + body;
 }
 
-std::string ready_text(bool ready) {
-    if (ready) return http_text("200 OK", "text/plain", "ready\n");
-    return http_text(
-        "503 Service Unavailable", "text/plain",
-        "not ready: this node starts, knows no leader, or is no member; /overview says which\n");
+std::string ready_text(const readiness_report& now) {
+    if (now.ready) return http_text("200 OK", "text/plain", "ready\n");
+    return http_text("503 Service Unavailable", "text/plain",
+                     "not ready (" + std::string(now.state) + "): " + now.text + "\n");
 }
 
 raftkit::result<void> metrics_port::open(const loop_calls& loop, const std::string& address,
                                          std::function<std::string()> metrics,
-                                         std::function<bool()> ready) {
+                                         std::function<readiness_report()> ready) {
     loop_ = &loop;
     metrics_ = std::move(metrics);
     ready_ = std::move(ready);

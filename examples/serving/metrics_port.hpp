@@ -10,18 +10,20 @@
 #include <raftkit/io/socket.hpp>
 
 #include "loop_calls.hpp"
+#include "readiness.hpp"
 
 namespace serving {
 
 // A whole answer, after which the connection ends.
 std::string http_text(const char* status, const char* type, const std::string& body,
                       const std::string& more_headers = "");
-std::string ready_text(bool ready);
+std::string ready_text(const readiness_report& now);
 
 class metrics_port {
 public:
     raftkit::result<void> open(const loop_calls& loop, const std::string& address,
-                               std::function<std::string()> metrics, std::function<bool()> ready);
+                               std::function<std::string()> metrics,
+                               std::function<readiness_report()> ready);
     void turn_end(raftkit::instant now);
 
 private:
@@ -41,7 +43,7 @@ private:
 
     const loop_calls* loop_ = nullptr;
     std::function<std::string()> metrics_;
-    std::function<bool()> ready_;
+    std::function<readiness_report()> ready_;
     raftkit::tcp_socket listener_;
     calling_watcher accepts_;
     raftkit::instant accept_again_ = raftkit::never;

@@ -63,6 +63,9 @@ struct options {
     raftkit::u64 replace_after_seconds = 0, level_after_seconds = 86'400;
     bool cluster_name_given = false;
     protection_options protection;
+    /// Returns the server's own requests that add node `id` at `address` and promote it, for use
+    /// in messages. If null, messages describe these steps without naming requests.
+    std::string (*add_and_promote)(const std::string& id, const std::string& address) = nullptr;
 };
 
 struct option_row {

@@ -7,6 +7,7 @@
 #include <raftkit/config.hpp>
 #include <raftkit/io/error_output.hpp>
 
+#include "readiness.hpp"
 #include "size_text.hpp"
 #include "typed_text.hpp"
 
@@ -47,7 +48,8 @@ std::string start_text(const raftkit::node_status& now) {
 }
 
 // A member with another list does answer, and waiting for it would not help.
-std::string first_start_text(const raftkit::node_status& now) {
+std::string founding_text(const overview& of) {
+    const raftkit::node_status& now = of.now;
     std::vector<u64> missing;
     for (raftkit::u32 at = 0; at < now.waits_for_count; ++at) {
         if (now.waits_for[at] != now.differs) missing.push_back(now.waits_for[at].value);
@@ -55,12 +57,24 @@ std::string first_start_text(const raftkit::node_status& now) {
     std::string text = "This cluster starts for the first time, and needs every member once. ";
     if (!missing.empty()) text += list_of(missing) + " did not answer yet. ";
     if (!now.differs) return text;
-    text += list_of({now.differs.value}) + " was started with other members";
-    if (now.members_there != 0 && now.members_there != now.members_here)
-        text += " (" + number(now.members_there) + " instead of " + number(now.members_here) + ")";
-    return text +
-           ": give all nodes the same --cluster, and an empty --data to those that had a wrong "
-           "one. ";
+    return text + raftkit::detail::other_cluster_text(now, of.join) + ". ";
+}
+
+// Says why the node cannot take part in the cluster at all; empty if it can.
+std::string isolation_text(const overview& of) {
+    const raftkit::node_status& now = of.now;
+    if (now.waits_for_count != 0 && !now.leader) return founding_text(of);
+    if (of.removed) {
+        return "Node " + number(now.self.value) +
+               " was removed from the cluster, and gets no news of it: its log says what to do. ";
+    }
+    if (now.care.waits_for == raftkit::member_care::wait::taken_back) return {};
+    if (now.readiness == raftkit::node_readiness::state::not_added)
+        return "This node is waiting to be added to the cluster: " + of.join.add + ". ";
+    if (now.leader) return {};
+    return "No leader has been known here for " +
+           number(static_cast<u64>(of.without_leader.ns) / 1'000'000'000) +
+           " s: nothing can be written. ";
 }
 
 // What a leader knows of the votes that are left.
@@ -165,7 +179,7 @@ std::string care_text(const raftkit::node_status& now) {
         case option:
             return emptied +
                    ", but this leader runs without --heal yes: restart it with that, "
-                   "or remove that node and add it again.";
+                   "or remove that node and, once that has succeeded, add it again.";
         case level:
             return emptied +
                    ", which needs level 2: remove that node, add it again, and raise "
@@ -214,16 +228,10 @@ verdict judge(const overview& of) {
         }
         installs |= what == "receive" || what == "restore";
     }
-    if (now.waits_for_count != 0) {
-        add(health::problem, first_start_text(now));
-    } else if (of.removed) {
-        add(health::problem,
-            "Node " + number(now.self.value) +
-                " was removed from the cluster, and gets no news of it: its log says what to do. ");
-    } else if (!now.leader && now.care.waits_for != raftkit::member_care::wait::taken_back) {
-        add(health::problem, "No leader has been known here for " +
-                                 number(static_cast<u64>(of.without_leader.ns) / 1'000'000'000) +
-                                 " s: nothing can be written. ");
+    if (const std::string isolated = isolation_text(of); !isolated.empty()) {
+        add(health::problem, isolated);
+    } else if (!now.ready() && now.phase == node_phase::serving) {
+        add(health::warning, "This node is not ready: " + std::string(why_not_ready(now)) + ". ");
     }
     if (now.divergences != 0) {
         add(health::problem,
@@ -236,6 +244,11 @@ verdict judge(const overview& of) {
                                                   : " do not answer: look whether they run. "));
     }
     if (const std::string care = care_text(now); !care.empty()) add(health::warning, care + " ");
+    if (now.voters_away != 0 && now.ready() && !leads) {
+        add(health::warning,
+            "A member that is meant to vote does not vote yet: see the leader's status page before "
+            "you stop a voter. ");
+    }
     if (!late.empty()) {
         add(health::warning, list_of(late) +
                                  (late.size() == 1 ? " is getting a snapshot, and stores"
@@ -318,6 +331,7 @@ std::string overview_json(const overview& of) {
     out.add("level", number(now.level)).add("keyed_requests", or_false(now.keyed));
     out.add("voters_away", number(now.voters_away));
     out.say("care_waits_for", name_of(now.care.waits_for));
+    out.add("ready", or_false(now.ready())).say("readiness", name_of(now.readiness));
     out.add("uptime_seconds", number(static_cast<u64>(of.uptime.ns) / 1'000'000'000)).close();
     out.open("members", '[');
     for (const overview::member& each : of.members) {

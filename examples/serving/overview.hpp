@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <raftkit/base/instant.hpp>
+#include <raftkit/node/first_start.hpp>
 #include <raftkit/node/status.hpp>
 #include <raftkit/policy/observe/tally.hpp>
 
@@ -47,6 +48,7 @@ struct overview {
         std::vector<std::string> open;                                  // ports, a sentence each
         std::vector<std::string> pressing;  // what will shut somebody out
     } protection;
+    raftkit::detail::join_steps join;  ///< How this node would join a cluster.
 
     const member* find(raftkit::node_id id) const;
     // How far logs and snapshots are: of `now`, the members that are known, and the reports.

@@ -137,7 +137,7 @@ def test_wiped_directory():  # known bug 88
         # Both sides say what brings it back, and that works.
         leader = wait_until(lambda: next((node for node in others if node.raft()["role"] == "leader"), None),
                             what="a leader again")
-        way = re.compile(r"RAFT REMOVE (\d+), .*--join ([0-9a-f]+), .*RAFT ADD \d+ ([\d.:]+), ")
+        way = re.compile(r"RAFT REMOVE (\d+)\. .*--join ([0-9a-f]+), .*RAFT ADD \d+ ([\d.:]+), ")
         told = [way.search(node.log_text()) for node in (wiped, leader)]
         assert told[0].groups() == told[1].groups() == (str(wiped.id), told[0][2], "127.0.0.1:%d" % wiped.peer)
         assert leader.ask("RAFT", "REMOVE", wiped.id) == "OK"

@@ -65,6 +65,32 @@ TEST_CASE("the first start says for whom it waits, in the log and in the error o
     CHECK(said(errors) == "");
 }
 
+TEST_CASE("a joining node says that it waits to be added, and is ready once it has been") {
+    const testing_support::errors_read errors;
+    directory files;
+    open_options one = alone(files.path + "/one"), two = alone(files.path + "/two");
+    auto first = open<words>(one);
+    REQUIRE((first && first->call("word", seconds(20))));
+    const std::string address = free_address();
+    two.node.who.self = {2};
+    two.node.who.cluster = first->status().cluster;
+    two.addresses = one.addresses;
+    two.addresses.push_back({{2}, address});
+    auto second = open<words>(two);
+    REQUIRE(second);
+    const std::string waits = "first start: node 2 is waiting to be added to cluster ";
+    const error why = second->call("word", milliseconds(50)).why();
+    CHECK(why.code == errc::not_leader);
+    CHECK(to_string(why).starts_with(waits));
+    CHECK(second->status().readiness == node_readiness::state::not_added);
+    CHECK(loop_cluster::eventually([&] { return said(errors).find(waits) != std::string::npos; }));
+
+    configuration next = first->members(seconds(20)).value();
+    next.members.push_back({{2}, member_role::learner, member_role::none, 0, address});
+    REQUIRE(first->change_members(next, seconds(20)));
+    CHECK(loop_cluster::eventually([&] { return second->status().ready(); }));
+}
+
 TEST_CASE("a node that was started with another list of members is named, with their number") {
     const testing_support::errors_read errors;
     directory files;
@@ -79,7 +105,9 @@ TEST_CASE("a node that was started with another list of members is named, with t
     CHECK(loop_cluster::eventually([&] { return first->status().members_there == 4; }));
     const error why = first->call("word", milliseconds(50)).why();
     CHECK(why.code == errc::not_leader);
-    CHECK(to_string(why).find(wrong) != std::string::npos);
+    CHECK(to_string(why).find(wrong + ": keep its data") != std::string::npos);
+    const std::string join = "0x" + raftkit::detail::cluster_id_in_hex(other->status().cluster);
+    CHECK(to_string(why).find("who.cluster = " + join) != std::string::npos);
     std::string log;
     CHECK(loop_cluster::eventually([&] {
         log += said(errors);

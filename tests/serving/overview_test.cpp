@@ -26,6 +26,7 @@ overview healthy() {
     made.now.self = made.now.leader = {1};
     made.now.role = raftkit::role_kind::leader;
     made.now.phase = raftkit::node_phase::serving;
+    made.now.readiness = raftkit::node_readiness::state::ready;
     made.now.term = {7};
     made.now.first = {11};
     made.now.last = made.now.commit = made.now.applied = {90};
@@ -257,9 +258,33 @@ TEST_CASE("a first start names who is missing, and who was started with other me
     seen.now.differs = {3};
     seen.now.members_there = 4;
     seen.now.members_here = 3;
+    seen.now.cluster_there = 0xabc;
     CHECK(has(judge(seen).text,
               "Node 2 did not answer yet. Node 3 was started with other members (4 instead of 3): "
-              "give all nodes the same --cluster"));
+              "keep its data."));
+    CHECK(!has(judge(seen).text, "new directory"));  // this node has log entries
+    seen.now.last = {10};
+    seen.join.option = "--join ";
+    CHECK(has(judge(seen).text, "restart this node in a new directory with --join abc"));
+}
+
+TEST_CASE("the page of a node that is not ready is not ok, and gives the reason") {
+    using enum raftkit::node_readiness::state;
+    overview seen = healthy();
+    for (const auto why : {not_added, not_member, no_leader, catching_up, not_voting}) {
+        seen.now.readiness = why;
+        CHECK(judge(seen).how != health::ok);
+        CHECK(has(overview_json(seen),
+                  R"("ready":false,"readiness":")" + std::string(name_of(why)) + '"'));
+    }
+    CHECK(has(judge(seen).text, "This node is not ready: it does not vote yet"));
+}
+
+TEST_CASE("a follower's page warns while another member is a pending voter") {
+    overview seen = healthy();
+    seen.now.role = raftkit::role_kind::follower;
+    seen.now.voters_away = 1;
+    CHECK(judge(seen).how == health::warning);
 }
 
 TEST_CASE("a node that asks for votes is no follower in its own row of the page") {

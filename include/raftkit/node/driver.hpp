@@ -142,11 +142,17 @@ private:
     // poll
     bool take_events(u32& budget) noexcept;
     void handle(event& what) noexcept;
-    void on(received& mail) noexcept { receive(mail.mail); }
+    void on(received& mail) noexcept { deliver(mail.mail); }
     void on(received_bulk& mail) noexcept { receive(mail.mail); }
     void on(peer_state& seen) noexcept;
     void on(applied& done) noexcept;
     void on(snapshot_step& step) noexcept;
+    // A learner never campaigns, so the core goes on naming a leader that has gone silent.
+    void deliver(const envelope& mail) noexcept {
+        receive(mail);
+        if (std::holds_alternative<append_request>(mail.body) && mail.peer == leader())
+            leader_heard_at_ = parts_.now;
+    }
     void receive(const envelope& mail) noexcept;
     void receive(const bulk_envelope& mail) noexcept;
     bool carry_out() noexcept;
@@ -166,6 +172,7 @@ private:
     void note_recovery() noexcept;
     void judge(const envelope& dropped) noexcept;
     void describe_snapshots(node_status& into) const noexcept;
+    void describe_readiness(node_status& into) const noexcept;
 
     // disk
     void do_disk(effects& what) noexcept;
@@ -249,7 +256,7 @@ private:
 
     struct mail_sink {
         driver* to;
-        void operator()(const envelope& mail) noexcept { to->receive(mail); }
+        void operator()(const envelope& mail) noexcept { to->deliver(mail); }
         void operator()(const bulk_envelope& mail) noexcept { to->receive(mail); }
         void operator()(peer_state seen) noexcept { to->on(seen); }
         void take_note(const core::note_envelope& mail) noexcept { to->receive(mail); }
@@ -268,6 +275,10 @@ private:
                 }
             }
             if constexpr (requires { seen.reason == refusal_reason{} && seen.answered_as; }) {
+                // A running cluster never dials a node that it does not list, so such a node only
+                // gets this refusal, which does not carry the cluster's id.
+                const bool foreign = seen.reason == refusal_reason::other_cluster && seen.by_peer;
+                if (foreign && !to->others_.peer) to->others_.peer = seen.peer;
                 const bool directory = seen.reason == refusal_reason::other_incarnation;
                 if (directory && seen.by_peer) to->on_directory_refused(seen.peer);
                 if (directory && !seen.by_peer)
@@ -400,6 +411,9 @@ private:
     const node_options first_options_;  // read by any thread
     std::atomic<node_options*> next_options_{nullptr};
     std::atomic<const void*> polls_on_{nullptr};
+    // Every status that is made on the polling thread is also an observation for these two.
+    mutable detail::readiness_tracker readiness_;
+    mutable instant leader_heard_at_ = never;
     published_status published_;
     instant published_at_{-1'000'000'000};
 };

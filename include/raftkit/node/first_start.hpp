@@ -1,6 +1,6 @@
 #pragma once
-// The first start of a cluster needs every member once. Whoever looks at a log, or at the error of
-// a call, must see who is missing.
+// A node that starts for the first time waits: a founding member for all other members, and a
+// joining node for a leader to add it. Its log and the errors of its calls say what it waits for.
 
 #include <string>
 
@@ -11,25 +11,35 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Empty: this node waits for nobody.
-std::string first_start_text(const node_status& now);
-// `why`, which ended a call; while the node waits for others, with that in its `where`.
+// How an application's users make a node join a cluster. The defaults name the library's calls.
+struct join_steps {
+    std::string option = "who.cluster = 0x";  // followed by the cluster id in hex
+    std::string add = "add it as a learner with change_members() on the leader";
+};
+
+// Says what the node waits for; empty if it does not wait.
+std::string first_start_text(const node_status& now, const join_steps& how = {});
+// Names the peer `now.differs`, and says what to do about it. Requires: there is such a peer.
+std::string other_cluster_text(const node_status& now, const join_steps& how);
+// Returns `why`, the error of a call. If the node waits, `where` says what it waits for.
 error explain_first_start(error why, const node_status& now) noexcept;
 
-// Writes that a node starts for the first time, and whom it waits for, a line a change. Members
-// that are started together wait for a moment, of which nothing is said.
+// Logs that a node starts for the first time, and one line whenever what it waits for changes.
+// Nodes that are started together wait for a moment, which is not logged.
 class first_start_log {
 public:
     presets::log_lines* to = nullptr;
+    join_steps how;
 
-    // Of a node that was just opened: whether to look() after each turn.
+    // For a node that was just opened. Returns whether to call look() after each poll.
     bool begin(const node_status& now, const std::string& directory);
-    // Whether the node still waits for somebody.
+    // Returns whether the node still waits.
     bool look(const node_status& now);
 
 private:
     instant quiet_until_{};
     std::string told_;
+    bool joins_ = false;  // `told_` is about being added
 };
 
 }  // namespace detail

@@ -11,6 +11,7 @@
 
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/core/status.hpp>
+#include <raftkit/node/readiness.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -70,8 +71,15 @@ struct node_status : core::status {
     // A raise that was overwritten stands in this node's log files, and the first release would
     // refuse them. The node saves and compacts until it is gone.
     bool holds_overwritten_raise = false;
+    /// Whether the node is ready, or else why not (README.md, "Readiness").
+    node_readiness::state readiness = node_readiness::state::starting;
+    /// The cluster id of the peer `differs`; 0 if there is no such peer, or its id is unknown.
+    u64 cluster_there = 0;
 
     node_status() noexcept = default;
+
+    /// True if the node is current, follows or is a leader, and votes if it is meant to.
+    bool ready() const noexcept { return readiness == node_readiness::state::ready; }
 };
 
 // One writer, many readers. Words are stored with release and loaded with acquire: a reader that

@@ -45,10 +45,41 @@ void driver<Parts>::describe(node_status& into) const noexcept {
     into.differs = others_.peer;
     into.members_there = others_.theirs;
     into.members_here = others_.mine;
+    into.cluster_there = others_.of_cluster;
+    describe_readiness(into);
     if (!parts_.core || into.joined) return;
     for (node_id each : parts_.core->waits_for()) {
         if (into.waits_for_count < peers_max) into.waits_for[into.waits_for_count++] = each;
     }
+}
+
+template <class Parts>
+void driver<Parts>::describe_readiness(node_status& into) const noexcept {
+    using node_readiness::state;
+    const bool stops = into.closing || into.stopped || into.phase == node_phase::failed ||
+                       into.phase == node_phase::stopped;
+    if (!parts_.core) {
+        into.readiness = stops ? state::stopped : state::starting;
+        return;
+    }
+    const auto& raft = *parts_.core;
+    detail::readiness_facts facts;
+    if (into.phase == node_phase::serving) facts.by_phase = state::ready;
+    if (into.fenced) facts.by_phase = state::repairing;
+    if (into.needs_install) facts.by_phase = state::no_state;
+    if (stops) facts.by_phase = state::stopped;
+    facts.place =
+        detail::standing_of(into.self, raft.members(), raft.members_at(into.commit), into.joined);
+    if (raft.leads()) leader_heard_at_ = parts_.now;
+    // One timeout to notice a leader's failure, and one to elect its successor.
+    facts.had_leader_recently =
+        leader_heard_at_ != never &&
+        parts_.now - leader_heard_at_ <= parts_.options.election_timeout_max * 2;
+    facts.has_leader = into.leader && facts.had_leader_recently;
+    facts.leader_commit = std::max(raft.leaders_commit(), into.commit);
+    facts.applied = raft.applied();
+    facts.applied_in_term = raft.term_at(facts.applied) == into.term;
+    into.readiness = readiness_.update(parts_.now, facts);
 }
 
 // Always snapshot <= applied <= commit, and first <= snapshot + 1 unless a durable machine has what

@@ -1,5 +1,7 @@
 #pragma once
-// Whom a first start waits for, in words.
+// The messages of a node that starts for the first time.
+
+#include <cstdio>
 
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
@@ -9,26 +11,57 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-[[gnu::cold]] RAFTKIT_INLINE std::string first_start_text(const node_status& now) {
+RAFTKIT_INLINE std::string cluster_id_in_hex(u64 cluster) {
+    char text[20];
+    (void)std::snprintf(text, sizeof text, "%llx", static_cast<unsigned long long>(cluster));
+    return text;
+}
+
+// Nothing is known here about the peer's data, so the advice concerns this node only, and only
+// while its log is empty.
+[[gnu::cold]] RAFTKIT_INLINE std::string other_cluster_text(const node_status& now,
+                                                            const join_steps& how) {
+    std::string text = "Node " + std::to_string(now.differs.value);
+    text += " was started with other members";
+    if (now.cluster_there == 0) {
+        text += ", another cluster name or another initial state";
+    } else if (now.members_there == 0) {
+        text += " or another initial state";
+    } else if (now.members_there != now.members_here) {
+        text.append(" (").append(std::to_string(now.members_there)).append(" instead of ");
+        text.append(std::to_string(now.members_here)).append(")");
+    }
+    text += ": keep its data";
+    if (now.last >= now.first) return text;
+    text += ". To join its cluster, restart this node in a new directory with ";
+    text += how.option;
+    text += now.cluster_there != 0 ? cluster_id_in_hex(now.cluster_there) : "<its cluster id>";
+    return text + ", then " + how.add +
+           ". If this node's options are mistaken, correct them and use a new directory";
+}
+
+[[gnu::cold]] RAFTKIT_INLINE std::string first_start_text(const node_status& now,
+                                                          const join_steps& how) {
+    if (now.readiness == node_readiness::state::not_added) {
+        // The leader adds a wiped voter that has asked to return without an operator's help.
+        if (now.care.waits_for == member_care::wait::taken_back) return {};
+        return "first start: node " + std::to_string(now.self.value) +
+               " is waiting to be added to cluster " + cluster_id_in_hex(now.cluster) + ": " +
+               how.add;
+    }
     if (now.waits_for_count == 0) return {};
     std::string text =
         now.waits_for_count == 1 ? "first start: waits for node " : "first start: waits for nodes ";
     for (u32 k = 0; k < now.waits_for_count; ++k)
         text.append(k == 0 ? "" : ", ").append(std::to_string(now.waits_for[k].value));
-    text += ": every member must be started once";
-    if (!now.differs) return text;
-    text.append(". Node ").append(std::to_string(now.differs.value));
-    text += " was started with other members";
-    if (now.members_there != 0 && now.members_there != now.members_here) {
-        text.append(" (").append(std::to_string(now.members_there)).append(" instead of ");
-        text.append(std::to_string(now.members_here)).append(")");
-    }
-    return text + ": give all nodes the same list, and an empty directory to who had a wrong one";
+    if (now.differs) return text + ". " + other_cluster_text(now, how);
+    return text + ": every member must be started once";
 }
 
 RAFTKIT_INLINE error explain_first_start(error why, const node_status& now) noexcept {
-    const bool nobody_leads = why.code == errc::not_leader && why.detail == 0;
-    if (nobody_leads && now.waits_for_count != 0) why.where = kept_text(first_start_text(now));
+    if (why.code != errc::not_leader || why.detail != 0) return why;
+    const std::string text = first_start_text(now);
+    if (!text.empty()) why.where = kept_text(text);
     return why;
 }
 
@@ -36,14 +69,19 @@ RAFTKIT_INLINE bool first_start_log::begin(const node_status& now, const std::st
     if (to == nullptr) return false;
     if (!now.last && !now.term) to->line("first start: %s is new", directory.c_str());
     quiet_until_ = monotonic_now() + seconds(1);
-    return now.waits_for_count != 0;
+    return !first_start_text(now, how).empty();
 }
 
 RAFTKIT_INLINE bool first_start_log::look(const node_status& now) {
-    std::string text = first_start_text(now);
+    std::string text = first_start_text(now, how);
     const bool waits = !text.empty();
     if (text == told_ || (told_.empty() && monotonic_now() < quiet_until_)) return waits;
-    to->line("%s", waits ? text.c_str() : "all members have joined");
+    if (waits) {
+        to->line("%s", text.c_str());
+    } else if (now.readiness != node_readiness::state::not_added) {
+        to->line("%s", joins_ ? "this node was added to the cluster" : "all members have joined");
+    }
+    joins_ = now.readiness == node_readiness::state::not_added;
     told_ = std::move(text);
     return waits;
 }

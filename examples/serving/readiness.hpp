@@ -1,0 +1,35 @@
+#pragma once
+// The library's readiness (raftkit/node/readiness.hpp) in words, for /readyz and the status page.
+
+#include <string>
+
+#include <raftkit/node/status.hpp>
+
+namespace serving {
+
+/// What a server answers to a readiness probe.
+struct readiness_report {
+    bool ready = false;
+    const char* state = "";  ///< The name of the `raftkit::node_readiness::state`.
+    std::string text;        ///< Why the node is not ready; empty if it is ready.
+};
+
+/// Returns why the node is not ready, as a clause; empty if it is ready.
+inline const char* why_not_ready(const raftkit::node_status& now) {
+    using enum raftkit::node_readiness::state;
+    switch (now.readiness) {
+        case ready: return "";
+        case starting: return "it is loading its snapshot or replaying its log";
+        case stopped: return "it is stopping or has failed; see its log";
+        case not_added: return "it is waiting to be added to the cluster";
+        case no_state: return "it is waiting for a snapshot from the leader";
+        case repairing: return "it is fetching log entries that its disk lost";
+        case not_member: return "it is not a member of the cluster";
+        case no_leader: return "it has no contact with a leader";
+        case catching_up: return "it is catching up with the leader";
+        case not_voting: return "it does not vote yet, so do not stop another voter";
+    }
+    return "";
+}
+
+}  // namespace serving

@@ -1,0 +1,148 @@
+#pragma once
+// Readiness tells a load balancer that a node may receive requests, and a rolling replacement that
+// the next node may be stopped. The rules are in README.md, "Readiness".
+//
+// Lag is measured in time, in rounds as in Thesis §4.2.1: a round takes the leader's commit index
+// and lasts until the node has applied it. A bound in entries would flap with the write rate.
+
+#include <raftkit/base/instant.hpp>
+#include <raftkit/core/types.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace node_readiness {
+
+/// Whether a node is ready, or else the first reason why it is not.
+enum class state : u8 {
+    starting,     ///< The node is loading its snapshot or replaying its log.
+    ready,        ///< The node is current, and votes if it is meant to.
+    stopped,      ///< The node is closing, has closed or has failed.
+    not_added,    ///< The node has no configuration, and waits for a leader to add it.
+    no_state,     ///< The node waits for a snapshot from the leader.
+    repairing,    ///< The node lost log entries, and is fetching them again.
+    not_member,   ///< The node's configuration does not list the node.
+    no_leader,    ///< The node has not heard from a leader recently.
+    catching_up,  ///< The node is behind the leader's commit index.
+    not_voting    ///< The node is meant to vote, and cannot vote yet.
+};
+
+/// Returns the name of the enumerator, for machine-readable output.
+constexpr const char* name_of(state now) noexcept {
+    switch (now) {
+        case state::starting: return "starting";
+        case state::ready: return "ready";
+        case state::stopped: return "stopped";
+        case state::not_added: return "not_added";
+        case state::no_state: return "no_state";
+        case state::repairing: return "repairing";
+        case state::not_member: return "not_member";
+        case state::no_leader: return "no_leader";
+        case state::catching_up: return "catching_up";
+        case state::not_voting: return "not_voting";
+    }
+    return "?";
+}
+
+/// A ready node stops being ready when a round takes longer than this.
+inline constexpr duration lag_max = seconds(10);
+/// A node becomes ready by completing a round within this time. The gap to `lag_max` keeps a node
+/// whose lag is near either bound from flapping.
+inline constexpr duration lag_to_become_ready_max = seconds(5);
+
+}  // namespace node_readiness
+
+namespace detail {
+
+// A node's place in its configuration, as far as readiness depends on it.
+enum class standing : u8 {
+    unconfigured,
+    outside,
+    pending_voter,   // listed in `away`, or a voter that the core does not allow to vote
+    being_promoted,  // a voter by a change that is not committed in full
+    settled          // a voter, or a learner that is meant to remain one
+};
+
+// `may_vote` is core::status::joined.
+inline standing standing_of(node_id self, const configuration& latest,
+                            const configuration& committed, bool may_vote) noexcept {
+    if (latest.members.empty()) return standing::unconfigured;
+    if (latest.find(self) == nullptr) return standing::outside;
+    for (const member& each : latest.away) {
+        if (each.id == self) return standing::pending_voter;
+    }
+    if (!latest.votes(self)) return standing::settled;
+    if (!may_vote) return standing::pending_voter;
+    const member* before = committed.find(self);
+    const bool voted = before != nullptr &&
+                       (committed.joint ? before->old_role : before->role) == member_role::voter;
+    return voted ? standing::settled : standing::being_promoted;
+}
+
+struct readiness_facts {
+    // What the node's phase alone says: `ready` while the node is serving.
+    node_readiness::state by_phase = node_readiness::state::starting;
+    standing place = standing::unconfigured;
+    bool has_leader = false;  // the node leads, or knows a leader that it has heard recently
+    // Remains true during an election of normal length, unlike `has_leader`.
+    bool had_leader_recently = false;
+    index_t leader_commit, applied;
+    // A new leader's commit index is current only once it covers an entry of the leader's term.
+    bool applied_in_term = false;
+};
+
+// Derives a node's readiness from successive observations. Not thread-safe.
+class readiness_tracker {
+public:
+    node_readiness::state update(instant now, const readiness_facts& facts) noexcept {
+        const bool following = facts.by_phase == node_readiness::state::ready &&
+                               facts.had_leader_recently && (facts.has_leader || current_);
+        if (following) {
+            measure_lag(now, facts);
+        } else {
+            current_ = false;
+            round_began_ = never;
+        }
+        last_ = classify(facts, following);
+        return last_;
+    }
+
+private:
+    void measure_lag(instant now, const readiness_facts& facts) noexcept {
+        const auto round_done = [&] { return facts.applied_in_term && facts.applied >= target_; };
+        if (round_began_ != never) {
+            const duration took = now - round_began_;
+            if (took > node_readiness::lag_max) current_ = false;
+            if (!round_done()) return;
+            if (took <= node_readiness::lag_to_become_ready_max) current_ = true;
+        }
+        round_began_ = now;
+        target_ = facts.leader_commit;
+        if (round_done()) current_ = true;
+    }
+
+    node_readiness::state classify(const readiness_facts& facts, bool following) const noexcept {
+        using node_readiness::state;
+        if (facts.by_phase == state::stopped) return state::stopped;
+        const bool unconfigured = facts.place == standing::unconfigured;
+        if (unconfigured && !facts.has_leader) return state::not_added;
+        if (facts.by_phase != state::ready) return facts.by_phase;
+        // A node that is catching up passes through configurations that no longer apply.
+        if (following && !current_) return state::catching_up;
+        if (unconfigured) return state::catching_up;
+        if (facts.place == standing::outside) return state::not_member;
+        if (!following) return state::no_leader;
+        // A learner that was ready stays ready during its promotion.
+        const bool pending = facts.place == standing::pending_voter ||
+                             (facts.place == standing::being_promoted && last_ != state::ready);
+        return pending ? state::not_voting : state::ready;
+    }
+
+    index_t target_;
+    instant round_began_ = never;
+    bool current_ = false;
+    node_readiness::state last_ = node_readiness::state::starting;
+};
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

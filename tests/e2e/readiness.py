@@ -1,0 +1,88 @@
+"""/readyz of real nodes: it is safe to wait on during a rolling replacement, and it is steady under load."""
+
+import json
+import shutil
+import time
+import urllib.error
+import urllib.request
+
+from support import SLOW, Cluster, Node, info, run, tests_of, wait_until
+
+opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+def get(node, path):
+    """The status and the body."""
+    try:
+        with opener.open("http://127.0.0.1:%d%s" % (node.client, path), timeout=10 * SLOW) as answer:
+            return answer.status, answer.read().decode()
+    except urllib.error.HTTPError as answer:
+        return answer.code, answer.read().decode()
+
+
+def page(node):
+    return json.loads(get(node, "/overview.json")[1])
+
+
+def wait_until_ready(*nodes):
+    for node in nodes:
+        wait_until(lambda: get(node, "/readyz")[0] == 200, 60, "node %d to be ready" % node.id)
+
+
+def test_healed_node():
+    """a wiped voter that heals is ready only once it votes, so that the next voter can then be stopped"""
+    with Cluster(options=["--heal", "yes"], election="200-400") as cluster:
+        cluster.write(50)
+        wait_until(lambda: cluster.leader().ask("RAFT", "LEVEL", 2) == "OK", what="feature level 2")
+        healed, following = cluster.followers()
+        healed.kill()
+        shutil.rmtree(healed.data)
+        healed.start()
+        seen = set()
+
+        def is_ready():
+            now = page(healed)
+            seen.add((now["node"]["readiness"], now["state"] == "ok"))
+            return get(healed, "/readyz")[0] == 200
+        wait_until(is_ready, 60, "the healed node to be ready")
+        following.kill()
+        assert ("not_voting", False) in seen and ("not_voting", True) not in seen, seen
+        assert cluster.leader().ask("SET", "after", "v") == "OK"
+        assert cluster.leader().ask("DBSIZE") == 51
+
+
+def test_learner():
+    """a learner is ready while it hears its leader, and a removed one is not"""
+    with Cluster(1, election="200-400") as cluster:
+        leader, learner = cluster.leader(), Node(cluster, 2)
+        cluster.nodes.append(learner)
+        learner.start("--join", info(leader, "cluster")["cluster_id"])
+        assert get(learner, "/readyz")[1].startswith("not ready (not_added): ")
+        assert leader.ask("RAFT", "ADD", 2, "127.0.0.1:%d" % learner.peer) == "OK"
+        wait_until_ready(leader, learner)
+        leader.kill()
+        wait_until(lambda: "(no_leader)" in get(learner, "/readyz")[1], what="the learner to miss its leader")
+        assert page(learner)["state"] != "ok"
+        leader.start()
+        wait_until_ready(leader, learner)
+        assert leader.ask("RAFT", "REMOVE", 2) == "OK"
+        wait_until(lambda: "(not_member)" in get(learner, "/readyz")[1], what="the learner to see its removal")
+
+
+def test_steady_under_load():
+    """every node stays ready through a write load and transfers of leadership"""
+    with Cluster(election="2000-4000") as cluster:
+        wait_until_ready(*cluster.nodes)
+        load = cluster.load(2)
+        transfer_at = time.monotonic()
+        while load.poll() is None:
+            for node in cluster.nodes:
+                assert get(node, "/readyz") == (200, "ready\n")
+                if time.monotonic() > transfer_at and node.ask("RAFT", "TRANSFER") == "OK":
+                    transfer_at = time.monotonic() + 0.5
+        assert load.returncode == 0, load.stdout.read()
+        assert cluster.leader().raft()["term"] > 1
+
+
+if __name__ == "__main__":
+    run(tests_of(globals()), together=3)
