@@ -14,6 +14,23 @@ int committed(void* readers, sqlite3* on, const char* name, int pages) {
     return SQLITE_OK;  // what was not taken is taken behind a later entry
 }
 
+// Checkpoints on a connection other than the writer's. Returns how many frames of the WAL are now
+// in the database file, or 0 on failure.
+//
+// SQLite 3.7.0 to 3.51.2 can lose committed pages if a commit resets the WAL just as a checkpoint
+// starts on another connection (the "WAL-reset bug" in sqlite.org/wal.html). A read transaction on
+// `guard` rules that out. If it reads from the WAL, its lock prevents the reset. If the WAL was
+// already fully checkpointed, its lock prevents this checkpoint from writing to the database file.
+int checkpoint_beside_writer(const connection& on, const connection& guard) {
+    int copied = 0;
+    if (guard.run("BEGIN; PRAGMA schema_version") &&
+        sqlite3_wal_checkpoint_v2(on.get(), "main", SQLITE_CHECKPOINT_PASSIVE, nullptr, &copied) !=
+            SQLITE_OK) {
+        copied = 0;
+    }
+    return guard.run("ROLLBACK") ? copied : 0;
+}
+
 }  // namespace
 
 void mind_long_readers(const connection& writer, long_readers& readers) noexcept {
@@ -32,13 +49,12 @@ void held_log::end() noexcept {
     if (readers == nullptr) return;
     if (readers->count == 1 && !readers->replaced) {
         const auto on = connection::open(path_, SQLITE_OPEN_READWRITE);
+        const auto guard = connection::open(path_, SQLITE_OPEN_READONLY);
         // That there is a log, a connection knows when it has read something.
-        bool much = on && on->number("PRAGMA schema_version");
+        bool much = on && guard && on->number("PRAGMA schema_version");
         for (int turn = 0, before = 0; turn < 8 && much; ++turn) {
-            int pages = 0, taken = 0;  // since the log's beginning
-            const int why = sqlite3_wal_checkpoint_v2(on->get(), "main", SQLITE_CHECKPOINT_PASSIVE,
-                                                      &pages, &taken);
-            much = why == SQLITE_OK && taken - std::exchange(before, taken) >= pages_max;
+            const int taken = checkpoint_beside_writer(*on, *guard);
+            much = taken - std::exchange(before, taken) >= pages_max;
         }
     }
     --readers->count;
