@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <serving/typed_text.hpp>
 
+#include "json_text.hpp"
 #include "statements.hpp"
 
 namespace sqlited {
@@ -56,7 +57,11 @@ std::string why_no_json(std::string_view body) {
         [[maybe_unused]] const json whole = json::parse(body);
     } catch (const json::parse_error& at) {
         end = std::min(end, at.byte);
+    } catch (const json::out_of_range&) {
+        return "the body contains a number beyond the range of a double (about 1.8e308): for "
+               "infinity, write 9e999 in the SQL itself";
     }
+    if (const std::size_t nul = body.find('\0'); nul < end) end = nul + 1;
     std::size_t line = 1, column = 0, read = 0;
     std::string cause;
     bool after_comma = false;
@@ -93,7 +98,8 @@ std::string take_statements(std::string& body) {
         body = std::move(plain);
         return {};
     }
-    return (json::accept(body) ? why : why_no_json(body)) + form;
+    const bool is_json = body.find('\0') == body.npos && json::accept(body);
+    return (is_json ? why : why_no_json(body)) + form;
 }
 
 std::string with_cause(std::string answer) {
@@ -121,7 +127,7 @@ std::string with_cause(std::string answer) {
     } else {
         return answer;
     }
-    return said.dump();
+    return json_text(said);
 }
 
 std::string why_no_database(std::string_view body) {

@@ -5,6 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "json_text.hpp"
+
 namespace sqlited {
 
 using nlohmann::json;
@@ -12,10 +14,6 @@ using nlohmann::json;
 namespace {
 
 constexpr const char* digits = "0123456789abcdef";
-
-std::string text_of(const json& value) {  // SQLite's text need not be valid UTF-8
-    return value.dump(-1, ' ', false, json::error_handler_t::replace);
-}
 
 bool is_blob(const json& value) {
     return value.is_object() && value.size() == 1 && value.contains("blob") &&
@@ -84,10 +82,10 @@ void put_value(std::string& out, sqlite3_stmt* row, int column) {
     const auto size = [&] { return static_cast<std::size_t>(sqlite3_column_bytes(row, column)); };
     switch (sqlite3_column_type(row, column)) {
         case SQLITE_INTEGER: out += std::to_string(sqlite3_column_int64(row, column)); return;
-        case SQLITE_FLOAT: out += text_of(sqlite3_column_double(row, column)); return;
+        case SQLITE_FLOAT: out += json_text(sqlite3_column_double(row, column)); return;
         case SQLITE_TEXT: {
             const auto* text = reinterpret_cast<const char*>(sqlite3_column_text(row, column));
-            out += text_of(std::string(text, size()));
+            out += json_text(std::string(text, size()));
             return;
         }
         case SQLITE_BLOB: {
@@ -107,7 +105,7 @@ int put_rows(std::string& out, sqlite3_stmt* of, std::size_t bytes_max) {
     const int columns = sqlite3_column_count(of);
     out += R"({"columns":[)";
     for (int k = 0; k < columns; ++k) {
-        out += (k == 0 ? "" : ",") + text_of(sqlite3_column_name(of, k));
+        out += (k == 0 ? "" : ",") + json_text(sqlite3_column_name(of, k));
         if (out.size() > bytes_max) return SQLITE_TOOBIG;
     }
     out += R"(],"values":[)";
@@ -149,7 +147,7 @@ int run_one(sqlite3* db, const json& asked, std::string& out, std::size_t bytes_
 
 std::string words_for(sqlite3* db, int why) {
     if (why == SQLITE_MISUSE) return "one statement at a time: make a list of several";
-    if (why == SQLITE_MISMATCH) return "a value that is no number, text, null or {\"blob\": hex}";
+    if (why == SQLITE_MISMATCH) return invalid_value_text;
     if (why == SQLITE_RANGE) return "a value for no parameter of the statement";
     if (why == SQLITE_TOOBIG) return "the answer, or a value, is too large: ask for less at a time";
     if (why == SQLITE_FULL) return "too many new pages at once, or a table has no ids left";
@@ -161,12 +159,13 @@ std::string words_for(sqlite3* db, int why) {
 std::string error_json(std::string_view why, int number) {
     json made{{"error", why}};
     if (number >= 0) made["statement"] = number;
-    return text_of(made);
+    return json_text(made);
 }
 
 std::string check_statements(std::string_view text) {
     const json asked = json::parse(text, nullptr, false);
-    if (asked.is_discarded()) return "the body is not JSON";
+    // The parser takes a NUL byte for the end of its input, and would drop the text after it.
+    if (asked.is_discarded() || text.find('\0') != text.npos) return "the body is not JSON";
     if (!asked.is_array()) return "the body is not a list of statements";
     for (const json& each : asked) {
         const bool fits =

@@ -47,6 +47,17 @@ TEST_CASE("what is no list of statements is refused with the place and the cause
     CHECK(says(taken(std::string(100'000, '[')), "not JSON"));
 }
 
+TEST_CASE("a number beyond the range of a double is rejected") {
+    for (const std::string& number :
+         {std::string("1e999"), std::string("-1e999"), std::string(400, '9')})
+        CHECK(says(taken("[[\"SELECT ?\", " + number + "]]"), "beyond the range of a double"));
+}
+
+TEST_CASE("the text after a NUL byte in a body is not dropped") {
+    using namespace std::string_literals;
+    CHECK(says(taken("[\"SELECT 1\"]\0[\"SELECT 2\"]"s), "not JSON at line 1, character 13"));
+}
+
 TEST_CASE("an error of SQL names letters that look like others") {
     const auto said = [](const std::string& error) {
         return with_cause("{\"error\":\"" + error + "\",\"statement\":3}");
