@@ -44,9 +44,11 @@ void put(std::string& into, Integer value) {
 
 }  // namespace
 
-std::string entry_of(entry_kind kind, const surroundings& around, std::string_view body) {
-    std::string made{static_cast<char>(entry_version), static_cast<char>(kind)};
-    made.append(6, '\0');
+std::string entry_of(entry_kind kind, const surroundings& around, std::string_view body,
+                     comparison_step step) {
+    std::string made{static_cast<char>(entry_version), static_cast<char>(kind),
+                     static_cast<char>(step)};
+    made.append(5, '\0');
     put(made, around.unix_ms);
     put(made, around.seed);
     put(made, around.steps_max);
@@ -99,7 +101,8 @@ result<void> database::apply(const raftkit::command& next, raftkit::reply_sink& 
     if (shared_->failed) return shared_->failed;
     raftkit::byte_reader in(next.body);
     const u8 version = in.take_u8(), kind = in.take_u8();
-    in.take_bytes(6);
+    const comparison_step step{in.take_u8()};
+    in.take_bytes(5);
     const surroundings around{in.take<raftkit::i64>(), in.take_u64(), in.take_u64()};
     const raftkit::byte_span body = in.take_bytes(in.left());
     // Others can do it. Without it this state would part from theirs.
@@ -117,6 +120,10 @@ result<void> database::apply(const raftkit::command& next, raftkit::reply_sink& 
         }
     }
     if (!made) return made.why();
+    if (comparer_ != nullptr && step == comparison_step::mark)
+        comparer_->apply_mark(next.at.index, raftkit::as_text(body), shared_->live->pin());
+    if (comparer_ != nullptr && step == comparison_step::claim)
+        comparer_->apply_claim(raftkit::as_text(body));
     out.reply(next.at.index, raftkit::as_bytes(*made));
     return {};
 }
@@ -291,16 +298,9 @@ result<incoming_file> database::assemble(u64 load, u64 bytes) {
 
 // O(1): a connection that from now on sees this moment.
 result<page_image> database::capture() {
-    held_log log = shared_->live->hold_log();
-    auto reader = shared_->live->reader();
-    if (!reader) return reader.why();
-    if (auto begun = reader->run("BEGIN"); !begun) return begun.why();
-    const auto index = reader->number("SELECT at_index FROM raftkit_position");
-    if (!index) return index.why();
-    const auto term = reader->number("SELECT at_term FROM raftkit_position");
-    if (!term) return term.why();
-    return page_image::of(std::move(*reader), std::move(log),
-                          {{static_cast<u64>(*index)}, {static_cast<u64>(*term)}});
+    result<pinned_state> state = shared_->live->pin();
+    if (!state) return state.why();
+    return page_image::of(std::move(state->reader), std::move(state->log), state->at);
 }
 
 result<database::restore_writer> database::restore(const raftkit::snapshot_meta& of) {

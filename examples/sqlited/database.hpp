@@ -3,16 +3,18 @@
 // itself: the position of the last entry is part of that entry's own transaction, so each entry has
 // its effect once, whenever the process dies. A log entry:
 //
-//   u8 version | u8 kind | u8 zero[6] | i64 unix_ms | u64 seed | u64 steps_max | body
+//   u8 version | u8 kind | u8 step | u8 zero[5] | i64 unix_ms | u64 seed | u64 steps_max | body
 //
 // The body of `statements` is JSON (statements.hpp). A database that a client loads comes in
-// pieces, `seed` says of which load: u64 offset | bytes; and at its end u64 bytes.
+// pieces, `seed` says of which load: u64 offset | bytes; and at its end u64 bytes. `step` marks the
+// entries of a comparison (comparer.hpp), and has no influence on how an entry executes.
 
 #include <atomic>
 #include <mutex>
 
 #include <raftkit/concepts/state_machine.hpp>
 
+#include "comparer.hpp"
 #include "page_image.hpp"
 #include "replay.hpp"
 #include "state_file.hpp"
@@ -20,7 +22,8 @@
 namespace sqlited {
 
 enum class entry_kind : u8 { statements, load_piece, load_end };
-std::string entry_of(entry_kind kind, const surroundings& around, std::string_view body);
+std::string entry_of(entry_kind kind, const surroundings& around, std::string_view body,
+                     comparison_step step = comparison_step::none);
 std::string entry_of_piece(u64 load, u64 offset, std::string_view bytes);
 std::string entry_of_end(u64 load, u64 bytes);
 
@@ -57,6 +60,9 @@ public:
 
     // `busy` if another process has it.
     static raftkit::result<database> open(const std::string& directory);
+    /// Passes the marks and claims that are applied from now on to `observer`, which must outlive
+    /// the last call of `apply`.
+    void compare_with(comparer& observer) noexcept { comparer_ = &observer; }
 
     // StateMachine. An error of apply() is this node's trouble (its disk, its memory) and stops it;
     // what is wrong with a statement is a reply, the same on every node.
@@ -91,6 +97,7 @@ private:
 
     std::unique_ptr<shared> shared_;
     raftkit::log_id opened_at_;
+    comparer* comparer_ = nullptr;
 };
 
 }  // namespace sqlited

@@ -57,9 +57,7 @@ std::string read_flag(const request& form, const std::string& name, bool& into) 
 
 // 409 where waiting would not help; 503 makes clients try again.
 server::answered answer_when_done(session& from, const request& asked) {
-    return [who = from.still_there(), asked](raftkit::error why, const std::string&) {
-        if (*who == nullptr) return;
-        session& to = **who;
+    return from.continuation([asked](session& to, raftkit::error why, const std::string&) {
         if (!why) return to.answer(200, "{}");
         if (why.where == raftkit::core::no_majority_answers) {
             return to.answer(
@@ -68,7 +66,7 @@ server::answered answer_when_done(session& from, const request& asked) {
         if (why.code == errc::invalid_change || why.code == errc::not_member)
             return to.answer(409, error_json(to_string(why)));
         answer_error(to, asked, why);
-    };
+    });
 }
 
 void change(session& from, const request& asked, member_change how) {

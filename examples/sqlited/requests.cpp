@@ -9,7 +9,9 @@
 #include <serving/member_changes.hpp>
 #include <serving/overview_page.hpp>
 
+#include "admission.hpp"
 #include "inexact_functions.hpp"
+#include "json_text.hpp"
 #include "membership.hpp"
 #include "refusals.hpp"
 #include "sent_text.hpp"
@@ -34,16 +36,31 @@ void answer_machine(session& to, std::string_view reply) {
     to.answer(400, with_cause(std::string(reply)));
 }
 
+// Returns the continuation of work on a reader thread, which fails the request if the work threw.
+template <class Step>
+server::after_work after_work(session& from, Step step) {
+    return from.continuation(
+        [step = std::move(step)](session& to, const std::exception_ptr& failure) {
+            if (failure) std::rethrow_exception(failure);
+            step(to);
+        });
+}
+
+// Turns a request's body into normalized statements. Returns the JSON error, or an empty string.
+std::string read_statements(request& asked, statement_use use) {
+    if (const std::string why = take_statements(asked.body); !why.empty()) return error_json(why);
+    return admit_statements(asked.body, use);
+}
+
 // ---- /db ----
 
 void log_statements(session& from, const request& asked) {
     const surroundings here{raftkit::unix_ms(), raftkit::os_random(), steps_max};
-    from.host().propose(entry_of(entry_kind::statements, here, asked.body),
-                        from.host().values().request,
-                        [who = from.still_there(), asked](error why, const std::string& reply) {
-                            if (*who == nullptr) return;
-                            why ? answer_error(**who, asked, why) : answer_machine(**who, reply);
-                        });
+    from.host().propose(
+        entry_of(entry_kind::statements, here, asked.body), from.host().values().request,
+        from.continuation([asked](session& to, error why, const std::string& reply) {
+            why ? answer_error(to, asked, why) : answer_machine(to, reply);
+        }));
 }
 
 // Its schema says what they call. A follower's may be old, so that only the leader's word counts.
@@ -56,19 +73,17 @@ void execute_if_exact(session& from, const request& asked) {
             const auto on = host.data().now()->reader();
             *refused = on ? refusal_of_calls(*on, statements) : on.why();
         },
-        [who = from.still_there(), refused, asked] {
-            if (*who == nullptr) return;
-            if (*refused && (*refused)->empty()) return log_statements(**who, asked);
-            if (!(*who)->host().leading())
-                return leave_to_leader(**who, asked, (*who)->host().status().leader);
-            if (!*refused) return (*who)->answer(503, error_json(to_string(refused->why())));
-            (*who)->answer(400, **refused);
-        });
+        after_work(from, [refused, asked](session& to) {
+            if (*refused && (*refused)->empty()) return log_statements(to, asked);
+            if (!to.host().leading()) return leave_to_leader(to, asked, to.host().status().leader);
+            if (!*refused) return to.answer(503, error_json(to_string(refused->why())));
+            to.answer(400, **refused);
+        }));
 }
 
 void execute(session& from, request& asked) {
-    if (const std::string why = take_statements(asked.body); !why.empty())
-        return from.answer(400, error_json(why));
+    if (const std::string why = read_statements(asked, statement_use::write); !why.empty())
+        return from.answer(400, why);
     if (from.who.may() != role::admin && names_addresses(asked.body)) {
         return from.answer(
             400,
@@ -115,9 +130,7 @@ void query_now(session& from, const std::string& statements) {
     auto made = std::make_shared<found>();
     const raftkit::instant deadline = raftkit::monotonic_now() + host.values().request;
     host.read_apart([=, &host] { *made = look_up(host.data(), statements, deadline); },
-                    [who = from.still_there(), made] {
-                        if (*who != nullptr) (*who)->answer(made->status, made->json);
-                    });
+                    after_work(from, [made](session& to) { to.answer(made->status, made->json); }));
 }
 
 // `then`, once this node's state is as new as the level wants it.
@@ -132,19 +145,18 @@ void at_level(session& from, const request& asked, const char* unless_said,
     }
     if (level != "strong" && level != "linearizable")
         return from.answer(400, error_json("level is none, weak or strong"));
-    from.host().confirm_leader(
-        [who = from.still_there(), asked, then = std::move(then)](error why, const std::string&) {
-            if (*who == nullptr) return;
-            if (why.code == errc::timed_out) return (*who)->answer(504, late_query().json);
-            why ? answer_error(**who, asked, why) : then(**who);
-        });
+    from.host().confirm_leader(from.continuation(
+        [asked, then = std::move(then)](session& to, error why, const std::string&) {
+            if (why.code == errc::timed_out) return to.answer(504, late_query().json);
+            why ? answer_error(to, asked, why) : then(to);
+        }));
 }
 
 void query(session& from, request& asked) {
     if (const std::string text = asked.parameter("q"); !text.empty())
-        asked.body = json::array({text}).dump(-1, ' ', false, json::error_handler_t::replace);
-    if (const std::string why = take_statements(asked.body); !why.empty())
-        return from.answer(400, error_json(why));
+        asked.body = json_text(json::array({text}));
+    if (const std::string why = read_statements(asked, statement_use::query); !why.empty())
+        return from.answer(400, why);
     at_level(from, asked, "strong",
              [statements = asked.body](session& to) { query_now(to, statements); });
 }
@@ -165,11 +177,13 @@ struct backup : std::enable_shared_from_this<backup> {
             [self = shared_from_this()] {
                 self->next = self->from.read(self->section, self->offset, 256 * 1024);
             },
-            [self = shared_from_this()] { self->send(); });
+            [self = shared_from_this()](const std::exception_ptr& failure) {
+                self->send(failure);
+            });
     }
-    void send() {
+    void send(const std::exception_ptr& failure) {
         if (*who == nullptr) return;
-        if (!next || next->bytes.empty()) return (*who)->break_off();
+        if (failure || !next || next->bytes.empty()) return (*who)->break_off();
         offset += next->bytes.size();
         const auto& sections = from.manifest().sections;
         if (section == 1 && offset == sections[1].bytes) section = 0, offset = 0;
@@ -181,14 +195,13 @@ struct backup : std::enable_shared_from_this<backup> {
 };
 
 void send_backup(session& from, const request& asked) {
-    from.host().snapshot(raftkit::snapshot_ticket::by_policy, [who = from.still_there(), asked](
-                                                                  error why, server::opened& done) {
-        if (*who == nullptr) return;
-        if (why) return answer_error(**who, asked, why);
-        if (!done.reader) return (*who)->answer(503, error_json("there is nothing yet"));
-        (*who)->begin_answer(done.reader->manifest().meta.bytes, "application/vnd.sqlite3");
-        std::make_shared<backup>(**who, std::move(*done.reader))->go_on();
-    });
+    const auto send = [asked](session& to, error why, server::opened& done) {
+        if (why) return answer_error(to, asked, why);
+        if (!done.reader) return to.answer(503, error_json("there is nothing yet"));
+        to.begin_answer(done.reader->manifest().meta.bytes, "application/vnd.sqlite3");
+        std::make_shared<backup>(to, std::move(*done.reader))->go_on();
+    };
+    from.host().snapshot(raftkit::snapshot_ticket::by_policy, from.continuation(send));
 }
 
 // Without a word any node gives what it has: the last one that is left must, too.
@@ -205,12 +218,40 @@ void snapshot(session& from, request& asked) {
         if (why != std::errc() || rest != end)
             return from.answer(400, error_json("trailing is a number of log entries"));
     }
-    from.host().snapshot(keep, [who = from.still_there(), asked](error why, server::opened& done) {
-        if (*who == nullptr) return;
-        if (why) return answer_error(**who, asked, why);
-        (*who)->answer(200,
-                       json{{"index", done.id.at.index.value}, {"new", !done.nothing_new}}.dump());
-    });
+    const auto report = [asked](session& to, error why, server::opened& done) {
+        if (why) return answer_error(to, asked, why);
+        to.answer(200, json_text({{"index", done.id.at.index.value}, {"new", !done.nothing_new}}));
+    };
+    from.host().snapshot(keep, from.continuation(report));
+}
+
+// Digests are text, because many JSON parsers round integers of 64 bits.
+json digest_json(const std::optional<u64>& digest) {
+    if (!digest) return nullptr;
+    char text[16];
+    return std::string(text, std::to_chars(std::begin(text), std::end(text), *digest, 16).ptr);
+}
+
+json comparison_json(const comparison& newest) {
+    if (!newest.at) return nullptr;
+    json fields{{"index", newest.at.value},
+                {"digest", digest_json(newest.digest)},
+                {"leader_digest", digest_json(newest.leader_digest)},
+                {"result", "pending"}};
+    if (newest.failure) {
+        fields["result"] = "failed";
+        fields["error"] = to_string(newest.failure);
+    } else if (newest.digest && newest.leader_digest) {
+        fields["result"] = newest.differs() ? "different" : "equal";
+    }
+    return fields;
+}
+
+void compare(session& from, request& asked) {
+    from.host().compare(from.continuation([asked](session& to, error why, const comparison& done) {
+        if (why) return answer_error(to, asked, why);
+        to.answer(200, json_text({{"index", done.at.value}, {"digest", digest_json(done.digest)}}));
+    }));
 }
 
 std::string odd_length_text(u64 bytes) {
@@ -239,24 +280,30 @@ void load(session& from, request& asked) {
         why ? answer_error(to, of, why) : answer_machine(to, reply);
         return true;
     };
-    const auto loaded = [who = from.still_there(), asked, failed](error why,
-                                                                  const std::string& reply) {
-        if (*who != nullptr && !failed(**who, asked, why, reply)) answer_machine(**who, reply);
+    const auto loaded =
+        from.continuation([asked, failed](session& to, error why, const std::string& reply) {
+            if (!failed(to, asked, why, reply)) answer_machine(to, reply);
+        });
+    const auto stored = [&host, asked, failed, loaded](session* to, error why,
+                                                       const std::string& reply) {
+        if (to == nullptr || failed(*to, asked, why, reply)) {
+            if (asked.whole) give_up_load(host, asked);
+            return;
+        }
+        if (!asked.whole) return to->take_more();
+        // SQLite would ignore odd bytes, and may miss what they displaced.
+        if (asked.taken > 4096 && asked.taken % 512 != 0) {
+            give_up_load(host, asked);
+            return to->answer(400, error_json(odd_length_text(asked.taken)));
+        }
+        host.propose(entry_of_end(asked.load, asked.taken), load_patience, loaded);
     };
+    // This is no continuation, because the chunks must be discarded if the client has left.
     host.propose(entry_of_piece(asked.load, offset, piece), load_patience,
-                 [&host, who = from.still_there(), asked, failed, loaded](
-                     error why, const std::string& reply) {
-                     if (*who == nullptr || failed(**who, asked, why, reply)) {
-                         if (asked.whole) give_up_load(host, asked);
-                         return;
-                     }
-                     if (!asked.whole) return (*who)->take_more();
-                     // SQLite would ignore odd bytes, and may miss what they displaced.
-                     if (asked.taken > 4096 && asked.taken % 512 != 0) {
-                         give_up_load(host, asked);
-                         return (*who)->answer(400, error_json(odd_length_text(asked.taken)));
-                     }
-                     host.propose(entry_of_end(asked.load, asked.taken), load_patience, loaded);
+                 [who = from.still_there(), stored](error why, const std::string& reply) {
+                     session* const to = *who;
+                     if (to == nullptr) return stored(nullptr, why, reply);
+                     to->run_guarded([&] { stored(to, why, reply); });
                  });
     if (asked.whole) asked.load = 0;  // the session has no part in it any more
 }
@@ -267,29 +314,29 @@ void status(session& from, request&) {
     const raftkit::node_status now = from.host().status();
     const machine_results& here = from.host().results();
     const json results{{"math", here.math}, {"text", here.text}, {"build", here.build}};
-    from.answer(200, json{{"id", now.self.value},
-                          {"cluster_id", serving::cluster_id_text(now.cluster)},
-                          {"role", raftkit::name_of(now.role)},
-                          {"phase", raftkit::name_of(now.phase)},
-                          {"term", now.term.value},
-                          {"leader", now.leader.value},
-                          {"level", now.level},
-                          {"voters_away", now.voters_away},
-                          {"care_waits_for", name_of(now.care.waits_for)},
-                          {"commit_index", now.commit.value},
-                          {"applied_index", now.applied.value},
-                          {"first_log_index", now.first.value},
-                          {"last_log_index", now.last.value},
-                          {"log_bytes", now.log_bytes},
-                          {"snapshot_index", now.newest_snapshot.at.index.value},
-                          {"snapshot_bytes", now.snapshot_bytes},
-                          {"snapshots_saved", now.snapshots_saved},
-                          {"snapshots_installed", now.snapshots_installed},
-                          {"snapshots_failed", now.snapshots_failed},
-                          {"file", from.host().data().now()->path()},
-                          {"sqlite", sqlite3_libversion()},
-                          {"results", results}}
-                         .dump());
+    from.answer(200, json_text({{"id", now.self.value},
+                                {"cluster_id", serving::cluster_id_text(now.cluster)},
+                                {"role", raftkit::name_of(now.role)},
+                                {"phase", raftkit::name_of(now.phase)},
+                                {"term", now.term.value},
+                                {"leader", now.leader.value},
+                                {"level", now.level},
+                                {"voters_away", now.voters_away},
+                                {"care_waits_for", name_of(now.care.waits_for)},
+                                {"commit_index", now.commit.value},
+                                {"applied_index", now.applied.value},
+                                {"first_log_index", now.first.value},
+                                {"last_log_index", now.last.value},
+                                {"log_bytes", now.log_bytes},
+                                {"snapshot_index", now.newest_snapshot.at.index.value},
+                                {"snapshot_bytes", now.snapshot_bytes},
+                                {"snapshots_saved", now.snapshots_saved},
+                                {"snapshots_installed", now.snapshots_installed},
+                                {"snapshots_failed", now.snapshots_failed},
+                                {"file", from.host().data().now()->path()},
+                                {"sqlite", sqlite3_libversion()},
+                                {"results", results},
+                                {"comparison", comparison_json(from.host().last_comparison())}}));
 }
 
 void nodes(session& from, request&) {
@@ -305,14 +352,14 @@ void nodes(session& from, request&) {
                        {"leader", each.id == leader},
                        {"silent", from.host().is_silent(each.id)}});
     }
-    from.answer(200, all.dump());
+    from.answer(200, json_text(all));
 }
 
 void ready(session& from, request&) {
     const raftkit::node_status now = from.host().status();
     const bool good =
         now.phase == raftkit::node_phase::serving && now.leader && !from.host().removed();
-    from.answer(good ? 200 : 503, json{{"ready", good}, {"leader", now.leader.value}}.dump());
+    from.answer(good ? 200 : 503, json_text({{"ready", good}, {"leader", now.leader.value}}));
 }
 
 void metrics(session& from, request&) {
@@ -335,15 +382,14 @@ void overview(session& from, request& asked) {
 void protection(session& from, request&) {
     json all = json::object();
     for (const auto& [name, value] : from.host().protection()) all[name] = value;
-    from.answer(200, all.dump(-1, ' ', false, json::error_handler_t::replace));
+    from.answer(200, json_text(all));
 }
 
 void reload(session& from, request&) {
-    from.host().reload([who = from.still_there()](const std::string& why) {
-        if (*who == nullptr) return;
-        if (why.empty()) return (*who)->answer(200, "{}");
-        (*who)->answer(409, error_json("reload refused, " + why));
-    });
+    from.host().reload(from.continuation([](session& to, const std::string& why) {
+        if (why.empty()) return to.answer(200, "{}");
+        to.answer(409, error_json("reload refused, " + why));
+    }));
 }
 
 struct route {
@@ -363,6 +409,7 @@ constexpr route routes[] = {
     {"POST", "/db/load", role::admin, load},
     {"GET", "/db/backup", role::admin, back_up},
     {"POST", "/db/snapshot", role::admin, snapshot},
+    {"POST", "/db/compare", role::admin, compare},
     {"GET", "/status", role::read, status},
     {"GET", "/nodes", role::read, nodes},
     {"POST", "/nodes/add", role::admin, add_member, forwarding::of_change},

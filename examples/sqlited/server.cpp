@@ -48,6 +48,14 @@ std::string add_and_promote(const std::string& id, const std::string& address) {
            ", and POST /nodes/promote?id=" + id + " when it has caught up";
 }
 
+// A difference does not show which of the two databases is wrong.
+std::string divergence_text(raftkit::node_id self, const comparison& found) {
+    return "the database of node " + std::to_string(self.value) + " differs from that of node " +
+           std::to_string(found.leader.value) + " at log index " + std::to_string(found.at.value) +
+           ". Either one may be wrong, so keep both: save GET /db/backup of every member, and "
+           "follow \"Comparing replicas\" in sqlited's README";
+}
+
 }  // namespace
 
 struct server::host : serving_host {
@@ -57,14 +65,19 @@ struct server::host : serving_host {
     std::optional<forwarder> to_leader;
 };
 
-server::server(const options& values) : options_(values), results_(results_of_this_machine()) {}
-server::~server() = default;
+server::server(const options& values)
+    : options_(values),
+      results_(results_of_this_machine()),
+      comparer_(
+          [this](const comparison& now) { on_loop([this, now] { record_comparison(now); }); }) {}
+server::~server() { comparer_.stop(); }
 
 int server::open() {
     std::error_code ignored;
     std::filesystem::create_directories(options_.data, ignored);
     auto data = database::open(options_.data + "/sqlite");
     if (!data) return serving::say_not_opened("sqlited", options_, data.why());
+    data->compare_with(comparer_);
     // Where no name server answers this takes long, and nobody waits for it.
     std::packaged_task<std::string()> look_up(full_name_of_this_machine);
     own_name_ = look_up.get_future();
@@ -77,6 +90,7 @@ int server::run() {
     const int code = host_->run();
     // A node that stopped by itself: nobody waits any more for what its threads do.
     data().break_off_at(raftkit::monotonic_now());
+    comparer_.stop();
     for (auto& each : host_->readers)
         each = raftkit::thread_executor();  // waits for the last query
     host_->clock = raftkit::thread_executor();
@@ -184,6 +198,34 @@ void server::transfer(raftkit::node_id to, answered then) {
     host_->node.transfer(*order);
 }
 
+// ---- comparing replicas ----
+
+void server::compare(compared then) {
+    if (pending_comparison_) return then({errc::busy, 0, "a comparison is running"}, {});
+    const u64 id = pending_comparison_id_ = raftkit::os_random();
+    pending_comparison_ = std::move(then);
+    propose(mark_entry(id), options_.request, [this, id](error why, const std::string&) {
+        if (why && pending_comparison_ && pending_comparison_id_ == id)
+            std::exchange(pending_comparison_, nullptr)(why, {});
+    });
+}
+
+void server::record_comparison(const comparison& now) {
+    comparison_ = now;
+    if (stopping()) return;
+    if (now.differs()) {
+        std::get<raftkit::prometheus>(host_->node.policies().observer.observers)
+            .on(raftkit::divergence_found{now.at, *now.digest, *now.leader_digest, now.leader});
+        ++divergences_;
+        warn(divergence_text(options_.id, now));
+    }
+    if (!pending_comparison_ || pending_comparison_id_ != now.id || !now.scan_finished()) return;
+    const compared then = std::exchange(pending_comparison_, nullptr);
+    if (now.failure) return then(now.failure, now);
+    propose(claim_entry(now.at, *now.digest, options_.id), options_.request,
+            [then, now](error why, const std::string&) { then(why, now); });
+}
+
 // ---- what is late ----
 
 // The node itself knows more about what is late, so it has the first word.
@@ -249,17 +291,18 @@ void server::snapshot(raftkit::u64 trailing, std::function<void(error, opened&)>
     host_->node.snapshot_now(static_cast<opened&>(*asked));
 }
 
-void server::read_apart(std::function<void()> work, std::function<void()> then) {
+void server::read_apart(std::function<void()> work, after_work then) {
     run_on(next_reader_++ % reader_count, std::move(work), std::move(then));
 }
-void server::look_apart(std::function<void()> work, std::function<void()> then) {
+void server::look_apart(std::function<void()> work, after_work then) {
     run_on(reader_count, std::move(work), std::move(then));
 }
 
-void server::run_on(std::size_t reader, std::function<void()> work, std::function<void()> then) {
+void server::run_on(std::size_t reader, std::function<void()> work, after_work then) {
     struct job : raftkit::operation {
         server* host;
-        std::function<void()> work, then;
+        std::function<void()> work;
+        after_work then;
     };
     auto* asked = new job;
     asked->host = this;
@@ -267,8 +310,13 @@ void server::run_on(std::size_t reader, std::function<void()> work, std::functio
     asked->then = std::move(then);
     asked->finish = [](raftkit::operation& self, error why, raftkit::byte_span) noexcept {
         const std::unique_ptr<job> mine(static_cast<job*>(&self));
-        if (!why) mine->work();
-        mine->host->on_loop(std::move(mine->then));
+        std::exception_ptr failure;
+        try {
+            if (!why) mine->work();
+        } catch (const std::exception&) {
+            failure = std::current_exception();
+        }
+        mine->host->on_loop([done = std::move(mine->then), failure] { done(failure); });
     };
     host_->readers[reader].run(*asked);
 }
@@ -279,7 +327,9 @@ const database& server::data() const { return host_->node.machine(); }
 raftkit::node_status server::status() const { return host_->status(); }
 std::string server::metrics() const { return host_->metrics(); }
 serving::overview server::overview(const serving::channel& asks) const {
-    return host_->overview_for(asks);
+    serving::overview page = host_->overview_for(asks);
+    page.now.divergences = divergences_;
+    return page;
 }
 const raftkit::configuration* server::members() const { return host_->node.members(); }
 std::string server::client_address(raftkit::node_id of, const serving::channel& asks) const {
@@ -311,12 +361,15 @@ forwarder& server::to_leader() {
     return host_->to_leader.emplace(
         leader_link::means{&host_->calls(), &host_->guard.tls, host_->clients_max()});
 }
+void server::warn(const std::string& text) { host_->calls().warn(text); }
 std::string server::way_back_of(raftkit::node_id lost) const {
     const std::string id = std::to_string(lost.value);
     return "to bring node " + id +
-           " back without its data, send the leader POST /nodes/remove?id=" + id + ", start node " +
-           id + " with an empty --data and --join " + serving::cluster_id_text(status().cluster) +
-           ", then send " + add_and_promote(id, peer_address(lost));
+           " back, restart it with its original --data directory. Only if that is lost, send the "
+           "leader POST /nodes/remove?id=" +
+           id + ", start node " + id + " with a new --data directory and --join " +
+           serving::cluster_id_text(status().cluster) + ", then send " +
+           add_and_promote(id, peer_address(lost));
 }
 std::string server::removal_text() const {
     const std::string id = std::to_string(options_.id.value);

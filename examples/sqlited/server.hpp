@@ -6,6 +6,7 @@
 //
 // What a request needs of another thread is asked for here; `then` always comes back on the loop.
 
+#include <exception>
 #include <functional>
 #include <future>
 #include <map>
@@ -52,10 +53,18 @@ public:
     using opened = raftkit::opened_snapshot<raftkit::file_snapshots>;
     void snapshot(raftkit::u64 trailing, std::function<void(raftkit::error, opened&)> then);
 
-    // Elsewhere: `work` on a thread of readers, then `then`.
-    void read_apart(std::function<void()> work, std::function<void()> then);
+    /// Has every member compute its digest at one log index, and publishes this node's digest to
+    /// them. `then` receives this node's result. Fails with `busy` while another call is pending.
+    using compared = std::function<void(raftkit::error, const comparison&)>;
+    void compare(compared then);
+    /// Returns the newest comparison in which this process took part.
+    const comparison& last_comparison() const { return comparison_; }
+
+    /// Runs `work` on a reader thread. `then` receives the exception that `work` threw, or null.
+    using after_work = std::function<void(const std::exception_ptr&)>;
+    void read_apart(std::function<void()> work, after_work then);
     // The same for what is quick, and must not wait behind somebody's long query.
-    void look_apart(std::function<void()> work, std::function<void()> then);
+    void look_apart(std::function<void()> work, after_work then);
 
     const options& values() const { return options_; }
     const std::vector<std::string>& names();  // by which browsers may ask
@@ -76,6 +85,8 @@ public:
     std::vector<std::pair<std::string, std::string>> protection() const;  // names and values
     void reload(std::function<void(const std::string& why_not)> then);    // certificates and users
     forwarder& to_leader();
+    /// Writes a warning to the log and to the status page.
+    void warn(const std::string& text);
     // Advice for the log: a member has lost its data directory; this node is no member any more.
     std::string way_back_of(raftkit::node_id lost) const;
     std::string removal_text() const;
@@ -103,7 +114,8 @@ private:
     struct asked_snapshot;
     struct alarm;
     void on_loop(std::function<void()> what);
-    void run_on(std::size_t reader, std::function<void()> work, std::function<void()> then);
+    void run_on(std::size_t reader, std::function<void()> work, after_work then);
+    void record_comparison(const comparison& now);
     void wait_for(proposed& asked, raftkit::duration patience);
     void set_alarm();
     void ring();
@@ -115,6 +127,11 @@ private:
     raftkit::u64 bytes_under_way_ = 0, next_reader_ = 0;
     std::multimap<raftkit::instant, proposed*> waiting_;  // by when they are late
     bool alarm_set_ = false;
+    comparison comparison_;
+    raftkit::u64 divergences_ = 0;  // Comparisons that found a difference on this node.
+    raftkit::u64 pending_comparison_id_ = 0;
+    compared pending_comparison_;  // Null unless compare() waits for this node's digest.
+    comparer comparer_;            // Declared before host_, whose state machine refers to it.
     std::unique_ptr<host> host_;
 };
 

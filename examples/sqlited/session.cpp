@@ -274,7 +274,7 @@ void session::go_on_with_request() {
                                                  : http_errno_description(why)));
     } else if (asked_.whole || (refused_.status == 0 && takes_pieces(asked_) &&
                                 asked_.body.size() >= piece_bytes)) {
-        carry_out(*this, asked_);
+        run_guarded([this] { carry_out(*this, asked_); });
     } else {
         answering_ = false;  // more has to come
     }
@@ -333,6 +333,17 @@ void session::end_of_answer() {
     answering_ = false;
     server_->flush_later(*this);
     process();
+}
+
+void session::fail_request(const std::exception& failure, std::size_t output_before) {
+    *handle_ = nullptr;  // Work that is already under way must not answer a second time.
+    out_.resize(std::min(out_.size(), output_before));
+    closing_ = true;
+    const std::string text = "node " + std::to_string(server_->values().id.value) +
+                             " failed while handling a request (" + failure.what() + ")";
+    server_->warn(text + " and keeps serving: please report this as a bug");
+    answer(500, error_json(text + ": if the request was a change, check whether it took effect "
+                                  "before you repeat it"));
 }
 
 void session::flush() {

@@ -7,6 +7,7 @@
 
 #include <http_parser.h>
 
+#include <exception>
 #include <functional>
 #include <memory>
 #include <string>
@@ -68,6 +69,26 @@ public:
     // For requests, on the loop. What ends later asks its handle whether the session still lives.
     using handle = std::shared_ptr<session*>;
     handle still_there() const { return handle_; }
+    /// Runs one step of a request's handler. An exception fails the request with status 500 and
+    /// closes the connection, instead of terminating the node.
+    template <class Step>
+    void run_guarded(const Step& step) {
+        const std::size_t output_before = out_.size();
+        try {
+            step();
+        } catch (const std::exception& failure) {
+            fail_request(failure, output_before);
+        }
+    }
+    /// Returns a callback for the event loop that runs `step(session, arguments...)` guarded, or
+    /// does nothing if the client has disconnected by then.
+    template <class Step>
+    auto continuation(Step step) {
+        return [handle = handle_, step = std::move(step)](auto&&... arguments) {
+            if (session* const self = *handle)
+                self->run_guarded([&] { step(*self, arguments...); });
+        };
+    }
     server& host() { return *server_; }
     // Where this client reaches a member; empty: not known.
     std::string address_of(raftkit::node_id member) const {
@@ -98,6 +119,7 @@ private:
     void admit();
     bool has_output() const { return !out_.empty() || link_.unsent(); }
     void end_of_answer();
+    void fail_request(const std::exception& failure, std::size_t output_before);
     void update_interest();
     void leave();
     static http_parser_settings callbacks();

@@ -5,6 +5,7 @@
 
 #include "replay.hpp"
 #include "schema_rules.hpp"
+#include "write_settings.hpp"
 #include "writer_files.hpp"
 
 namespace sqlited {
@@ -21,13 +22,13 @@ constexpr const char* link_name = "/state.sqlite";
 constexpr u64 behind_bytes = 8u << 20;  // written and not on the disk yet
 
 // Whatever file is opened, a fresh, an old or a restored one: these make it the same database.
-// Entries come from the kit's log, so a power cut may take back the last of them, but no more.
-constexpr const char* options_of_writer =
-    "PRAGMA journal_mode = WAL;"
-    "PRAGMA synchronous = NORMAL;"
-    "PRAGMA foreign_keys = ON;"
-    "PRAGMA recursive_triggers = ON;"
-    "PRAGMA trusted_schema = OFF";
+std::string writer_pragmas() {
+    std::string sql =
+        "PRAGMA page_size = " + std::to_string(page_bytes) + ";PRAGMA journal_mode = WAL";
+    for (const write_setting& setting : write_settings)
+        sql += ";PRAGMA " + std::string(setting.pragma) + " = " + std::string(setting.value);
+    return sql;
+}
 
 // A file that somebody else made has no position, or has a view where its table should be, or a
 // trigger on it, which would run without a limit: nothing is written before that is known.
@@ -48,6 +49,14 @@ result<void> begin_position(const connection& on) {
     return on.run(
         "INSERT INTO raftkit_position SELECT 0, 0 WHERE NOT EXISTS "
         "(SELECT * FROM raftkit_position)");
+}
+
+result<log_id> read_position(const connection& on) {
+    const auto index = on.number("SELECT at_index FROM raftkit_position");
+    if (!index) return index.why();
+    const auto term = on.number("SELECT at_term FROM raftkit_position");
+    if (!term) return term.why();
+    return log_id{{static_cast<u64>(*index)}, {static_cast<u64>(*term)}};
 }
 
 error error_of(const char* where, const std::error_code& why) {
@@ -81,15 +90,19 @@ result<u64> find_state(const std::string& directory) {
     }
     if (why != std::errc::no_such_file_or_directory) {
         return error_of(
-            "state.sqlite is no link: remove it, and link it to the state-N.sqlite beside it", why);
+            "state.sqlite must be a symbolic link: move the file to another directory and keep it, "
+            "then link state.sqlite to the state-N.sqlite beside it. If there is no "
+            "state-N.sqlite, rename the file to state-1.sqlite instead",
+            why);
     }
     u64 found = 0;
     for (const auto& each : fs::directory_iterator(directory, why)) {
         const u64 number = number_in(each.path().filename().string());
         if (number != 0 && found != 0) {
             return error{errc::corrupt, 0,
-                         "state.sqlite is missing, and there are several states: link it to the "
-                         "state-N.sqlite that counts"};
+                         "state.sqlite is missing, and there are several states: copy this "
+                         "directory, then link state.sqlite to the state-N.sqlite with the lowest "
+                         "N. The next start deletes the others"};
         }
         found = std::max(found, number);
     }
@@ -132,8 +145,7 @@ result<void> state_file::connect() {
     writer_ = std::move(*opened);
     sqlite3_busy_timeout(writer_.get(), 5000);  // of a reader that recovers SQLite's log
     sqlite3_db_config(writer_.get(), SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
-    const std::string pages = "PRAGMA page_size = " + std::to_string(page_bytes) + ";";
-    if (auto done = writer_.run(pages + options_of_writer); !done) return done;
+    if (auto done = writer_.run(writer_pragmas()); !done) return done;
     mind_long_readers(writer_, *long_readers_);
     if (auto done = begin_position(writer_); !done) return done;
     auto prepared = writer_.prepare("UPDATE raftkit_position SET at_index = ?, at_term = ?");
@@ -158,13 +170,17 @@ result<connection> state_file::reader() const {
     return made;
 }
 
-result<log_id> state_file::position() const {
-    const auto index = writer_.number("SELECT at_index FROM raftkit_position");
-    if (!index) return index.why();
-    const auto term = writer_.number("SELECT at_term FROM raftkit_position");
-    if (!term) return term.why();
-    return log_id{{static_cast<u64>(*index)}, {static_cast<u64>(*term)}};
+result<pinned_state> state_file::pin() const {
+    held_log log = hold_log();
+    auto opened = reader();
+    if (!opened) return opened.why();
+    if (auto begun = opened->run("BEGIN"); !begun) return begun.why();
+    const result<log_id> at = read_position(*opened);  // The first read starts the transaction.
+    if (!at) return at.why();
+    return pinned_state{std::move(log), std::move(*opened), *at};
 }
+
+result<log_id> state_file::position() const { return read_position(writer_); }
 
 result<void> state_file::set_position(log_id at) const {
     sqlite3_bind_int64(set_position_.get(), 1, static_cast<sqlite3_int64>(at.index.value));

@@ -16,6 +16,14 @@
 
 namespace sqlited {
 
+/// A read transaction that keeps seeing the state as of one log entry while later entries are
+/// applied. It may be handed to another thread.
+struct pinned_state {
+    held_log log;  // Declared first, so that it ends after the transaction.
+    connection reader;
+    raftkit::log_id at;
+};
+
 // An open state: one connection that writes, and the options that every connection to it needs.
 class state_file {
 public:
@@ -32,6 +40,8 @@ public:
     raftkit::result<connection> reader() const;
     // For a transaction that lasts: ends after it.
     held_log hold_log() const { return {path_, long_readers_}; }
+    /// Pins the current state, in constant time. Fails if no connection can be opened.
+    raftkit::result<pinned_state> pin() const;
 
     // The last entry that is in the state: kept in the same transaction as what the entry did.
     raftkit::result<raftkit::log_id> position() const;

@@ -70,14 +70,13 @@ void forward(session& from, const request& asked, forwarding kind, const leader_
     // The leader knows more about what is late, so it has the first word; a query may take this
     // time twice, for the majority and for itself.
     const raftkit::duration patience = from.host().values().request;
+    const auto relay = from.continuation(
+        [target = asked.target, kind, leader](session& to, const forwarded_answer& got) {
+            pass_back(to, target, kind, leader, got);
+        });
     from.host().to_leader().send({leader.address, from.authorization(),
                                   text_of(from, asked, leader.address), patience,
-                                  patience * 2 + raftkit::milliseconds(500),
-                                  [who = from.still_there(), target = asked.target, kind,
-                                   leader](const forwarded_answer& got) {
-                                      if (*who != nullptr)
-                                          pass_back(**who, target, kind, leader, got);
-                                  }});
+                                  patience * 2 + raftkit::milliseconds(500), relay});
 }
 
 }  // namespace

@@ -1,8 +1,10 @@
 """sqlited as its users see it: HTTP, JSON, SQL, and database files, over kills, installs and loads."""
 
+import contextlib
 import http.client
 import json
 import os
+import pathlib
 import re
 import resource
 import shutil
@@ -10,6 +12,7 @@ import signal
 import socket
 import sqlite3
 import subprocess
+import tarfile
 import threading
 import time
 
@@ -74,6 +77,27 @@ class SqlCluster(Cluster):
         seen = [node.rows(sql, "none") for node in self.alive()]
         assert seen.count(seen[0]) == len(seen), seen
         return seen[0]
+
+    def compare(self):
+        """Compares the replicas as the README says, and returns each running node's result by id."""
+        status, started = self.leader().post("/db/compare", [])
+        assert status == 200, started
+
+        def result(node):
+            seen = node.raft()["comparison"]
+            if not seen or seen["index"] != started["index"] or seen["result"] == "pending":
+                return None
+            assert seen["leader_digest"] == started["digest"], seen
+            return seen["result"]
+        return {node.id: wait_until(lambda: result(node), what="a comparison") for node in self.alive()}
+
+    def edit_behind_its_back(self, node, script):
+        """Runs SQL on one node's file while that node is stopped."""
+        self.caught_up(node)
+        assert node.stop() == 0
+        with contextlib.closing(sqlite3.connect(node.data + "/sqlite/state.sqlite")) as file:
+            file.executescript(script)
+        self.caught_up(node.start())
 
 
 def fill(node, rows, size=1000):
@@ -193,6 +217,97 @@ def test_same_on_every_node():
         leader.execute(["INSERT INTO t(a, c) VALUES(?, ?)", "ä\"", {"blob": "00ff"}],
                        ["INSERT INTO t(a, c) VALUES(:a, :c)", {"a": None, "c": -1.5}])
         assert cluster.same_everywhere("SELECT a, c FROM t WHERE rowid > 2") == [["ä\"", {"blob": "00ff"}], [None, -1.5]]
+
+
+def test_statements_before_the_log():
+    """dangerous statements are rejected without a log entry, and a trailing comment is accepted"""
+    with SqlCluster(1) as cluster:
+        node = cluster.leader()
+        node.execute("CREATE TABLE t(a); -- a comment", ["INSERT INTO t VALUES (?); /* another */", 1])
+        last = node.raft()["last_log_index"]
+        for body, words in ((r'["DELETE FROM t\u0000 WHERE a = 2"]', b"NUL byte"),
+                            ('["DELETE FROM t"]\0["SELECT 1"]', b"not JSON"),
+                            ('[["DELETE FROM t WHERE a < ?", 1e999]]', b"range of a double")):
+            for path in ("/db/execute", "/db/query"):
+                status, _, said = node.http("POST", path, body)
+                assert status == 400 and words in said, (path, body, said)
+        assert node.http("GET", "/db/query?q=SELECT+1%00,2")[0] == 400
+        status, said = node.post("/db/execute", ["CREATE TRIGGER temp.g AFTER INSERT ON t BEGIN SELECT 1; END"])
+        assert status == 400 and "schema temp" in said["error"], said
+        assert node.raft()["last_log_index"] == last
+        assert node.rows("SELECT a FROM t; -- all") == [[1]]
+
+
+def test_log_of_0_2():
+    """entries that 0.2 logged execute as they did, although their statements are no longer admitted"""
+    with SqlCluster(1, ["--segment-bytes", 16384], start=False) as cluster:
+        with tarfile.open(os.path.join(HERE, "../sqlited/data/log-0.2.tar.gz")) as kept:
+            kept.extractall(cluster.nodes[0].data)
+        cluster.start()
+        assert cluster.leader().rows("SELECT a FROM t") == [
+            ["parameter with NUL"], ["body with NUL"], ["temporary table"], ["statistics: x"], ["temporary trigger"]]
+
+
+def test_compare():
+    """a replica with other rows is reported and can be repaired; another page layout is not reported"""
+    with SqlCluster(options=["--segment-bytes", 16384], election="300-600") as cluster:
+        leader, (odd, compacted) = cluster.leader(), cluster.followers()
+        assert leader.raft()["comparison"] is None
+        assert odd.http("POST", "/db/compare")[0] == 307
+        leader.execute("CREATE TABLE t(id INTEGER PRIMARY KEY, a)")
+        fill(leader, 200)
+        leader.execute("DELETE FROM t WHERE id % 3 <> 0")
+        cluster.edit_behind_its_back(compacted, "VACUUM")
+        assert compacted.rows("PRAGMA page_count", "none") != leader.rows("PRAGMA page_count", "none")
+        assert set(cluster.compare().values()) == {"equal"}
+
+        cluster.edit_behind_its_back(odd, "DELETE FROM t WHERE id = 3")
+        cluster.leader().order("/nodes/transfer", "id=%d" % leader.id)  # in case the restarts moved it
+        assert cluster.compare() == {leader.id: "equal", compacted.id: "equal", odd.id: "different"}
+        for node in cluster.nodes:
+            reported = int(node is odd)
+            assert node.log_text().count("differs from that of node %d" % leader.id) == reported
+            assert re.search(rb"^raftkit_divergences_total\S* %d$" % reported, node.http("GET", "/metrics")[2], re.M)
+            assert (b"differs from" in node.http("GET", "/overview.json")[2]) == reported
+
+        assert leader.http("POST", "/db/load", compacted.http("GET", "/db/backup")[2])[0] == 200
+        assert set(cluster.compare().values()) == {"equal"}
+        assert cluster.same_everywhere("SELECT count(*) FROM t") == [[66]]
+
+
+def test_settings():
+    """pragmas report the settings that the README lists, and its way to rebuild a table keeps child rows"""
+    with open(os.path.join(HERE, "../../examples/sqlited/README.md")) as manual:
+        listed = re.findall(r"^\| `PRAGMA (\w+)` \| `(\w+)`", manual.read(), re.M)
+    assert len(listed) == 6, listed
+    with SqlCluster(1) as cluster:
+        node = cluster.leader()
+        assert [(name, str(node.rows("PRAGMA " + name)[0][0])) for name, _ in listed] == listed
+        node.execute("CREATE TABLE shop(id INTEGER PRIMARY KEY)", "INSERT INTO shop VALUES (1)",
+                     "CREATE TABLE sale(shop REFERENCES shop ON DELETE CASCADE)", "INSERT INTO sale VALUES (1)",
+                     "CREATE VIEW parsed AS SELECT json_extract('[5]', '$[0]')")
+        assert node.rows("SELECT * FROM parsed") == [[5]]  # Queries still trust the schema.
+        copy = pathlib.Path(folder(), "copy.sqlite")
+        copy.write_bytes(node.http("GET", "/db/backup?level=strong")[2])
+        with contextlib.closing(sqlite3.connect(copy)) as file:
+            file.executescript("PRAGMA foreign_keys = OFF; CREATE TABLE next(id INTEGER PRIMARY KEY, name);"
+                               "INSERT INTO next SELECT id, 'a' FROM shop; DROP TABLE shop;"
+                               "ALTER TABLE next RENAME TO shop")
+        assert node.http("POST", "/db/load", copy.read_bytes())[0] == 200
+        assert node.rows("SELECT name FROM sale JOIN shop ON shop = id") == [["a"]]
+
+
+def test_status_that_is_not_utf8():
+    """a directory name or an address that is not UTF-8 breaks no response"""
+    with SqlCluster(1, start=False) as cluster:
+        node = cluster.nodes[0]
+        node.data += os.fsdecode(b"\xff")
+        cluster.start()
+        assert "\ufffd" in node.raft()["file"]
+        assert node.order("/nodes/client-peers", "list=1=%ff:1")[0] in (200, 400)
+        assert node.order("/nodes/add", "id=2&address=%ff:1")[0] in (200, 400)
+        for path in ("/nodes", "/overview", "/overview.json", "/protection", "/metrics"):
+            assert node.http("GET", path)[0] == 200, path
 
 
 def test_export():
@@ -604,11 +719,16 @@ def test_emptied_volume():
         fill(leader, 100)
         assert leader.post("/db/snapshot?trailing=0", [])[0] == 200
         lost.kill()
-        shutil.rmtree(lost.data)
+        os.rename(lost.data, lost.data + "-unmounted")
         lost.start()
         advice = wait_until(lambda: re.search("to bring node .*", leader.log_text()), what="advice")[0]
         wait_until(lambda: advice in lost.log_text(), what="the same advice on the other side")
         remove, add, promote = re.findall("POST ([^ ,]+)", advice)
+        lost.kill()
+        assert "restart it with its original --data" in advice
+        lost.data += "-unmounted"
+        leader.execute("CREATE TABLE meanwhile(a)")
+        cluster.caught_up(lost.start())
         lost.kill()
         assert leader.order(remove)[0] == 200
         shutil.rmtree(lost.data)

@@ -29,8 +29,8 @@ NEEDS = {
     "read": {"POST /db/query", "GET /db/query", "GET /status", "GET /nodes", "GET /metrics",
              "GET /overview", "GET /overview.json", "GET /protection"},
     "write": {"POST /db/execute"},
-    "admin": {"POST /db/load", "GET /db/backup", "POST /db/snapshot", "POST /nodes/add",
-              "POST /nodes/promote", "POST /nodes/remove", "POST /nodes/replace",
+    "admin": {"POST /db/load", "GET /db/backup", "POST /db/snapshot", "POST /db/compare",
+              "POST /nodes/add", "POST /nodes/promote", "POST /nodes/remove", "POST /nodes/replace",
               "POST /nodes/level", "POST /nodes/transfer", "POST /nodes/client-peers",
               "POST /protection/reload"},
 }

@@ -44,8 +44,28 @@ TEST_CASE("a state that can't be told from another is not removed, and the error
         const auto before = files_of(*each);
         const auto opened = database::open(each->path);
         REQUIRE(!opened);
-        CHECK(std::string(opened.why().where).find("link it to the state-N.sqlite") !=
+        CHECK(std::string(opened.why().where).find("link state.sqlite to the state-N") !=
               std::string::npos);
         CHECK(files_of(*each) == before);
+    }
+}
+
+TEST_CASE("following the advice about a state.sqlite that is not a link keeps the data") {
+    for (const bool only_copy : {false, true}) {
+        CAPTURE(only_copy);
+        folder place("link-advice"), aside("link-aside");
+        leave_state(place);
+        const std::string link = place.path + "/state.sqlite",
+                          file = place.path + "/state-1.sqlite";
+        fs::remove(link);
+        fs::copy_file(file, link);
+        if (only_copy) fs::remove(file);
+        const auto opened = database::open(place.path);
+        REQUIRE(!opened);
+        CHECK(std::string(opened.why().where).find("remove") == std::string::npos);
+        fs::rename(link, only_copy ? file : aside.path + "/state.sqlite");
+        if (!only_copy) fs::create_symlink("state-1.sqlite", link);
+        CHECK(rows(*member(place.path).machine, "SELECT a FROM t").find("[[5]]") !=
+              std::string::npos);
     }
 }
