@@ -46,11 +46,11 @@ std::vector<fs::path> files_in(const fs::path& folder) {
     return found;
 }
 
-// Whole directories and sockets take their time.
+// Whole directories, sockets and databases take their time.
 std::size_t changes_max(const fuzz::target& of) {
     const std::string_view name = of.name;
     const bool slow = name == "log" || name == "snapshots" || name == "stream" ||
-                      name == "secured" || name == "options";
+                      name == "secured" || name == "options" || name == "sql";
     return slow ? 40 : 4000;
 }
 

@@ -1,0 +1,132 @@
+// Request bodies of sqlited, from the first check to the response. Each input is tried as a body
+// and as the SQL of a single statement. An exception that escapes fails the target.
+#include "fuzz.hpp"
+
+#ifdef RAFTKIT_FUZZ_SQLITE
+#include <sqlited/admission.hpp>
+#include <sqlited/inexact_functions.hpp>
+#include <sqlited/json_text.hpp>
+#include <sqlited/replay.hpp>
+#include <sqlited/sent_text.hpp>
+#include <sqlited/statements.hpp>
+#endif
+
+namespace {
+
+#ifdef RAFTKIT_FUZZ_SQLITE
+
+using nlohmann::json;
+using sqlited::connection;
+using sqlited::statement_use;
+
+connection open_database() {
+    auto opened = connection::open(":memory:", SQLITE_OPEN_READWRITE);
+    FUZZ_PROPERTY(opened);
+    sqlite3_db_config(opened->get(), SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
+    FUZZ_PROPERTY(opened->run("PRAGMA max_page_count = 1000; CREATE TABLE t(a, b)"));
+    FUZZ_PROPERTY(sqlited::prepare_replay(*opened));
+    return std::move(*opened);
+}
+
+const std::string& sql_of(const json& item) {
+    return (item.is_array() ? item[0] : item).get_ref<const std::string&>();
+}
+
+// SQLite is the reference for the tokenizer: the original and the normalized SQL must be the same
+// statement, and whatever was cut off must contain no further statement.
+void check_normalization(const connection& on, const std::string& original,
+                         const std::string& normalized) {
+    FUZZ_PROPERTY(original.find('\0') == original.npos && original.starts_with(normalized));
+    if (original == normalized) return;
+    const auto before = on.prepare(original), after = on.prepare(normalized);
+    if (!before || *before == nullptr) return;
+    FUZZ_PROPERTY(after && *after != nullptr);
+    FUZZ_PROPERTY(std::string_view(sqlite3_sql(before->get())) == sqlite3_sql(after->get()));
+    const auto rest = on.prepare(original.substr(normalized.size()));
+    FUZZ_PROPERTY(!rest || *rest == nullptr);
+}
+
+void check_response(const connection& on, const std::string& body) {
+    const sqlited::replay entry(on, {.steps_max = 20'000});
+    FUZZ_PROPERTY(json::accept(sqlited::with_cause(run_statements(on, body, 1u << 16).json)));
+}
+
+void check_write(const std::string& original, const std::string& admitted) {
+    const connection on = open_database();
+    {
+        const sqlited::replay entry(on, {});  // SQLite runs some pragmas while it prepares them.
+        const json before = json::parse(original), after = json::parse(admitted);
+        FUZZ_PROPERTY(before.size() == after.size());
+        for (std::size_t index = 0; index < before.size(); ++index)
+            check_normalization(on, sql_of(before[index]), sql_of(after[index]));
+    }
+    const auto refusal = sqlited::refusal_of_calls(on, admitted);
+    FUZZ_PROPERTY(refusal && (refusal->empty() || json::accept(*refusal)));
+    check_response(on, admitted);
+    for (const char* state : {"SELECT count(*) FROM temp.sqlite_schema", "PRAGMA temp.user_version",
+                              "PRAGMA temp.application_id"}) {
+        const auto value = on.number(state);
+        FUZZ_PROPERTY(value && *value == 0);
+    }
+}
+
+void check_body(std::string body) {
+    if (const std::string why = sqlited::take_statements(body); !why.empty()) {
+        FUZZ_PROPERTY(json::accept(sqlited::error_json(why)));
+        return;
+    }
+    for (const statement_use use : {statement_use::write, statement_use::query}) {
+        std::string admitted = body;
+        if (const std::string why = admit_statements(admitted, use); !why.empty()) {
+            FUZZ_PROPERTY(json::accept(why));
+            continue;
+        }
+        // A follower forwards the normalized body, and the leader admits it again.
+        std::string again = admitted;
+        FUZZ_PROPERTY(sqlited::check_statements(again).empty());
+        FUZZ_PROPERTY(admit_statements(again, use).empty() && again == admitted);
+        if (use == statement_use::query) {
+            const connection on = open_database();
+            sqlited::allow_reading_only(on);
+            check_response(on, admitted);
+        } else if (!sqlited::names_addresses(admitted)) {
+            check_write(body, admitted);
+        }
+    }
+}
+
+void run_sql(fuzz::byte_span input) {
+    const fuzz::exact_copy held(input);
+    FUZZ_PROPERTY(sqlited::why_no_database(held.text()).size() < 300);
+    check_body(std::string(held.text()));
+    check_body(sqlited::json_text(json::array({held.text()})));
+}
+
+#else
+
+void run_sql(fuzz::byte_span) {}  // sqlited is not built either.
+
+#endif
+
+std::vector<fuzz::seed> sql_seeds() {
+    using fuzz::bytes_of;
+    return {
+        {"values",
+         bytes_of(R"([["INSERT INTO t VALUES(?, ?); -- x", -1.5e30, {"blob": "00ff"}]])")},
+        {"named",
+         bytes_of(R"([["SELECT :a, :b", {"a": "\u00e9", "b": null}], "SELECT * FROM t"])")},
+        {"huge-number", bytes_of(R"([["SELECT ?", 1e999]])")},
+        {"nul", bytes_of(R"(["DELETE FROM t\u0000 WHERE a = 1"])")},
+        {"pasted", bytes_of("\u00a0[\"SELECT \u2018a\u2019\"]\r\n")},
+        {"quotes", bytes_of("SELECT ';--' AS [;--], $a::b(';--) AS \"x\"\";\", 1 `;`; /* y */")},
+        {"trigger", bytes_of("CREATE TRIGGER temp.x AFTER INSERT ON t BEGIN SELECT 1; END; --")},
+        {"table", bytes_of("; CREATE TABLE IF NOT EXISTS 'temp'/**/.x(a DEFAULT (exp(1)))")},
+        {"analyze", bytes_of("ANALYZE [temp]")},
+        {"pragma", bytes_of("PRAGMA temp.user_version = 1")},
+        {"setting", bytes_of("PRAGMA main.foreign_keys;")}};
+}
+
+}  // namespace
+
+extern const fuzz::target sql_target;
+const fuzz::target sql_target{"sql", run_sql, nullptr, sql_seeds};
