@@ -16,6 +16,11 @@ constexpr serving::option_row rows[] = {
      }},
 };
 
+std::string add_and_promote(const std::string& id, const std::string& address) {
+    return "POST /nodes/add?id=" + id + "&address=" + address +
+           ", and POST /nodes/promote?id=" + id + " when it has caught up";
+}
+
 }  // namespace
 
 const serving::program program{"sqlited", "a replicated SQLite database behind HTTP and JSON",
@@ -25,6 +30,7 @@ parsed parse_options(int count, char** words) {
     parsed made;
     static_cast<serving::parsed&>(made) =
         serving::parse_options(program, made.values, count, words);
+    made.values.add_and_promote = add_and_promote;
     return made;
 }
 

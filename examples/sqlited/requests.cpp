@@ -356,10 +356,12 @@ void nodes(session& from, request&) {
 }
 
 void ready(session& from, request&) {
-    const raftkit::node_status now = from.host().status();
-    const bool good =
-        now.phase == raftkit::node_phase::serving && now.leader && !from.host().removed();
-    from.answer(good ? 200 : 503, json_text({{"ready", good}, {"leader", now.leader.value}}));
+    const serving::readiness_report now = from.host().readiness();
+    json fields{
+        {"ready", now.ready}, {"state", now.state}, {"leader", from.host().status().leader.value}};
+    // The reason may name addresses and the cluster's id, and this path needs no login.
+    if (!now.ready && from.who.may() != role::none) fields["reason"] = now.text;
+    from.answer(now.ready ? 200 : 503, json_text(fields));
 }
 
 void metrics(session& from, request&) {

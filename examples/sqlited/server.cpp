@@ -43,11 +43,6 @@ std::string full_name_of_this_machine() {
     return serving::known_name(full);
 }
 
-std::string add_and_promote(const std::string& id, const std::string& address) {
-    return "POST /nodes/add?id=" + id + "&address=" + address +
-           ", and POST /nodes/promote?id=" + id + " when it has caught up";
-}
-
 // A difference does not show which of the two databases is wrong.
 std::string divergence_text(raftkit::node_id self, const comparison& found) {
     return "the database of node " + std::to_string(self.value) + " differs from that of node " +
@@ -325,6 +320,7 @@ void server::run_on(std::size_t reader, std::function<void()> work, after_work t
 
 const database& server::data() const { return host_->node.machine(); }
 raftkit::node_status server::status() const { return host_->status(); }
+serving::readiness_report server::readiness() const { return host_->readiness(); }
 std::string server::metrics() const { return host_->metrics(); }
 serving::overview server::overview(const serving::channel& asks) const {
     serving::overview page = host_->overview_for(asks);
@@ -367,15 +363,16 @@ std::string server::way_back_of(raftkit::node_id lost) const {
     return "to bring node " + id +
            " back, restart it with its original --data directory. Only if that is lost, send the "
            "leader POST /nodes/remove?id=" +
-           id + ", start node " + id + " with a new --data directory and --join " +
-           serving::cluster_id_text(status().cluster) + ", then send " +
-           add_and_promote(id, peer_address(lost));
+           id + ". Once that has succeeded, start node " + id +
+           " with a new --data directory and --join " + serving::cluster_id_text(status().cluster) +
+           ", then send " + options_.add_and_promote(id, peer_address(lost)) +
+           ". Without a leader, keep every directory and start the missing members";
 }
 std::string server::removal_text() const {
     const std::string id = std::to_string(options_.id.value);
     return "node " + id + " was removed from the cluster, whose members are " +
            serving::member_ids(*members()) + ": stop it, or to take it back send the leader " +
-           add_and_promote(id, peer_address(options_.id));
+           options_.add_and_promote(id, peer_address(options_.id));
 }
 bool server::removed() const { return host_->removed; }
 bool server::is_silent(raftkit::node_id member) const {

@@ -18,6 +18,7 @@
 #include <raftkit/snapshot/store/file.hpp>
 #include <serving/channel.hpp>
 #include <serving/overview.hpp>
+#include <serving/readiness.hpp>
 #include <serving/visitor.hpp>
 
 #include "database.hpp"
@@ -71,6 +72,8 @@ public:
     const machine_results& results() const { return results_; }
     const database& data() const;
     raftkit::node_status status() const;
+    /// Returns the answer for /readyz, as the library computes it.
+    serving::readiness_report readiness() const;
     std::string metrics() const;
     serving::overview overview(const serving::channel& asks) const;  // for one of its clients
     const raftkit::configuration* members() const;

@@ -84,6 +84,11 @@ void forward(session& from, const request& asked, forwarding kind, const leader_
 void leave_to_leader(session& from, const request& asked, raftkit::node_id leader) {
     server& host = from.host();
     if (!leader && host.removed()) return from.answer(503, error_json(host.removal_text()));
+    if (!leader && host.status().readiness == raftkit::node_readiness::state::not_added) {
+        return from.answer(503,
+                           error_json("this node is not a member yet" +
+                                      serving::first_start_note(host.values(), host.status())));
+    }
     if (!leader) {
         return from.answer(503,
                            error_json("no leader is known. Try again in a moment; if that "

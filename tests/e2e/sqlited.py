@@ -723,7 +723,7 @@ def test_emptied_volume():
         lost.start()
         advice = wait_until(lambda: re.search("to bring node .*", leader.log_text()), what="advice")[0]
         wait_until(lambda: advice in lost.log_text(), what="the same advice on the other side")
-        remove, add, promote = re.findall("POST ([^ ,]+)", advice)
+        remove, add, promote = re.findall("POST ([^ ]*[^ ,.])", advice)
         lost.kill()
         assert "restart it with its original --data" in advice
         lost.data += "-unmounted"
@@ -806,6 +806,29 @@ def test_replaced_and_promoted():
         wanted = [(node.id, True) for node in cluster.alive()]
         wait_until(lambda: [(one["id"], one["voter"]) for one in json.loads(leader.http("GET", "/nodes")[2])] == wanted)
         assert cluster.same_everywhere("SELECT n FROM t") == [[7]]
+
+
+def test_readiness():
+    """a joining node is told how to be added, and a learner that is meant to vote is not ready before it votes"""
+    with SqlCluster(1, ["--segment-bytes", 16384]) as cluster:
+        leader, joiner = cluster.leader(), SqlNode(cluster, 2)
+        assert leader.order("/nodes/level", "level=2")[0] == 200
+        cluster.nodes.append(joiner)
+        joiner.start("--join", leader.raft()["cluster_id"])
+        status, _, body = joiner.http("GET", "/readyz")
+        said = json.loads(body)
+        assert (status, said["ready"], said["state"]) == (503, False, "not_added"), said
+        assert "not a member yet" in joiner.post("/db/execute", ["SELECT 1"])[1]["error"]
+        assert leader.order(re.search("POST (/nodes/add[^ ,]+)", said["reason"])[1] + "&voter=true")[0] == 200
+        seen = set()
+
+        def is_ready():
+            status, _, body = joiner.http("GET", "/readyz")
+            seen.add((status, json.loads(body)["state"]))
+            return status == 200
+        wait_until(is_ready, 60, "the new voter to be ready")
+        assert [one["voter"] for one in json.loads(leader.http("GET", "/nodes")[2])] == [True, True]
+        assert (503, "not_voting") in seen, seen
 
 
 def test_lost_majority():
