@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include <raftkit/port/reply_codec.hpp>
+
 #include <support/lone_core.hpp>
 
 using namespace raftkit;
@@ -12,6 +14,12 @@ namespace {
 core::about knowing(u32 commands, u64 process = 1) {
     return {.speaks_max = 2, .level_max = 2, .commands_max = commands, .process = process};
 }
+
+struct keyed_stub {
+    static constexpr bool takes_request_keys = true;
+    const detail::reply_codec* reply_encoding() const noexcept { return codec; }
+    const detail::reply_codec* codec = nullptr;
+};
 
 // Node 1 of three leads, and the others store all that it has.
 struct leader_of_three {
@@ -42,6 +50,7 @@ struct leader_of_three {
     node_options options;
     instant now;
     bool closing = false;
+    keyed_stub machine;
     core::about own;
     core::peer_programs others;
     std::vector<core::level_changed> told;
@@ -126,4 +135,40 @@ TEST_CASE("a witness that leads raises what the others know") {
     CHECK(c.core->members().level == 1);
     for (const u64 peer : {2U, 3U}) c.hear(peer, knowing(2, 2));
     CHECK(c.commands_after(seconds(11)) == 2);
+}
+
+TEST_CASE("portable replies are agreed after the last 0.2 node is upgraded, and only if needed") {
+    const auto with_traits = [](u16 traits, u64 process) {
+        core::about program = knowing(0, process);
+        program.traits = traits;
+        return program;
+    };
+    const detail::reply_codec codec{};
+    for (const bool needed : {true, false}) {
+        leader_of_three c(0);
+        c.own.traits = core::traits_of_exactly_once;
+        c.machine.codec = needed ? &codec : nullptr;
+        c.hear(2, with_traits(core::traits_of_exactly_once, 1));
+        c.hear(3, with_traits(core::trait_keyed, 1));
+        c.commands_after(seconds(30));
+        CHECK(c.core->members().traits == core::trait_keyed);
+        c.hear(3, with_traits(core::traits_of_exactly_once, 2));
+        c.commands_after(seconds(11));
+        CHECK(c.core->members().traits ==
+              (needed ? core::traits_of_exactly_once : core::trait_keyed));
+
+        // An application whose reply type no longer needs a conversion can still be a member.
+        c.machine.codec = nullptr;
+        CHECK_FALSE(c.keeper.refuses(c.core->members()));
+    }
+}
+
+TEST_CASE("a new cluster with a 0.2 member still agrees on idempotent requests on demand") {
+    leader_of_three c(0);
+    c.own.traits = core::traits_of_exactly_once;
+    c.keeper.founds_cluster();
+    c.keeper.heard({.traits = core::trait_keyed});
+    CHECK(c.keeper.raises_on_demand());
+    c.keeper.heard({});
+    CHECK_FALSE(c.keeper.raises_on_demand());
 }

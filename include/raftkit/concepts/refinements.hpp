@@ -76,6 +76,15 @@ constexpr bool takes_keys(const Machine& machine) noexcept {
         return keyed_machine<Machine>;
     }
 }
+struct reply_codec;
+/// Returns the codec for the replies of a keyed state machine, or null if they need no conversion.
+template <class Machine>
+constexpr const reply_codec* reply_codec_of([[maybe_unused]] const Machine& machine) noexcept {
+    if constexpr (maybe_keyed<Machine>) {
+        if constexpr (requires { machine.reply_encoding(); }) return machine.reply_encoding();
+    }
+    return nullptr;
+}
 template <class Machine>
 constexpr bool can_digest(const Machine& machine) noexcept {
     if constexpr (stands_for_another<Machine>) {

@@ -75,7 +75,7 @@ struct configuration {  // at most 32 members: checked when decoded, never assum
     // What the programs of all members can store and execute. Only a leader raises them.
     u32 level = 1;     // of raftkit's own formats; 1: the first release reads everything
     u32 commands = 0;  // of the state machine: its `commands`
-    u32 traits = 0;    // what the machines of all members have: core::trait_keyed
+    u32 traits = 0;    // what the machines of all members have: core::trait_*
     // Voters to come, sorted by id: whose disk was emptied, or who was added to be one. They have
     // no vote; a leader adds them as learners and promotes them (node/members.md). Needs level 2.
     std::vector<member> away{};
@@ -98,6 +98,11 @@ struct configuration {  // at most 32 members: checked when decoded, never assum
 namespace core {
 // Commands behind the first list that has it are framed: port/request_key.hpp.
 inline constexpr u16 trait_keyed = 1;
+/// From the first configuration that has this trait, the session table stores replies in their
+/// portable form (session/portable_reply.hpp). It is only agreed with or after `trait_keyed`.
+inline constexpr u16 trait_portable_replies = 2;
+/// The traits that a state machine wrapped in `exactly_once` supports.
+inline constexpr u16 traits_of_exactly_once = trait_keyed | trait_portable_replies;
 }  // namespace core
 
 struct snapshot_id {  // the same position from two leaders is not the same bytes

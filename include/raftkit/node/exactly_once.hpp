@@ -5,11 +5,14 @@
 
 #include <atomic>
 #include <optional>
+#include <string>
 #include <type_traits>
 #include <utility>
 
+#include <raftkit/node/reply.hpp>
 #include <raftkit/node/simple_machine.hpp>
 #include <raftkit/session/image.hpp>
+#include <raftkit/session/portable_reply.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -36,6 +39,8 @@ namespace any_member {
 template <class Machine, once::bounds Bounds = once::bounds{}>
 class exactly_once : public detail::schema_of<Machine> {
     using inner = std::conditional_t<state_machine<Machine>, Machine, simple_adapter<Machine>>;
+    using conversions = detail::reply_conversions<detail::reply_object_of<Machine>>;
+    static constexpr bool converts_replies = conversions::form::converted;
     static_assert(detail::diagnose_state_machine<inner>::said);
     static_assert(!durable_machine<Machine> && !positioned_image<image_of<inner>>,
                   "raftkit: exactly_once can't be around a machine that is durable by itself, or "
@@ -62,6 +67,11 @@ public:
 
     // Any thread: the `until` of a request that begins now. A late member's is as safe.
     instant latest_until() const noexcept { return until_.get(); }
+    /// Returns the codec with which the node forwards replies, or null if they need no conversion.
+    /// Thread-safe. Applications do not need to call it.
+    const detail::reply_codec* reply_encoding() const noexcept {
+        return converts_replies ? &conversions::codec : nullptr;
+    }
 
     // The rest: where apply runs.
     const Machine& machine() const noexcept {
@@ -91,6 +101,10 @@ public:
     void on_membership(log_id at, const configuration& now) {
         // It never ends: the list that comes with a replaced state may be an older one.
         framed_ |= (now.traits & core::trait_keyed) != 0;
+        if (!portable_ && (now.traits & core::trait_portable_replies) != 0) {
+            portable_ = true;
+            if constexpr (converts_replies) table_.rewrite_replies(&conversions::sanitize);
+        }
         if constexpr (membership_machine<inner>) inner_.on_membership(at, now);
     }
 
@@ -127,7 +141,18 @@ private:
     error apply_batch(run_view rest, reply_sink& replies);
     void keep_end(const once::request_key& key, index_t at, const reply_sink& replies) {
         if (replies.has_refused(at)) return table_.executed_without_reply(key);
-        table_.executed(key, replies.given_for(at));
+        // Until all members have agreed, the table must hold the same bytes as that of a 0.2 node.
+        if (!converts_replies || !portable_) return table_.executed(key, replies.given_for(at));
+        converted_ = as_text(replies.given_for(at));
+        if (!conversions::to_portable(converted_)) return table_.executed_without_reply(key);
+        table_.executed(key, as_bytes(converted_));
+    }
+    void repeat_reply(index_t at, byte_span stored, reply_sink& replies) {
+        if (!converts_replies) return replies.reply(at, stored);
+        converted_ = as_text(stored);
+        if (!conversions::to_local(converted_))
+            return replies.refuse(at, detail::reply_has_pointer);
+        replies.reply(at, as_bytes(converted_));
     }
     void keep_ends(const run_view& executed, const reply_sink& replies);
     run_view surely_executed(const run_view& entries) const;
@@ -139,6 +164,8 @@ private:
     inner inner_;
     once::table table_{Bounds};
     bool framed_ = false;
+    bool portable_ = false;  // the cluster has agreed on core::trait_portable_replies
+    std::string converted_;  // a buffer that is reused for each reply
     detail::shared_instant until_{table_.latest_until()};
 };
 
@@ -151,6 +178,7 @@ public:
           own_(std::move(own)),
           foreign_(of.through_log),
           framed_((of.members.traits & core::trait_keyed) != 0),
+          portable_((of.members.traits & core::trait_portable_replies) != 0),
           split_(Bounds, of.sections != 1) {}
 
     result<void> write(const chunk& piece) {
@@ -169,13 +197,14 @@ public:
         if (foreign_) return;
         std::swap(into_->table_, *split_.table());
         into_->framed_ = framed_;
+        into_->portable_ = portable_;
         into_->until_.set(into_->table_.latest_until());
     }
 
 private:
     exactly_once* into_;
     restore_writer_of<inner> own_;
-    bool foreign_, framed_;
+    bool foreign_, framed_, portable_;
     detail::once_splitter split_;
 };
 
@@ -204,7 +233,7 @@ error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink&
         if (const error why = execute(plain)) return why;
         keep_end(key, entry.at.index, replies);
     } else if (made.what == once::verdict::same_reply) {
-        replies.reply(entry.at.index, made.reply);
+        repeat_reply(entry.at.index, made.reply, replies);
     } else {
         replies.refuse(entry.at.index, once::error_of(made.what));
     }

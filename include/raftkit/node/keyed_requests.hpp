@@ -16,6 +16,7 @@
 #include <raftkit/core/note.hpp>
 #include <raftkit/node/parts.hpp>
 #include <raftkit/node/pending.hpp>
+#include <raftkit/port/reply_codec.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -79,6 +80,7 @@ private:
     void move_on(u64 number, asked& one);
     void without_keys(asked& one);
     void ask(u64 number, asked& one);
+    error explain_lost_reply(node_id by, error how);
     void give_up(asked& one, error why);
     proposal& release(asked& one) noexcept;
     void pop_ended() noexcept {
@@ -95,6 +97,7 @@ private:
     instant due_ = never, unagreed_since_ = never;
     index_t awaited_ = index_max;
     bool held_back_ = false;  // one waits for its first try, and later ones must not overtake it
+    bool reported_pointer_ = false;
 };
 
 template <class Parts, class Node>
@@ -237,6 +240,7 @@ void keyed_requests<Parts, Node>::told(node_id by, u64 number, error how, index_
     const bool forgotten =
         how.code == errc::outcome_unknown && how.detail == u64(errc::stale_session);
     if (at && (is_final(how.code) || forgotten)) {
+        if (how.code == errc::reply_lost) how = explain_lost_reply(by, how);
         if (in_apply) {
             proposal& who = release(one);
             pop_ended();
@@ -262,6 +266,16 @@ void keyed_requests<Parts, Node>::told(node_id by, u64 number, error how, index_
     }
     one.again_at = parts_.now + parts_.options.heartbeat_interval / 2;
     due_ = earliest(due_, one.again_at);
+}
+
+// Neither the session table nor the leader's answer records why a reply was lost, but the reply
+// type tells. The cause is a mistake in the application, so it is logged once.
+template <class Parts, class Node>
+error keyed_requests<Parts, Node>::explain_lost_reply(node_id by, error how) {
+    const reply_codec* codec = reply_codec_of(parts_.machine);
+    if (codec == nullptr || !codec->drops_replies) return how;
+    if (!std::exchange(reported_pointer_, true)) parts_.notify(rejected{by, reply_has_pointer});
+    return reply_has_pointer;
 }
 
 template <class Parts, class Node>

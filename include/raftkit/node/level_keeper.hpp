@@ -27,7 +27,7 @@ public:
     core::level_changed agreed() const noexcept { return agreed_; }
     void founds_cluster() noexcept { founds_ = true; }
     void heard(const core::about& program) noexcept {
-        met_older_ |= (own_.traits & ~program.traits) != 0;
+        met_older_ |= (own_.traits & ~program.traits & core::trait_keyed) != 0;
         traits_wanted_ |= program.wants_traits;
     }
     // Why this program can't be a member under that list, or ok.
@@ -55,8 +55,14 @@ private:
     };
     // A member that lost its disk begins with the list, too; but it has been added anew since.
     bool founded() const noexcept { return founds_ && !parts_.core->members().index; }
-    // A witness has them all, and asks for none.
-    u32 own_traits() const noexcept { return own_.traits == 0xffff ? 0 : own_.traits; }
+    // Returns the traits that this node asks the cluster to agree on. A witness supports all traits
+    // and asks for none. Portable replies are requested only if they differ from the raw bytes, so
+    // that other clusters stay open to 0.2 nodes.
+    u32 own_traits() const noexcept {
+        if (own_.traits == 0xffff) return 0;
+        const bool converts = reply_codec_of(parts_.machine) != nullptr;
+        return converts ? own_.traits : own_.traits & ~u32{core::trait_portable_replies};
+    }
     static bool exceeds(const configuration& known, const configuration& now) noexcept {
         return known.level > now.level || known.commands > now.commands ||
                (known.traits & ~now.traits) != 0;

@@ -28,6 +28,21 @@ struct reply_type<Machine> : reply_type<typename Machine::machine_type> {};
 template <class Machine>
 using reply_of = typename reply_type<Machine>::type;
 
+template <class Machine>
+struct reply_object {
+    using reply = reply_of<Machine>;
+    using type = std::conditional_t<std::is_void_v<reply> || std::is_same_v<reply, std::string>,
+                                    char, reply>;
+};
+template <class Machine>
+struct reply_object<simple_adapter<Machine>> : reply_object<Machine> {};
+template <keyed_machine Machine>
+struct reply_object<Machine> : reply_object<typename Machine::machine_type> {};
+/// The type of the object whose bytes `Machine` replies with. It is `char` for text and for a full
+/// state machine, whose replies are bytes that the application has encoded itself.
+template <class Machine>
+using reply_object_of = typename reply_object<Machine>::type;
+
 template <class Reply>
 result<Reply> decode_reply(error how, byte_span bytes) {
     if constexpr (std::is_void_v<Reply>) {

@@ -76,6 +76,8 @@ public:
     void append(request_run run) { insert(runs_.size(), std::move(run)); }
     // Requires: replies() > 0.
     void lose_oldest_reply() noexcept;
+    /// Implements table::rewrite_replies() for this session. Runs that become equal are merged.
+    void rewrite_replies(bool (*rewrite)(std::string& reply));
 
 private:
     // Of the first run that does not end before `number`.
@@ -142,6 +144,22 @@ inline void session_record::lose_oldest_reply() noexcept {
     runs_[at].first = runs_[at - 1].first;
     for (--at; at > head_; --at) runs_[at] = std::move(runs_[at - 1]);
     pop_front();
+}
+
+inline void session_record::rewrite_replies(bool (*rewrite)(std::string& reply)) {
+    std::vector<request_run> old = std::exchange(runs_, {});
+    replies_ = 0;
+    reply_bytes_ = 0;
+    for (request_run& run : std::span(old).subspan(std::exchange(head_, 0))) {
+        if (run.end == request_end::replied && !rewrite(run.reply))
+            run = {run.first, run.last, request_end::reply_lost, {}};
+        if (!runs_.empty() && runs_.back().last + 1 == run.first && runs_.back().end == run.end &&
+            runs_.back().reply == run.reply) {
+            runs_.back().last = run.last;
+        } else {
+            append(std::move(run));
+        }
+    }
 }
 
 }  // namespace detail

@@ -126,6 +126,14 @@ public:
                last_->expires >= key.until + bounds_.window &&
                last_->prolong(key.number, key.answered, as_text(reply));
     }
+    /// Passes every stored reply to `rewrite`, which changes it in place and must not enlarge it.
+    /// If `rewrite` returns false, the reply is dropped and a retry fails with `reply_lost`.
+    void rewrite_replies(bool (*rewrite)(std::string& reply)) {
+        for (const auto& expiry : expiries_) {
+            record& one = own_record(expiry.second);
+            change(one, [&] { one.rewrite_replies(rewrite); });
+        }
+    }
 
     frozen freeze() noexcept;  // O(1)
     std::vector<std::byte> encode() const;

@@ -91,6 +91,7 @@ struct machine_calls {
     bool needs_time = false;
     u32 commands = 0;
     instant (*latest_until)(const void*) noexcept = nullptr;
+    const reply_codec* (*reply_encoding)(const void*) noexcept = nullptr;
 };
 
 // The machine itself stays where it is.
@@ -121,6 +122,9 @@ public:
     u32 commands_known() const noexcept { return calls_->commands; }
     bool takes_keys() const noexcept { return calls_->latest_until != nullptr; }
     instant latest_until() const noexcept { return calls_->latest_until(machine_); }
+    const reply_codec* reply_encoding() const noexcept {
+        return takes_keys() ? calls_->reply_encoding(machine_) : nullptr;
+    }
     bool cuts_log() const noexcept { return calls_->cuts_log; }
     u32 schema_written() const noexcept { return calls_->schema; }
     bool reads_schema(u32 schema) const noexcept { return calls_->reads_schema(schema); }
@@ -207,8 +211,12 @@ struct machine_table {
                             nullptr};
         calls.needs_time = timed_machine<Machine>;
         calls.commands = commands_of<Machine>;
-        if constexpr (keyed_machine<Machine>)
+        if constexpr (keyed_machine<Machine>) {
             calls.latest_until = [](const void* self) noexcept { return of(self).latest_until(); };
+            calls.reply_encoding = [](const void* self) noexcept {
+                return reply_codec_of(of(self));
+            };
+        }
         if constexpr (versioned_machine<Machine>) calls.schema = Machine::schema;
         if constexpr (digesting_machine<Machine>)
             calls.digest = [](const void* self) noexcept { return of(self).digest(); };

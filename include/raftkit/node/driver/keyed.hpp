@@ -6,6 +6,8 @@
 //         ▲                                                        │ apply context
 //         └──────────────────── (pass_tell) ◀── try_ended ◀────────┘
 
+#include <string>
+
 #include <raftkit/node/driver.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -126,6 +128,13 @@ void driver<Parts>::try_ended(keyed_try& one, error how, byte_span reply, bool i
     one.next = std::exchange(keyed_.spare, &one);
     if (by == parts_.self.self) return keyed_.requests.told(by, number, how, at, reply, in_apply);
     if (!transport_open_) return;
+    std::string portable;
+    const detail::reply_codec* codec = detail::reply_codec_of(parts_.machine);
+    if (codec != nullptr && !how) {
+        portable = as_text(reply);
+        if (!codec->to_portable(portable)) how = detail::reply_has_pointer;
+        reply = how ? byte_span() : as_bytes(portable);
+    }
     const bool fits = reply.size() <= core::passed_bytes_max;
     send_note(by, core::pass_tell{number,
                                   at,
@@ -143,7 +152,15 @@ void driver<Parts>::on_pass_tell(node_id by, const core::pass_tell& answer) noex
     if (how.code == errc::outcome_unknown && answer.index)
         how = unknown_outcome(errc::stale_session, "once: forgotten");
     if (how.code == errc::stale_session) how.where = "once: never";
-    keyed_.requests.told(by, answer.number, how, answer.index, answer.reply.bytes(), false);
+    byte_span reply = answer.reply.bytes();
+    std::string local;
+    const detail::reply_codec* codec = detail::reply_codec_of(parts_.machine);
+    if (codec != nullptr && !how) {
+        local = as_text(reply);
+        if (!codec->to_local(local)) how = detail::reply_has_pointer;
+        reply = how ? byte_span() : as_bytes(local);
+    }
+    keyed_.requests.told(by, answer.number, how, answer.index, reply, false);
 }
 
 // Log time needs no more than one reading a turn.

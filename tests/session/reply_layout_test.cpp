@@ -1,0 +1,179 @@
+// Which reply types are known to contain pointers, and which bytes are padding. Members that were
+// built by different compilers must agree on both, and no type may break the build.
+
+#include <raftkit/session/reply_layout.hpp>
+
+#include <doctest/doctest.h>
+
+#include <array>
+#include <chrono>
+#include <functional>
+#include <span>
+#include <string>
+
+using namespace raftkit;
+using detail::contains_pointer;
+using detail::known_layout;
+
+namespace {
+
+template <class T>
+struct holding {
+    bool first;
+    T value;
+    u64 last;
+};
+struct padded {
+    bool ok;
+    u64 token;
+};
+struct derived : padded {
+    char more;
+};
+struct derived_from_view : holding<std::string_view> {
+    int more;
+};
+struct with_reference {
+    const long& value;
+};
+struct with_mutable_reference {
+    int first;
+    long& value;
+};
+struct with_arrays {
+    char name[300];
+    const char* texts[2];
+};
+struct with_anonymous_union {
+    char kind;
+    union {
+        int number;
+        char letter;
+    };
+};
+struct with_bit_fields {
+    unsigned char low : 3;
+    u64 token;
+};
+struct bit_fields_and_pointer {
+    unsigned low : 3;
+    const char* text;
+};
+struct [[gnu::packed]] packed {
+    char small;
+    u64 large;
+};
+struct aligned {
+    char first;
+    alignas(4) char second;
+};
+struct empty {};
+class private_members {
+public:
+    constexpr private_members(char small, u32 large) : small_(small), large_(large) {}
+    u32 sum() const { return static_cast<u32>(small_) + large_; }
+
+private:
+    char small_;
+    u32 large_;
+};
+// The Itanium ABI places `more` in the tail padding of the base class.
+struct with_constructor {
+    constexpr with_constructor() : large(0), small(0) {}
+    u32 large;
+    char small;
+};
+struct reuses_padding : with_constructor {
+    char more;
+};
+class private_pointer {
+public:
+    private_pointer(const char* text) : text_(text) {}  // NOLINT(google-explicit-constructor)
+    const char* text() const { return text_; }
+
+private:
+    const char* text_;
+};
+struct accepts_anything {
+    template <class Number>
+    constexpr accepts_anything(Number&& units)  // NOLINT(google-explicit-constructor)
+        : cents(units * 100) {}
+    long cents;
+};
+struct copies_text {
+    copies_text(const char* text) noexcept : first(*text) {}  // NOLINT(google-explicit-constructor)
+    char first;
+};
+struct incomplete;
+struct cyclic;
+struct refers_to_others {
+    explicit refers_to_others(const incomplete&);
+    explicit refers_to_others(cyclic);
+    int number;
+};
+struct cyclic {
+    std::optional<refers_to_others> value;
+};
+
+template <class... Each>
+constexpr bool all_contain_pointers =
+    ((contains_pointer<Each>() && contains_pointer<holding<Each>>()) && ...);
+template <class... Each>
+constexpr bool none_contains_pointers =
+    ((!contains_pointer<Each>() && !contains_pointer<holding<Each>>()) && ...);
+
+// 'x' for each byte that clear_padding() keeps, '.' for each that it clears.
+template <class T>
+std::string kept_bytes() {
+    std::string bytes(sizeof(T), '\xff');
+    detail::clear_padding<T>(bytes.data());
+    for (char& each : bytes) each = each == 0 ? '.' : 'x';
+    return bytes;
+}
+
+}  // namespace
+
+TEST_CASE("pointers and views are found at any depth of an aggregate") {
+    CHECK(all_contain_pointers<const char*, void (*)(), std::string_view, std::span<const int>>);
+    CHECK(all_contain_pointers<error, result<void>, result<long>, std::error_code>);
+    CHECK(all_contain_pointers<with_reference, with_mutable_reference>);
+    CHECK(contains_pointer<std::optional<std::reference_wrapper<int>>>());
+    CHECK(all_contain_pointers<std::optional<std::string_view>, std::variant<int, const char*>>);
+    CHECK(all_contain_pointers<std::array<holding<int*>, 3>, derived_from_view>);
+    CHECK(all_contain_pointers<with_arrays, bit_fields_and_pointer>);
+    CHECK(all_contain_pointers<std::optional<holding<std::optional<const char*>>>>);
+}
+
+TEST_CASE("no pointer is reported where there is none, or where it cannot be seen") {
+    CHECK(none_contains_pointers<int, double, errc, padded, derived, empty, packed>);
+    CHECK(none_contains_pointers<std::optional<long>, std::variant<int, padded>>);
+    CHECK(none_contains_pointers<with_anonymous_union, with_bit_fields, std::chrono::seconds>);
+    CHECK(none_contains_pointers<private_members, private_pointer, cyclic>);
+    CHECK(none_contains_pointers<std::optional<padded>, std::optional<private_members>>);
+    CHECK(none_contains_pointers<std::optional<copies_text>, std::variant<copies_text, int>>);
+    struct union_and_template {
+        with_anonymous_union first;
+        accepts_anything second;
+    };
+    CHECK(none_contains_pointers<union_and_template>);
+}
+
+TEST_CASE("padding is cleared, and nothing else") {
+    CHECK(kept_bytes<padded>() == "x.......xxxxxxxx");
+    CHECK(kept_bytes<derived>() == "x.......xxxxxxxxx.......");
+    CHECK(kept_bytes<std::array<private_members, 2>>() == "x...xxxxx...xxxx");
+    CHECK(kept_bytes<holding<float>>() == "x...xxxxxxxxxxxx");
+    CHECK(kept_bytes<reuses_padding>() == "xxxxxx..");
+    CHECK(kept_bytes<packed>() == "xxxxxxxxx");
+    CHECK(kept_bytes<aligned>() == "x...x...");
+    CHECK(kept_bytes<empty>() == ".");
+}
+
+TEST_CASE("a byte that a bit-field fills in part is never cleared") {
+    const auto check = []<class T>(T) {
+        if constexpr (known_layout<T>) CHECK(kept_bytes<T>() == "x.......xxxxxxxx");
+    };
+    check(with_bit_fields{});
+    CHECK(!known_layout<with_anonymous_union>);
+    CHECK(!known_layout<holding<std::optional<int>>>);
+}
