@@ -3,6 +3,7 @@
 //
 //   struct words {
 //       // Or void, or other text, or plain bytes: anything trivially copyable without pointers.
+//       // With exactly_once, session/replies.md says which types reach other members.
 //       // Must not throw: the command is in the log, and would end every member at every start
 //       // to come. See "What apply must not do" in concepts/state_machine.md.
 //       std::string apply(std::string_view command);

@@ -48,7 +48,7 @@ namespace detail {
 // For who replays a log outside of a node: a machine that skips commands ends in another state.
 template <class Machine>
 error check_commands(const configuration& agreed) noexcept {
-    if ((agreed.traits & ~u32{keyed_machine<Machine> ? core::trait_keyed : u16{0}}) != 0)
+    if ((agreed.traits & ~u32{keyed_machine<Machine> ? core::traits_of_exactly_once : u16{0}}) != 0)
         return {errc::incompatible, 0, "level: the log has requests with keys"};
     if (agreed.commands <= commands_of<Machine>) return {};
     return {errc::incompatible, 0, "level: the log has newer commands", agreed.commands};

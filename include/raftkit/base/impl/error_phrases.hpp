@@ -215,6 +215,10 @@ inline constexpr placed_phrase placed_phrases[] = {
     {"once: its reply was not kept",
      {"the request was executed before, but its reply was too large to keep, or had no room",
       "Read what it has changed"}},
+    {"once: the reply contains a pointer",
+     {"the request was executed, but its reply contains a pointer or a view, so it cannot be "
+      "forwarded to another member or stored for a retry",
+      "Make apply return a std::string, or a struct that holds its data by value"}},
     {"once: its `until`",
      {"the `until` of the request lies further ahead than the cluster allows",
       "Take it from the latest_until() of a member of this cluster"}},

@@ -16,7 +16,7 @@ void driver<Parts>::introduce_program() noexcept {
     questions_.number_from(draws.next());
     program_.level_max = core::level_newest;
     program_.commands_max = is_witness() ? ~u32{0} : detail::commands_known_to(parts_.machine);
-    program_.traits = detail::takes_keys(parts_.machine) ? core::trait_keyed : u16{0};
+    program_.traits = detail::takes_keys(parts_.machine) ? core::traits_of_exactly_once : u16{0};
     if (is_witness()) program_.traits = 0xffff;
     if constexpr (has_notes) {
         program_.priority = 0;

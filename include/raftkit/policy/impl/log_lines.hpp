@@ -151,8 +151,10 @@ RAFTKIT_INLINE void log_lines::on(const divergence_found& now) noexcept {
         log_text::n(now.theirs));
 }
 RAFTKIT_INLINE void log_lines::on(const core::level_changed& now) noexcept {
-    say(level::all, 0, "level=%u commands=%u%s: programs that know less can't be members any more",
-        now.level, now.commands, (now.traits & core::trait_keyed) != 0 ? " keyed=yes" : "");
+    say(level::all, 0,
+        "level=%u commands=%u%s%s: programs that know less can't be members any more", now.level,
+        now.commands, (now.traits & core::trait_keyed) != 0 ? " keyed=yes" : "",
+        (now.traits & core::trait_portable_replies) != 0 ? " portable_replies=yes" : "");
 }
 RAFTKIT_INLINE void log_lines::on(const core::member_cared& now) noexcept {
     const auto who = log_text::n(now.id.value);
