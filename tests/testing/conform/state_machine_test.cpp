@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <cstring>
 #include <map>
 #include <string>
 
@@ -59,6 +60,21 @@ struct counters {
             const char name = static_cast<char>(source.read(1)[0]);
             made[name] = load_le<u64>(source.read(8).data());
         }
+        return made;
+    }
+};
+// The padding of its replies differs from call to call.
+struct padded_sizes : words {
+    struct reply {
+        bool ok;
+        u64 size;
+    };
+    reply apply(std::string_view word) {
+        static unsigned char garbage = 0;
+        reply made;
+        std::memset(&made, ++garbage, sizeof made);
+        made.ok = true;
+        made.size = words::apply(word).size();
         return made;
     }
 };
@@ -192,6 +208,7 @@ TEST_CASE("a machine inside exactly_once conforms") {
 TEST_CASE("machines on plain values conform") {
     conform::check_state_machine(simple_places<words>{}, each_check);
     conform::check_state_machine(simple_places<counters>{}, each_check);
+    conform::check_state_machine(simple_places<padded_sizes>{}, each_check);
 }
 TEST_CASE("a machine on a persistent map conforms") {
     conform::check_state_machine(map_places{}, each_check);

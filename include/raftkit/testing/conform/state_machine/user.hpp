@@ -3,11 +3,14 @@
 // applier would, pump images and fill restore writers as its jobs would.
 
 #include <algorithm>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include <raftkit/base/prng.hpp>
 #include <raftkit/concepts/state_machine.hpp>
+#include <raftkit/node/reply.hpp>
+#include <raftkit/session/portable_reply.hpp>
 #include <raftkit/snapshot/chunk_pump.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -182,8 +185,12 @@ private:
         replies_ordered = replies_ordered && sink_.ordered();
         replies_within = replies_within && sink_.within(view.first, view.last());
         for (u64 index = view.first.value; index <= applied_; ++index) {
-            const byte_span reply = sink_.reply_of({index});
-            replies_.emplace_back(reply.begin(), reply.end());
+            // Padding may differ between equal replies, so it must not be compared.
+            using conversions =
+                raftkit::detail::reply_conversions<raftkit::detail::reply_object_of<Machine>>;
+            std::string reply(as_text(sink_.reply_of({index})));
+            conversions::sanitize(reply);
+            replies_.emplace_back(as_bytes(reply).begin(), as_bytes(reply).end());
         }
     }
     // A machine that hears of memberships is called between its commands.
