@@ -5,10 +5,12 @@
 
 #include <doctest/doctest.h>
 
+#include <cstring>
 #include <ctime>
 #include <sstream>
 #include <unordered_map>
 
+#include <raftkit/exactly_once.hpp>
 #include <raftkit/testing/machine/register_map.hpp>
 
 namespace {
@@ -265,6 +267,30 @@ struct replying {
     void restore(std::string&&) {}
 };
 
+// Fills the padding of each reply with bytes that differ from node to node.
+template <class Reply>
+struct dirty_tickets {
+    u64 last = 0;
+    Reply apply(std::string_view) {
+        static unsigned char garbage = 0;
+        Reply made;
+        std::memset(static_cast<void*>(&made), ++garbage, sizeof made);
+        made.small = 1;
+        made.large = ++last;
+        return made;
+    }
+    std::string snapshot() const { return std::to_string(last); }
+    void restore(std::string&& saved) { last = std::stoul(saved); }
+    u64 digest() const noexcept { return last; }
+};
+struct with_union {
+    union {
+        char small;
+        u16 other;
+    };
+    u64 large;
+};
+
 }  // namespace
 
 TEST_CASE("a right machine passes although its snapshots are in the order of a hash table") {
@@ -362,7 +388,31 @@ TEST_CASE("the padding of a reply is not compared") {
     CHECK(reply_comparison<replying<padded>>::same(one, "a-------12345678"));
     CHECK(!reply_comparison<replying<padded>>::same(one, "b_______12345678"));
     CHECK(!reply_comparison<replying<u32>>::same("1234", "1235"));
-    CHECK(!reply_comparison<replying<incomparable>>::possible);
+    CHECK(reply_comparison<replying<incomparable>>::same(one, "a-------12345678"));
+    CHECK(!reply_comparison<replying<incomparable>>::same(one, "b_______12345678"));
+    CHECK(!reply_comparison<replying<with_union>>::possible);
+}
+
+TEST_CASE("a state machine in exactly_once gets retries, or the report says why it does not") {
+    using tickets = exactly_once<dirty_tickets<incomparable>>;
+    const simulation_report report = simulation<tickets>(1, some_key, quiet());
+    says(report, true, {", retries "});
+    CHECK(report.retries > 20);
+    CHECK(report.text.find("Not checked: retries") == std::string::npos);
+    // The Transport of simulate() has no send_note.
+    says(simulate<tickets>(1, flaw::none, some_key, quiet(0)), true,
+         {"Not checked: retries, because none got a reply"});
+    says(simulate<exactly_once<dirty_tickets<with_union>>>(1, flaw::none, some_key, quiet(0)), true,
+         {"Not checked: retries, because the reply type may have padding"});
+}
+
+TEST_CASE("a retry that gets another reply fails the simulation") {
+    testing::simulated::shared in(1, quiet(),
+                                  [](std::string_view, std::string_view) { return false; });
+    testing::simulated::retrying_client client("a");
+    client.start_request("pay", {}, in.dice);
+    for (const char* reply : {"1", "1", "2"}) client.check_reply(1, reply, in.past, in.log);
+    says(in.log.report(), false, {"A retry of the command \"pay\" got the reply \"2\""});
 }
 
 TEST_CASE("an entry that was applied must be the same everywhere") {

@@ -22,6 +22,15 @@ namespace simulated {
 template <class Machine>
 inline std::atomic<bool> waited_for_clock{false};
 
+/// Returns the "Not checked" line for an exactly_once state machine whose retries were not tested.
+inline const char* why_no_retries(bool has_pointer, bool opaque) noexcept {
+    if (has_pointer)
+        return "retries, which fail with reply_lost because the reply type contains a pointer";
+    if (opaque) return "retries, because the reply type may have padding that cannot be cleared";
+    return "retries, because none got a reply; they need a Transport with send_note, and replies "
+           "that fit into once::bounds";
+}
+
 // Requires: `all` has an argument of every role but `invariant`.
 template <class Machine, class Workload, class... Arguments>
 simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
@@ -29,6 +38,10 @@ simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
     if (waited_for_clock<Machine>) in.options.wait_for_clock = false;
     if (!reply_comparison<Machine>::possible)
         in.log.not_checked("replies, because their type may have padding and has no operator==");
+    // Padding that cannot be cleared would make the session tables differ.
+    using reply_form = typename reply_comparison<Machine>::form;
+    constexpr bool keyed = raftkit::detail::keyed_machine<Machine>;
+    in.sends_retries = keyed && !reply_form::opaque && !reply_form::dropped;
 
     auto next_command = [&](prng& dice) { return command_bytes(workload(dice)); };
     auto view = [&](const Machine& machine) { return pick<role::view>(all...).function(machine); };
@@ -55,6 +68,8 @@ simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
     scenario<node_type>(in, process_maker<node_type>(&make),
                         callback<std::string, prng&>(&next_command))
         .play();
+    if (keyed && in.log.counts.retries == 0)
+        in.log.not_checked(why_no_retries(reply_form::dropped, reply_form::opaque));
     simulation_report report = in.log.report();
     if (report.ok && in.options.wait_for_clock) waited_for_clock<Machine> = true;
     if (in.options.print) std::fputs(report.text.c_str() + heading.size(), stderr);

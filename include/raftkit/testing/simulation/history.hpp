@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include <raftkit/port/request_key.hpp>
 #include <raftkit/testing/simulation/journal.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -73,7 +74,14 @@ public:
     std::string entry_name(index_t at) const {
         const auto found = records_.find(at);
         if (found == records_.end()) return "entry " + words(at);
-        return "command " + excerpt(found->second.body) + " (entry " + words(at) + ")";
+        byte_span body = as_bytes(found->second.body);
+        if (any_member::request_key key; raftkit::detail::read_command_frame(body, key))
+            body = raftkit::detail::behind_frame(body);
+        return "command " + excerpt(as_text(body)) + " (entry " + words(at) + ")";
+    }
+    /// Returns true if two replies are equal apart from bytes that have no meaning.
+    bool replies_match(std::string_view a, std::string_view b) const {
+        return a == b || same_reply_(a, b);
     }
 
     // Before a machine gets the entry.
@@ -141,7 +149,7 @@ inline void history::reply(const lineage& who, index_t at, std::string_view byte
         const auto& oldest = records_.begin()->second.reply;
         varied_ = varied_ || (oldest && oldest->value != bytes);
     }
-    if (first->value == bytes || same_reply_(first->value, bytes)) return;
+    if (replies_match(first->value, bytes)) return;
     log_->fail("The replies to " + entry_name(at) +
                    " differ:" + side_by_side(first->by, first->value, who, bytes),
                advice(first->by, who));

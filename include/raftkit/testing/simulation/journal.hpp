@@ -75,7 +75,8 @@ private:
                std::to_string(counts.power_cuts) + ", partitions " +
                std::to_string(counts.partitions) + ", snapshots " +
                std::to_string(counts.snapshots) + ", installs " + std::to_string(counts.installs) +
-               ")\n" + unchecked_;
+               (counts.retries != 0 ? ", retries " + std::to_string(counts.retries) : "") + ")\n" +
+               unchecked_;
     }
     std::string failed() const {
         const std::string text = "FAILED\n  " + failure_ + "\n  To repeat it: run seed " +

@@ -9,6 +9,7 @@
 #include <string>
 
 #include <raftkit/testing/sim/swarm.hpp>
+#include <raftkit/testing/simulation/retrying_client.hpp>
 #include <raftkit/testing/simulation/watched_parts.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -63,7 +64,11 @@ public:
         if (up()) node().transport().pass_on(mail);
     }
     bool takes_commands() const noexcept { return leads() && commands_.size() < commands_max; }
-    void propose(std::string&& body);
+    void propose(std::string&& body) { submit(new_request(std::move(body))); }
+    /// Asks this node, if it is the leader, to let the cluster agree on idempotent requests.
+    void enable_idempotent_requests();
+    /// Sends the next attempt of `client` to this node, if the node can take one.
+    void send_attempt(retrying_client& client, callback<std::string, prng&> workload, prng& dice);
     // Saves a snapshot and drops the log that it covers, unless that is being done.
     void compact();
 
@@ -71,10 +76,11 @@ private:
     static constexpr std::size_t commands_max = 8;
     static constexpr u32 restless_polls_max = 10'000;
 
-    struct command_request : proposal {
+    struct command_request : any_member::write {
         cluster_member* of = nullptr;
+        retrying_client* client = nullptr;  // null unless the request is idempotent
         std::string body;
-        bool finished = false;
+        bool is_plain = false, finished = false;
     };
     struct snapshot_request : snapshot_ticket {
         member_state* of = nullptr;
@@ -88,7 +94,9 @@ private:
         if (up() && when < wakes_at_) alarm_.set(wakes_at_ = when);
     }
     void poll();
-    void answered(command_request& request, error why);
+    command_request& new_request(std::string body);
+    void submit(command_request& request, operation::kind what = operation::kind::propose);
+    void answered(command_request& request, error why, byte_span reply);
     void end_process();
 
     member_state state_;
@@ -253,24 +261,53 @@ void cluster_member<Node>::poll() {
 }
 
 template <class Node>
-void cluster_member<Node>::propose(std::string&& body) {
+void cluster_member<Node>::enable_idempotent_requests() {
+    if (takes_commands() && !status_.keyed) submit(new_request({}), operation::kind::raise_level);
+}
+
+template <class Node>
+void cluster_member<Node>::send_attempt(retrying_client& client,
+                                        callback<std::string, prng&> workload, prng& dice) {
+    if constexpr (requires { node().machine().latest_until(); }) {
+        // Half of the places stay free for the plain commands, on which progress is measured.
+        if (!serves() || !status_.keyed || commands_.size() >= commands_max / 2) return;
+        if (client.needs_request())
+            client.start_request(workload(dice), node().machine().latest_until(), in_.dice);
+        command_request& request = new_request(client.command());
+        request.client = &client;
+        request.key = client.next_attempt();
+        submit(request, operation::kind::propose_keyed);
+    }
+}
+
+template <class Node>
+auto cluster_member<Node>::new_request(std::string body) -> command_request& {
     command_request& request = commands_.emplace_back();
     request.of = this;
     request.body = std::move(body);
     request.command = as_bytes(request.body);
     request.deadline = in_.time.now() + in_.options.node.election_timeout_max;
-    request.finish = [](operation& self, error why, byte_span) noexcept {
+    request.finish = [](operation& self, error why, byte_span reply) noexcept {
         auto& mine = static_cast<command_request&>(self);
-        mine.of->answered(mine, why);
+        mine.of->answered(mine, why, reply);
     };
-    request.what = operation::kind::propose;
+    return request;
+}
+
+template <class Node>
+void cluster_member<Node>::submit(command_request& request, operation::kind what) {
+    request.what = what;
+    request.is_plain = what == operation::kind::propose;
     node().submit(request);
 }
 
 template <class Node>
-void cluster_member<Node>::answered(command_request& request, error why) {
+void cluster_member<Node>::answered(command_request& request, error why, byte_span reply) {
     request.finished = true;
     if (state_.disk.crashed()) return;
+    if (request.client != nullptr && !why)
+        request.client->check_reply(request.key.number, as_text(reply), in_.past, in_.log);
+    if (!request.is_plain) return;
     if (!why) ++in_.log.counts.commands;
     if (why.code == errc::busy) state_.trouble = "refused a command: " + to_string(why);
     if (why.code != errc::too_large) return;

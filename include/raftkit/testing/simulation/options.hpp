@@ -37,6 +37,8 @@ struct [[nodiscard]] simulation_report {
     u64 fingerprint = 0;  // equal for equal runs
     u64 commands = 0;     // acknowledged to a client
     u64 power_cuts = 0, restarts = 0, partitions = 0, snapshots = 0, installs = 0;
+    /// The number of retries of idempotent requests whose reply was compared with the first reply.
+    u64 retries = 0;
 
     explicit operator bool() const noexcept { return ok; }
 };

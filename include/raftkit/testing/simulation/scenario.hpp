@@ -4,6 +4,7 @@
 // points at its cause. Then come faults that the seed draws, several at once, on a bad network.
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <string>
 #include <vector>
@@ -37,6 +38,7 @@ private:
 
     void assemble();
     void send_commands();
+    void send_idempotent_requests();
 
     void replay_log();
     void restart_from_snapshot();
@@ -81,6 +83,7 @@ private:
     callback<std::string, prng&> workload_;
     prng workload_dice_;
     u64 commands_until_ = 0;
+    std::array<retrying_client, 2> clients_{retrying_client("a"), retrying_client("b")};
     std::vector<node_id> ids_;
     std::deque<member> members_;
     std::deque<receiver> receivers_;
@@ -138,8 +141,17 @@ void scenario<Node>::send_commands() {
         u64 burst = in_.log.counts.commands < commands_until_ ? in_.dice.between(1, 4) : 0;
         for (; burst > 0 && each.takes_commands(); --burst) each.propose(workload_(workload_dice_));
     }
+    if (in_.sends_retries && in_.log.counts.commands < commands_until_) send_idempotent_requests();
     const duration pause = drawn(in_.dice, microseconds(1), in_.options.node.heartbeat_interval);
     in_.time.after(pause, 0, [this] { send_commands(); });
+}
+
+template <class Node>
+void scenario<Node>::send_idempotent_requests() {
+    // The session table changes with every entry, which would hide a workload without any effect.
+    if (!in_.past.varied()) return;
+    for (member& each : members_) each.enable_idempotent_requests();
+    any().send_attempt(clients_[in_.dice.below(clients_.size())], workload_, workload_dice_);
 }
 
 template <class Node>

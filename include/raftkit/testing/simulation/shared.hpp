@@ -42,6 +42,7 @@ struct shared {
     network net;
     journal log;
     history past;
+    bool sends_retries = false;  ///< The state machine is wrapped in exactly_once.
 };
 
 }  // namespace testing::simulated

@@ -9,7 +9,9 @@
 #include <utility>
 
 #include <raftkit/base/error_text.hpp>
+#include <raftkit/node/reply.hpp>
 #include <raftkit/node/simple_machine.hpp>
+#include <raftkit/session/portable_reply.hpp>
 #include <raftkit/testing/conform/state_machine/user.hpp>
 #include <raftkit/testing/simulation/shared.hpp>
 
@@ -24,39 +26,35 @@ struct machine_checks {
 };
 
 template <class Machine>
-auto reply_type_of() {
-    if constexpr (simple_machine<Machine>) {
-        using raftkit::detail::apply_simple;
-        return std::type_identity<decltype(apply_simple(std::declval<Machine&>(), command()))>();
-    } else {
-        return std::type_identity<void>();
-    }
-}
+using full_machine = std::conditional_t<state_machine<Machine>, Machine, simple_adapter<Machine>>;
 
 // A struct that a simple machine returns is sent with its padding, whose bytes mean nothing.
 template <class Machine>
 struct reply_comparison {
-    using reply = std::remove_cvref_t<typename decltype(reply_type_of<Machine>())::type>;
-    static constexpr bool padded = !std::is_void_v<reply> && !text_reply<reply> &&
-                                   !std::has_unique_object_representations_v<reply>;
-    static constexpr bool possible = !padded || std::equality_comparable<reply>;
+    using reply = raftkit::detail::reply_object_of<Machine>;
+    using conversions = raftkit::detail::reply_conversions<reply>;
+    using form = typename conversions::form;
+    static constexpr bool padded = !std::has_unique_object_representations_v<reply>;
+    static constexpr bool by_operator = padded && std::equality_comparable<reply>;
+    static constexpr bool by_portable_form = form::converted && !form::dropped && !form::opaque;
+    static constexpr bool possible = !padded || by_operator || by_portable_form;
 
     // Requires: their bytes differ.
     static bool same([[maybe_unused]] std::string_view a, [[maybe_unused]] std::string_view b) {
-        if constexpr (padded && possible) {
+        if constexpr (by_operator) {
             const auto value = [](std::string_view from) {
                 std::array<char, sizeof(reply)> bytes{};
                 from.copy(bytes.data(), bytes.size());
                 return std::bit_cast<reply>(bytes);
             };
             return value(a) == value(b);
+        } else if constexpr (by_portable_form) {
+            std::string one(a), other(b);
+            return conversions::sanitize(one) && conversions::sanitize(other) && one == other;
         }
         return !possible;
     }
 };
-
-template <class Machine>
-using full_machine = std::conditional_t<state_machine<Machine>, Machine, simple_adapter<Machine>>;
 
 // The table of calls for simple_image itself exists only in the compiled part.
 struct simple_machine_image : raftkit::detail::simple_image {
@@ -74,6 +72,7 @@ public:
         requires { requires inner::cuts_log_at_durable_index; };
     static constexpr bool needs_time = raftkit::detail::timed_machine<inner>;
     static constexpr u32 commands = raftkit::detail::commands_of<inner>;
+    static constexpr bool takes_request_keys = raftkit::detail::keyed_machine<inner>;
     using image = std::conditional_t<std::same_as<image_of<inner>, raftkit::detail::simple_image>,
                                      simple_machine_image, image_of<inner>>;
     struct writer {
@@ -133,6 +132,16 @@ public:
         requires membership_machine<inner>
     {
         machine_.on_membership(at, now);
+    }
+    /// Forwards to exactly_once.
+    instant latest_until() const noexcept
+        requires takes_request_keys
+    {
+        return machine_.latest_until();
+    }
+    /// Forwards to exactly_once.
+    const raftkit::detail::reply_codec* reply_encoding() const noexcept {
+        return raftkit::detail::reply_codec_of(machine_);
     }
 
 private:
@@ -197,6 +206,13 @@ void watched_machine<Machine>::apply_part(const run_view& entries, reply_sink& r
         in_->past.reply(lineage_, each.at.index, as_text(reply));
         replies.reply(each.at.index, reply);
         has_state_ = true;
+        // The node needs the session table's verdict on an idempotent request.
+        if (any_member::request_key key; takes_request_keys &&
+                                         raftkit::detail::read_command_frame(each.body, key) &&
+                                         !key.session.empty()) {
+            const error verdict = own_replies.refusal_of(each.at.index);
+            if (verdict) replies.refuse(each.at.index, verdict);
+        }
     }
     if (has_state_) check_state(entries.last());
 }

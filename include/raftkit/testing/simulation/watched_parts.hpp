@@ -47,6 +47,14 @@ public:
     void send(const bulk_envelope& mail) noexcept {
         if (!of_->disk.crashed()) of_->in->net.send(of_->id, mail);
     }
+    /// Extension messages are subject to partitions and loss, but are not delayed.
+    void send_note(const core::note_envelope& mail) noexcept
+        requires raftkit::need::transport_send_note<Transport>
+    {
+        shared& in = *of_->in;
+        if (of_->disk.crashed() || !in.net.connected(of_->id, mail.peer)) return;
+        if (!in.dice.chance(in.net.faults.loss)) Transport::send_note(mail);
+    }
     void pass_on(const parcel& mail) noexcept {
         Transport& inner = *this;
         if (mail.letter() != nullptr) inner.send(*mail.letter());
