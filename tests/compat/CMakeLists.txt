@@ -45,3 +45,13 @@ raftkit_kept_program(counter "${examples}/counter.cpp" --
     "../program && ../program" "started 1 times\\nstarted 2 times")
 raftkit_kept_program(custom_policies "${examples}/custom_policies/main.cpp" --
     "../program >../checks && ! grep '^FAIL' ../checks && echo passed" "passed")
+
+set(release_0_2 "${CMAKE_CURRENT_SOURCE_DIR}/programs/0.2")
+raftkit_kept_program(0.2/handle "${release_0_2}/handle.cpp")
+raftkit_kept_program(0.2/hello "${release_0_2}/hello.cpp" --
+    "printf 'to be\\nor not\\n' | ../program 1 127.0.0.1:$((12000 + RANDOM % 20000))"
+    "to be \\nto be or not ")
+raftkit_kept_program(0.2/counter "${release_0_2}/counter.cpp" --
+    "../program && ../program" "started 1 times\\nstarted 2 times")
+raftkit_kept_program(0.2/ask_again "${release_0_2}/ask_again.cpp" --
+    "../program" "200 deposits, and the balance is 200")

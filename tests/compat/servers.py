@@ -1,5 +1,5 @@
-"""Data directories, an export and an archive that programs of ac834ba left: today's open them whole, and go on
-from there."""
+"""Data directories, an export and an archive that the programs of 0.1 and 0.2 wrote. Today's programs must open
+them intact and continue from there."""
 
 import hashlib
 import json
@@ -58,11 +58,10 @@ def keys_of(node):
 KEYS = 434, "7c61ede0a826cc90bc588690f239f016dda9c3490018b908678d6b2c382365d7"
 
 
-def test_kvd():
-    """kvd: snapshot, the log after it, and a last write that a power cut tore"""
-    with on_kept_data(Cluster(1, start=False), "kvd") as cluster:
+def check_single_kvd(name, keys):
+    with on_kept_data(Cluster(1, start=False), name) as cluster:
         node = cluster.leader()
-        assert keys_of(node) == KEYS, keys_of(node)
+        assert keys_of(node) == keys, keys_of(node)
         assert node.ask("SET", "written later", "yes") == "OK"
         assert node.ask("SNAPSHOT") > 0
         assert node.stop() == 0
@@ -70,7 +69,34 @@ def test_kvd():
         cluster.leader()
         assert node.ask("GET", "written later") == b"yes"
         assert node.ask("DEL", "written later") == 1
-        assert keys_of(node) == KEYS, keys_of(node)
+        assert keys_of(node) == keys, keys_of(node)
+
+
+def test_kvd():
+    """kvd: snapshot, the log after it, and a last write that a power cut tore"""
+    check_single_kvd("kvd", KEYS)
+
+
+def test_kvd_0_2_rotating():
+    """kvd 0.2: a node that was killed while its next log segment was a placeholder (disk format 2)"""
+    check_single_kvd("0.2-kvd-rotating", (355, "2d70f1cf00ad105ba2592bd3be800f090e89b6096866e99c253ecf1ad2809af2"))
+
+
+SESSION_KEYS = 436, "e502ecc6989cdf375b80aa1b33ca1412e3c8fea960795b33371948bd298455ff"
+# Each session incremented its key five times.
+SESSIONS = {"f046e508-00000927c0-905000c28a614097a5b0aa101c7c759d": "in the snapshot",
+            "f046e508-0000092bb6-058da11772a14639a23d10f84713e380": "in the log"}
+
+
+def test_kvd_0_2_sessions():
+    """kvd 0.2: three killed nodes at feature level 2 answer retries from the sessions in their snapshot and log"""
+    with on_kept_data(Cluster(3, start=False), "0.2-kvd-sessions") as cluster:
+        for node in cluster.nodes:
+            cluster.make_leader(node)
+            for session, key in SESSIONS.items():
+                assert node.ask("ONCE", session, 5, "INCR", key) == 5
+            assert keys_of(node) == SESSION_KEYS, keys_of(node)
+            assert node.raft()["snapshots_installed"] == 0
 
 
 EXPORTED_KEYS = 434, "c6c6d85a4c96aed0566a04848b10d87f22dd12575da6e0f0389d123f6794341a"
@@ -132,17 +158,21 @@ TABLES = (
      "ec111c6cf88d826c5bf31f2163b0d4c08aebc1c53ac71d94bcaefc501a9444fb"))
 
 
-def test_sqlited():
-    """sqlited: three nodes, one of which was killed, with snapshots and the log after them"""
+# The data of 0.2 differs only in the table `notes`.
+TABLES_0_2 = (TABLES[0], (*TABLES[1][:2], "9eda375b7be6dcbf1e9320aa0de713ae45cae39f1154005999fb01b9e1814f62"),
+              *TABLES[2:])
+
+
+def check_sqlited(name, tables):
     if not os.environ.get("SQLITED"):
         raise NotRun("sqlited was not built")
     from sqlited import SqlCluster
 
     def compare(cluster):
-        for sql, count, digest in TABLES:
+        for sql, count, digest in tables:
             rows = cluster.same_everywhere(sql)
             assert (len(rows), sha256(json.dumps(rows).encode())) == (count, digest), (sql, rows[:3])
-    with on_kept_data(SqlCluster(3, start=False), "sqlited") as cluster:
+    with on_kept_data(SqlCluster(3, start=False), name) as cluster:
         compare(cluster)
         for node in cluster.nodes:
             assert node.raft()["snapshots_installed"] == 0  # each had all of it
@@ -153,6 +183,16 @@ def test_sqlited():
             assert node.stop() == 0
         cluster.start()
         compare(cluster)
+
+
+def test_sqlited():
+    """sqlited: three nodes, one of which was killed, with snapshots and the log after them"""
+    check_sqlited("sqlited", TABLES)
+
+
+def test_sqlited_0_2():
+    """sqlited 0.2: three nodes, one of which was killed, with snapshots and the log after them"""
+    check_sqlited("0.2-sqlited", TABLES_0_2)
 
 
 if __name__ == "__main__":

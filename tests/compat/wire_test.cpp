@@ -8,6 +8,8 @@
 #include <fstream>
 #include <utility>
 
+#include "wire/frames_v2.hpp"
+
 using namespace raftkit;
 
 namespace {
@@ -34,7 +36,13 @@ std::vector<recorded> frames_of(const std::string& release) {
 }
 
 // As a receiver does, which has the frame in a block of its own.
-std::string understood(byte_span bytes) {
+std::string understood(byte_span bytes, bool added_in_0_2 = false) {
+    if (detail::is_note_frame(bytes.data())) {
+        const auto head = detail::peek_note(bytes.data());
+        if (!head || head->frame_bytes() != bytes.size()) return "a bad header";
+        const auto body = detail::decode_note(*head, bytes.data());
+        return body ? compat::v2::describe(*body) : body.why().where;
+    }
     const auto head = peek_frame(bytes.data(), 1u << 20);
     if (!head) return head.why().where;
     if (head->frame_bytes() != bytes.size()) return "a frame of another length";
@@ -42,7 +50,7 @@ std::string understood(byte_span bytes) {
     const auto frame = decode_frame(*head, *block.owner(), 0, {2}, 7);
     if (!frame) return frame.why().where;
     if (!records_are_sound(*frame)) return "damaged records";
-    return compat::told(*frame);
+    return added_in_0_2 ? compat::v2::describe(std::get<envelope>(*frame)) : compat::told(*frame);
 }
 
 }  // namespace
@@ -60,9 +68,29 @@ TEST_CASE("nodes say what they said in ac834ba, and understand it") {
     }
 }
 
+TEST_CASE("nodes send and understand the frames of 0.2, including its extension messages") {
+    const std::vector<recorded> before = frames_of("c5f929ca");
+    const compat::known_frames of_0_1;
+    const compat::v2::known_frames added;
+    std::vector<compat::v2::sample> now;
+    for (const wire_frame& each : of_0_1.all())
+        now.push_back({compat::told(each), compat::encoded(each)});
+    now.insert(now.end(), added.all().begin(), added.all().end());
+    REQUIRE(before.size() == now.size());
+    for (std::size_t k = 0; k < before.size(); ++k) {
+        CAPTURE(before[k].words);
+        CHECK(now[k].words == before[k].words);
+        CHECK(compat::hex(now[k].bytes) == compat::hex(before[k].bytes));
+        CHECK(understood(before[k].bytes, k >= of_0_1.all().size()) == before[k].words);
+    }
+}
+
 TEST_CASE("a frame of every kind is kept") {
     std::vector<int> kinds;
-    for (const recorded& each : frames_of("ac834ba")) kinds.push_back(int(each.bytes.at(9)));
+    for (const recorded& each : frames_of("c5f929ca")) kinds.push_back(int(each.bytes.at(9)));
     for (int kind = int(frame_kind::hello); kind <= int(frame_kind::snapshot_piece); ++kind)
+        CHECK(std::count(kinds.begin(), kinds.end(), kind) > 0);
+    for (int kind = int(detail::note_kind::about); kind <= int(detail::note_kind::pass_tell);
+         ++kind)
         CHECK(std::count(kinds.begin(), kinds.end(), kind) > 0);
 }

@@ -1,12 +1,20 @@
-// Prints every frame of frames.hpp: a line in words, a line of bytes. record.sh says with which
-// headers.
+// Prints every frame of frames.hpp, and from 0.2 on of frames_v2.hpp: a line in words, then a line
+// of bytes. record.sh compiles it with the headers of a release.
 #include <cstdio>
 
 #include "frames.hpp"
+#if __has_include(<raftkit/transport/wire/notes.hpp>)
+#include "frames_v2.hpp"
+#endif
 
 int main() {
     const compat::known_frames known;
     for (const raftkit::wire_frame& each : known.all())
         std::printf("%s\n  %s\n", compat::told(each).c_str(),
                     compat::hex(compat::encoded(each)).c_str());
+#if __has_include(<raftkit/transport/wire/notes.hpp>)
+    const compat::v2::known_frames added;
+    for (const compat::v2::sample& each : added.all())
+        std::printf("%s\n  %s\n", each.words.c_str(), compat::hex(each.bytes).c_str());
+#endif
 }
