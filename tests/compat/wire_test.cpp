@@ -36,13 +36,7 @@ std::vector<recorded> frames_of(const std::string& release) {
 }
 
 // As a receiver does, which has the frame in a block of its own.
-std::string understood(byte_span bytes, bool added_in_0_2 = false) {
-    if (detail::is_note_frame(bytes.data())) {
-        const auto head = detail::peek_note(bytes.data());
-        if (!head || head->frame_bytes() != bytes.size()) return "a bad header";
-        const auto body = detail::decode_note(*head, bytes.data());
-        return body ? compat::v2::describe(*body) : body.why().where;
-    }
+std::string understood(byte_span bytes) {
     const auto head = peek_frame(bytes.data(), 1u << 20);
     if (!head) return head.why().where;
     if (head->frame_bytes() != bytes.size()) return "a frame of another length";
@@ -50,7 +44,18 @@ std::string understood(byte_span bytes, bool added_in_0_2 = false) {
     const auto frame = decode_frame(*head, *block.owner(), 0, {2}, 7);
     if (!frame) return frame.why().where;
     if (!records_are_sound(*frame)) return "damaged records";
-    return added_in_0_2 ? compat::v2::describe(std::get<envelope>(*frame)) : compat::told(*frame);
+    return compat::told(*frame);
+}
+
+// As understood(), for the frames that 0.2 added.
+std::string understood_v2(const buffer& frame) {
+    const std::byte* const bytes = frame.bytes().data();
+    const bool is_note = detail::is_note_frame(bytes);
+    const auto head = is_note ? detail::peek_note(bytes) : peek_frame(bytes, 1U << 20);
+    if (!head || head->frame_bytes() != frame.bytes().size()) return "a bad header";
+    if (is_note) return compat::v2::describe(detail::decode_note(*head, bytes).value());
+    const auto decoded = decode_frame(*head, *frame.owner(), 0, {2}, 7);
+    return compat::v2::describe(std::get<envelope>(decoded.value()));
 }
 
 }  // namespace
@@ -81,7 +86,9 @@ TEST_CASE("nodes send and understand the frames of 0.2, including its extension 
         CAPTURE(before[k].words);
         CHECK(now[k].words == before[k].words);
         CHECK(compat::hex(now[k].bytes) == compat::hex(before[k].bytes));
-        CHECK(understood(before[k].bytes, k >= of_0_1.all().size()) == before[k].words);
+        const bool in_0_1 = k < of_0_1.all().size();
+        CHECK((in_0_1 ? understood(before[k].bytes)
+                      : understood_v2(buffer::copy_of(before[k].bytes))) == before[k].words);
     }
 }
 

@@ -88,7 +88,7 @@ struct reuses_padding : with_constructor {
 };
 class private_pointer {
 public:
-    private_pointer(const char* text) : text_(text) {}  // NOLINT(google-explicit-constructor)
+    private_pointer(const char* text) : text_(text) {}
     const char* text() const { return text_; }
 
 private:
@@ -96,12 +96,12 @@ private:
 };
 struct accepts_anything {
     template <class Number>
-    constexpr accepts_anything(Number&& units)  // NOLINT(google-explicit-constructor)
+    constexpr accepts_anything(Number&& units)  // NOLINT(bugprone-forwarding-reference-overload)
         : cents(units * 100) {}
     long cents;
 };
 struct copies_text {
-    copies_text(const char* text) noexcept : first(*text) {}  // NOLINT(google-explicit-constructor)
+    copies_text(const char* text) noexcept : first(*text) {}
     char first;
 };
 struct incomplete;

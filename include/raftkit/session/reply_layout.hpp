@@ -194,14 +194,16 @@ template <class... Each, class... Outer>
 inline constexpr bool wraps_pointer<std::variant<Each...>, Outer...> =
     (contains_pointer<std::remove_cv_t<Each>, Outer...>() || ...);
 
+// A probe is also offered the parameter types of its members' constructors, which can be anything.
+template <class T>
+concept may_be_member = requires { sizeof(T); } && std::is_trivially_copyable_v<T>;
+
 template <class T, class... Outer>
 constexpr bool contains_pointer() noexcept {
     if constexpr (std::is_scalar_v<T>) {
         return std::is_pointer_v<T> || std::is_member_function_pointer_v<T>;
-    } else if constexpr (!requires { sizeof(T); } || (std::is_same_v<T, Outer> || ...)) {
+    } else if constexpr (!may_be_member<T> || (std::is_same_v<T, Outer> || ...)) {
         return false;
-    } else if constexpr (std::is_array_v<T> || !std::is_trivially_copyable_v<T>) {
-        return false;  // a parameter of some member's constructor, not a member
     } else if constexpr (std::is_aggregate_v<T>) {
         using members = std::make_index_sequence<count_members<T>()>;
         return requires {

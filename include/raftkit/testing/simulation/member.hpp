@@ -94,7 +94,7 @@ private:
         if (up() && when < wakes_at_) alarm_.set(wakes_at_ = when);
     }
     void poll();
-    command_request& new_request(std::string body);
+    command_request& new_request(std::string&& body);
     void submit(command_request& request, operation::kind what = operation::kind::propose);
     void answered(command_request& request, error why, byte_span reply);
     void end_process();
@@ -273,7 +273,7 @@ void cluster_member<Node>::send_attempt(retrying_client& client,
         if (!serves() || !status_.keyed || commands_.size() >= commands_max / 2) return;
         if (client.needs_request())
             client.start_request(workload(dice), node().machine().latest_until(), in_.dice);
-        command_request& request = new_request(client.command());
+        command_request& request = new_request(std::string(client.command()));
         request.client = &client;
         request.key = client.next_attempt();
         submit(request, operation::kind::propose_keyed);
@@ -281,7 +281,7 @@ void cluster_member<Node>::send_attempt(retrying_client& client,
 }
 
 template <class Node>
-auto cluster_member<Node>::new_request(std::string body) -> command_request& {
+auto cluster_member<Node>::new_request(std::string&& body) -> command_request& {
     command_request& request = commands_.emplace_back();
     request.of = this;
     request.body = std::move(body);
