@@ -7,6 +7,7 @@
 
 #include <raftkit/exactly_once.hpp>
 #include <raftkit/snapshot/capture/copy.hpp>
+#include <raftkit/snapshot/log_feed.hpp>
 #include <raftkit/testing/conform/state_machine/user.hpp>
 #include <raftkit/testing/machine/register_map.hpp>
 
@@ -319,4 +320,11 @@ TEST_CASE("of a chain the newest table counts, and the digest covers it") {
     set(one, 2);  // only its stamp counts
     CHECK(other.machine->state() == one.machine->state());
     CHECK(other.machine.digest() != one.machine.digest());
+}
+
+TEST_CASE("a log with portable replies can be replayed offline, but only with exactly_once") {
+    configuration agreed = keyed_list();
+    agreed.traits = core::traits_of_exactly_once;
+    CHECK(detail::check_commands<exactly_once<words>>(agreed).code == errc::ok);
+    CHECK(detail::check_commands<simple_adapter<words>>(agreed).code == errc::incompatible);
 }
