@@ -167,6 +167,32 @@ TEST_CASE(
     }
 }
 
+TEST_CASE("a raise that neither version has a quorum for is reported, and upgrading completes it") {
+    cluster c(3);
+    c.start_all();
+    const u64 lead = c.elect();
+    c.run(milliseconds(200));
+    c.cut_off(lead);
+    asked<operation> wish;
+    c.node(lead).raise_level(wish);
+    c.poll();
+    const u64 dead = c.follower();
+    const u64 old = 6 - lead - dead;
+    c.crash(dead);
+    exchange(c, old, true);
+    c.cut_off(lead, false);
+    REQUIRE(c.run_until([&] { return c.status(lead).needs_upgrade == node_id{old}; }));
+    c.run(seconds(5));
+    CHECK(c.status(lead).commit < c.status(lead).last);
+    REQUIRE(!c.at(lead).heard.rejections.empty());
+    CHECK(
+        to_string(c.at(lead).heard.rejections.back()).find("Start the new version on that node") !=
+        std::string::npos);
+    exchange(c, old, false);
+    CHECK(c.run_until([&] { return c.status(old).level == 2; }));
+    CHECK_FALSE(c.status(c.elect()).needs_upgrade);
+}
+
 TEST_CASE("the highest priority leads first, and again when it is back and has kept up") {
     for (u64 seed = 1; seed <= 3; ++seed) {
         cluster c(3,

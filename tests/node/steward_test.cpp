@@ -315,10 +315,40 @@ TEST_CASE("the lead comes to rest at a voter that a sleeper knows, past all that
     }
     REQUIRE(c.set(2, 2).code == errc::ok);
     const term_t before = c.status(1).term;
+    u64 transfers = 0;
+    SUBCASE("a sleeper of 0.2 never admits a replacement") {
+        c.at(5).heard.never_admits_others = true;
+        transfers = 2;
+    }
+    SUBCASE("a later version follows the replacement") {}
     REQUIRE(c.start(5));
     c.run(seconds(30));
     CHECK(c.values(5).size() == 2);
-    CHECK(c.status(c.elect()).term.value <= before.value + 2);
+    CHECK(c.status(c.elect()).term.value == before.value + transfers);
+}
+
+TEST_CASE("a leader that was replaced by hand steps aside for a sleeper of 0.2 that rejects it") {
+    cared_for c(heals, 5, voters({1, 2, 3, 4, 5}));
+    c.crash(5);
+    c.crash(1);
+    c.elect();
+    REQUIRE(c.change([](configuration& next) { core::remove_member(next, {1}); }).code == errc::ok);
+    c.run(seconds(3));
+    c.at(1).options.who.cluster = cluster_id_of("", *std::exchange(c.at(1).options.bootstrap, {}));
+    c.at(1).options.first_start = start_rule::all;
+    REQUIRE(c.start(1));
+    c.empty(1);
+    c.add_learner(1, true);
+    REQUIRE(c.is_back(1));
+    c.run(seconds(1));
+    asked<leadership_transfer> wish;
+    wish.to = {1};
+    c.node(c.leader()).transfer(wish);
+    REQUIRE(c.run_until([&] { return wish.done() && c.leader() == 1; }));
+    REQUIRE(c.set(2, 2).code == errc::ok);
+    c.at(5).heard.never_admits_others = true;
+    REQUIRE(c.start(5));
+    CHECK(c.run_until([&] { return c.values(5).size() == 2; }, seconds(30)));
 }
 
 TEST_CASE("who replaces a voter that is away gets its vote") {

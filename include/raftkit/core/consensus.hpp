@@ -14,6 +14,7 @@
 #include <raftkit/core/election.hpp>
 #include <raftkit/core/fence.hpp>
 #include <raftkit/core/in_place.hpp>
+#include <raftkit/core/introduction.hpp>
 #include <raftkit/core/log.hpp>
 #include <raftkit/core/peer_programs.hpp>
 #include <raftkit/core/progress.hpp>
@@ -100,8 +101,12 @@ public:
     // Needs no snapshot: the host vouches that the machine has synced all below `keep_from`.
     void compact_behind_machine(index_t keep_from) noexcept;
     void fence(const fence_mark& mark) noexcept;  // lifted by the core itself
-    // Of a node that has promised nothing; else false. From now on it waits to be added.
+    /// Gives up founding a cluster; from now on the node waits to be added. Returns false, and does
+    /// nothing, if the node may vote or is being repaired.
     bool forget_first_list() noexcept;
+    /// Records durably that `reported_by` belongs to an older cluster with the same id, in which
+    /// this node's id has another directory. The node steps down and ignores all messages.
+    void mark_superseded(node_id reported_by) noexcept;
     // Requires: it is durable, and of the same directory.
     void set_incarnation(u64 stored) noexcept { who_.incarnation = stored; }
     void stop(error why) noexcept;
@@ -134,9 +139,11 @@ public:
     bool leads() const noexcept { return role_.template is<leader_state>(); }
     const peer_book& peers() const noexcept { return book_; }
     const core::options& numbers() const noexcept { return options_; }
-    // Voters that have not yet registered this node's incarnation; empty once joined (README.md,
-    // Who may vote).
+    /// Returns the founders that have not registered this node's directory yet.
     std::vector<node_id> waits_for() const;
+    /// Whether the node has recent proof that it has missed no committed membership change.
+    bool membership_is_current() const noexcept;
+    bool is_superseded() const noexcept { return superseded_; }
 
 private:
     friend struct invariants;
@@ -232,8 +239,6 @@ private:
     bool hard_is_durable() const noexcept { return hard_version_ <= durable_.hard; }
     void hard_changed() noexcept;
     void book_changed() noexcept;
-    bool forget_stranger() noexcept;
-    void forget_removed() noexcept;
     void reject() noexcept;
     void announce_role() noexcept;
     void announce_members(const configuration& now) noexcept;
@@ -246,9 +251,25 @@ private:
     void empty(turn& taken) noexcept;
     void empty_rare(turn& taken, u32 has) noexcept;
 
+    // consensus/identity.hpp
+    bool named_in(const configuration& members) const noexcept;
+    bool may_vote() const noexcept;
+    bool waits_to_found() const noexcept;
+    bool may_acknowledge() const noexcept;
+    void try_join() noexcept;
+    void note_campaign(node_id by) noexcept;
+    bool accepts_sender(const envelope& mail) noexcept;
+    bool accepts_new_incarnation(const envelope& mail) noexcept;
+    bool accepts_other_directory(const envelope& mail) noexcept;
+    bool accepts_leader(node_id from, const append_request& request) noexcept;
+    void register_directory(node_id id, u64 incarnation) noexcept;
+    void introduce_self() noexcept;
+    void on(node_id from, const introduce& who) noexcept;
+    void answer_introduction_of(node_id from, const introduce& question) noexcept;
+    bool forget_stranger() noexcept;
+    void forget_removed() noexcept;
+
     // consensus/receive.hpp
-    bool knows_sender(const envelope& mail) noexcept;
-    bool leads_elsewhere(const envelope& mail) const noexcept;
     template <class Body>
     bool take(const envelope& mail) noexcept;
     void receive_rare(const envelope& mail) noexcept;
@@ -257,7 +278,6 @@ private:
     void on(node_id from, const append_request& request) noexcept;
     void on(node_id from, const append_reply& reply) noexcept;
     void on(node_id from, const timeout_now& order) noexcept;
-    void on(node_id from, const introduce& who) noexcept;
     void on(node_id from, const snapshot_offer& offer) noexcept;
     void on(node_id from, const snapshot_done& done) noexcept;
     bool follow(node_id from, term_t term) noexcept;
@@ -272,7 +292,6 @@ private:
     void refuse_append(index_t previous, term_t term) noexcept;
     void raise_commit(index_t to) noexcept;
     void flush_reply() noexcept;
-    bool may_acknowledge() const noexcept;
 
     // consensus/elect.hpp
     void become_follower(term_t term, node_id leader) noexcept;
@@ -282,10 +301,8 @@ private:
     duration turn_to_campaign(node_id without) noexcept;
     void count_votes() noexcept;
     void own_vote_durable() noexcept;
-    bool may_vote() const noexcept;
     bool is_needed() const noexcept;
     const configuration* outgoing_members() const noexcept;
-    bool named_in(const configuration& members) const noexcept;
     bool may_campaign() const noexcept;
     bool sticky() const noexcept;
     duration promised() const noexcept {
@@ -293,9 +310,6 @@ private:
     }
     bool at_least_as_new_as_ours(log_id candidate) const noexcept;
     void check_quorum() noexcept;
-    void introduce_self() noexcept;
-    bool introduces_self() const noexcept;
-    void try_join() noexcept;
     void lift_fence() noexcept;
 
     // consensus/replicate.hpp, consensus/persist.hpp
@@ -405,6 +419,9 @@ private:
     bool unnamed_learners_ = false;  // some learner's incarnation is not in the configuration
     detail::lean_vector<std::pair<node_id, term_t>> introduced_;
     instant introduce_at_{};
+    bool founding_seen_ = false;  // Another founder has campaigned.
+    bool superseded_ = false;
+    u64 unlisted_leader_ = 0;  // the leader's incarnation, if the configuration names another
 
     snapshot_flow flow_;
     std::optional<accept_snapshot> early_offer_;  // before the term of its leader was durable
@@ -432,6 +449,7 @@ RAFTKIT_NAMESPACE_END
 // In this order: later files use helpers of earlier ones.
 // clang-format off
 #include <raftkit/core/consensus/state.hpp>
+#include <raftkit/core/consensus/identity.hpp>
 #include <raftkit/core/consensus/elect.hpp>
 #include <raftkit/core/consensus/receive.hpp>
 #include <raftkit/core/consensus/replicate.hpp>

@@ -35,6 +35,9 @@ struct options {
     u64 apply_bytes_max = 16u << 20;
     u64 promotion_lag_max = 1000;
     u32 priority = 100;  // to lead, up to 100. Votes never look at it
+    /// If false, a node on an empty directory does not found a cluster with its bootstrap list
+    /// until reconfigure() sets this on one of the listed voters (node/members.md).
+    bool founds_cluster = true;
 
     // `where` names the first row that is out of its range.
     result<void> validate() const noexcept;

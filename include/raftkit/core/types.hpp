@@ -47,6 +47,8 @@ constexpr bool same_directory(u64 one, u64 other) noexcept { return (one >> 16) 
 namespace core {
 // In an incarnation's count: an emptied directory that asks to take its member's place again.
 inline constexpr u64 return_mark = 0x8000;
+// The bits of an incarnation that count how often its directory was repaired.
+inline constexpr u64 repair_count_mask = return_mark - 1;
 constexpr bool asks_to_return(u64 incarnation) noexcept { return (incarnation & return_mark) != 0; }
 }  // namespace core
 

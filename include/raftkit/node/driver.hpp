@@ -16,6 +16,7 @@
 
 #include <raftkit/base/owned.hpp>
 #include <raftkit/node/background.hpp>
+#include <raftkit/node/expected_directories.hpp>
 #include <raftkit/node/keyed_requests.hpp>
 #include <raftkit/node/level_keeper.hpp>
 #include <raftkit/node/member_replacement.hpp>
@@ -123,7 +124,9 @@ private:
     void begin_behind_import(detail::on_disk& found);
     void begin_anew();
     void on_directory_refused(node_id peer) noexcept;
+    bool founded_apart_from(node_id peer) const noexcept;
     void announce_return() noexcept;
+    error superseded(const peer_book& book) const noexcept;
 
     // open_close
     result<void> bind_executors();
@@ -158,7 +161,6 @@ private:
     bool carry_out() noexcept;
     void do_wire(effects& what) noexcept;
     void flush_wire() noexcept;
-    void know(const peer_book& book, const configuration& now) noexcept;
     void do_machine(effects& what) noexcept;
     void do_rest(effects& what) noexcept;
     void hand_over(const run_view& entries) noexcept;
@@ -281,8 +283,10 @@ private:
                 if (foreign && !to->others_.peer) to->others_.peer = seen.peer;
                 const bool directory = seen.reason == refusal_reason::other_incarnation;
                 if (directory && seen.by_peer) to->on_directory_refused(seen.peer);
-                if (directory && !seen.by_peer)
+                if (directory && !seen.by_peer) {
                     to->steward_.met_stranger(seen.peer, seen.answered_as);
+                    to->directories_.rejected(seen.peer);
+                }
             }
             if constexpr (requires { rejected{seen.peer, seen.why, 1, seen.text}; }) {
                 if (seen.why) return to->parts_.notify(rejected{seen.peer, seen.why, 1, seen.text});
@@ -346,6 +350,7 @@ private:
     detail::level_keeper<Parts> level_{parts_, program_, programs_};
     detail::preferred_leader<Parts> preferred_leader_{parts_, programs_};
     detail::steward<Parts> steward_{parts_, programs_};
+    detail::expected_directories<Parts> directories_{parts_};
     detail::member_replacement<Parts> replacement_{parts_};
     detail::overwritten_raise<Parts> overwritten_{parts_};
     std::conditional_t<maybe_keyed, with_keys, without_keys> keyed_{parts_, *this};
@@ -375,6 +380,7 @@ private:
     bool opening_durable_ = true;
     bool returns_ = false;   // it has dropped its list, and is to ask for its place again
     ticket returns_behind_;  // the batch that makes that durable; 0: not given yet
+    ticket stops_behind_;    // the batch that marks the directory as superseded; 0: none
     index_t serve_at_;       // the commit known at open
     index_t restoring_to_;   // at open; 0: nothing, or done
     recovery_progress recovery_;
@@ -393,13 +399,13 @@ private:
     instant full_until_;  // entries were left out, for which the log had no room
     index_t stuck_at_;    // the commit index, since `stuck_since_`
     instant stuck_since_{};
-    instant storage_tick_at_{};   // a storage that prepares between turns
-    std::vector<node_id> known_;  // peers that the transport takes from one directory alone
-    u64 taken_bytes_ = 0;         // of entries since the last batch for the log
+    instant storage_tick_at_{};  // a storage that prepares between turns
+    u64 taken_bytes_ = 0;        // of entries since the last batch for the log
     // So many bytes, taken_bytes_ among them, are known to fit into the log: asked once a batch.
     u64 room_known_ = 0;
     index_t committed_reported_;
     ticket persisted_reported_;
+    node_id upgrade_reported_;
     u64 rejected_reported_ = 0, prepare_failures_reported_ = 0;
 
     node_id led_before_;  // of a witness, as is the next

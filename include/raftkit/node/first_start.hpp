@@ -15,6 +15,7 @@ namespace detail {
 struct join_steps {
     std::string option = "who.cluster = 0x";  // followed by the cluster id in hex
     std::string add = "add it as a learner with change_members() on the leader";
+    std::string found = "call reconfigure() with founds_cluster = true on";  // and "one node"
 };
 
 // Says what the node waits for; empty if it does not wait.

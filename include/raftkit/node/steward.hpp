@@ -44,7 +44,7 @@ private:
     using wait = member_care::wait;
     struct watched {
         node_id id;
-        instant silent_since = never, keeps_up_since = never;
+        instant silent_since = never, keeps_up_since = never, rejects_us_since = never;
         u64 returning = 0;
         instant met_at{};
     };
@@ -97,10 +97,15 @@ void steward<Parts>::look() noexcept {
     const bool majority = watch(status);
     if (now.joint || now.index > status.commit || !status.serving_reads) return;
     if (!majority) return void(waits(wait::majority, {}));
-    // It slept through our return, or replacement, and can learn of that from another leader alone.
+    // A member of version 0.2 that missed our replacement rejects us until another leader informs
+    // it. Later versions reject us once, and then follow.
     const bool cares =
         parts_.options.care.takes_back || core::asks_to_return(parts_.self.incarnation);
-    if (cares && now.find(refuser) != nullptr &&
+    watched* rejecter = watch_of(refuser);
+    if (rejecter != nullptr)
+        rejecter->rejects_us_since = earliest(rejecter->rejects_us_since, parts_.now);
+    if (cares && rejecter != nullptr &&
+        for_at_least(rejecter->rejects_us_since, parts_.options.election_timeout_max) &&
         for_at_least(acted_at_, parts_.options.care.steady)) {
         if (const node_id next = next_in_turn(now)) {
             acted_at_ = parts_.now;
@@ -128,6 +133,7 @@ bool steward<Parts>::watch(const core::status& now) noexcept {
         if (!peer.active || !near) one.keeps_up_since = never;
         if (keeps_up) one.keeps_up_since = earliest(one.keeps_up_since, parts_.now);
         one.silent_since = peer.active ? never : earliest(one.silent_since, parts_.now);
+        if (peer.active) one.rejects_us_since = never;
         voters += peer.role == member_role::voter;
         answering += peer.role == member_role::voter && peer.active;
     }

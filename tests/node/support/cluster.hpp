@@ -58,6 +58,8 @@ struct witness {
     // If set, who has another directory than is known is told so. It gives null where nobody is.
     std::function<witness*(node_id)> at_address_of;
     std::vector<peer_refused> refusals;  // for its next turn
+    // As in 0.2, a directory stays expected until the configuration names another one.
+    bool never_admits_others = false;
 };
 struct listener {
     witness* to = nullptr;
@@ -166,7 +168,7 @@ struct heard_transport : inproc_transport {
     }
     void know(node_id peer, u64 incarnation) noexcept {
         if (incarnation == 0) {
-            known.erase(peer.value);
+            if (!to->never_admits_others) known.erase(peer.value);
         } else {
             known[peer.value] = incarnation;
         }

@@ -75,6 +75,12 @@ inline constexpr placed_phrase placed_phrases[] = {
       "put the node into another cluster, keep this directory and name a new one"}},
     {"node.identity: the directory belongs to another group",
      {"the data directory[ @] belongs to group #", "Start the node with that group"}},
+    {"node.identity: superseded",
+     {"this node has founded a second cluster on an empty directory, or runs on a replaced one: "
+      "node # knows its id by another data directory",
+      "Move this directory aside and keep it: it has the only copy of any writes accepted here. "
+      "Start the node with its proper directory. If that is lost, remove the member on the leader "
+      "of node #, then start it on a new directory with the cluster id, and add it again"}},
     {"node.identity: of another version",
      {"the data directory[ @] was written by another version, in format #", "Start that version"}},
     {"node.identity is damaged",
@@ -184,6 +190,10 @@ inline constexpr placed_phrase placed_phrases[] = {
     {"level: a member's program knows less",
      {"the level can't be raised: node # runs a program that does not know the next one",
       "Upgrade that node or remove it, then ask again"}},
+    {"level: a member must be upgraded",
+     {"node # runs a software version that cannot store the cluster's newest configuration, so it "
+      "receives no entries, and writes may be blocked",
+      "Start the new version on that node"}},
     {"level: a member is not connected",
      {"the level can't be raised: node # is not connected, so nobody knows what its program can "
       "read",

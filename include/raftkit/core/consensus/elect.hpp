@@ -1,5 +1,5 @@
 #pragma once
-// Time, campaigns, roles and joining (Raft §5.2, §5.4.1; thesis §4.2.3, §9.6).
+// Time, campaigns and roles (Raft §5.2, §5.4.1; thesis §4.2.3, §9.6).
 
 #include <raftkit/base/few.hpp>
 #include <raftkit/core/consensus.hpp>
@@ -7,17 +7,6 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace core {
-
-// A term in which this node must not vote although it gave nobody its vote: it may have before it
-// lost its disk.
-inline constexpr node_id vote_blocked{~u64{0}};
-
-// It has nobody to wait for, and leads as soon as it has started.
-inline bool is_only_voter(const configuration& members, node_id who) noexcept {
-    return !detail::some_of(members.members, [&](const member& each) {
-        return members.votes(each.id) != (each.id == who);
-    });
-}
 
 template <class Unused>
 inline void basic_consensus<Unused>::advance(instant now) noexcept {
@@ -84,22 +73,6 @@ inline const configuration* basic_consensus<Unused>::outgoing_members() const no
     const configuration& now = members_.latest();
     const bool open = now.index > commit_ && now.index > log_.base().index;
     return open ? &members_.at(now.index.previous()) : nullptr;
-}
-
-template <class Unused>
-inline bool basic_consensus<Unused>::named_in(const configuration& members) const noexcept {
-    const member* self = members.find(who_.self);
-    return self != nullptr && self->incarnation != 0 &&
-           same_directory(self->incarnation, who_.incarnation);
-}
-
-// A node of a configuration votes once every other voter knows its incarnation, or once the
-// configuration names it.
-template <class Unused>
-inline bool basic_consensus<Unused>::may_vote() const noexcept {
-    if (book_.joined || named_in(members_.latest())) return true;
-    const configuration* before = outgoing_members();
-    return before != nullptr && named_in(*before);
 }
 
 // Thesis §4.2.2: who leaves the voters by an entry that may not be committed yet is still needed,
@@ -286,115 +259,6 @@ inline void basic_consensus<Unused>::check_quorum() noexcept {
     const u64 alive = office->voters.agreed(
         1, [&](u8 at) -> u64 { return office->peers[at].heard_at > since ? 1 : 0; });
     if (alive == 0) become_follower(hard_.term, {});
-}
-
-// A voter on an empty directory asks every other voter to register it, and waits for all: a
-// majority would allow two leaders of one term. A fenced node makes itself known to its leader, and
-// one without a state asks it for a snapshot.
-template <class Unused>
-inline void basic_consensus<Unused>::introduce_self() noexcept {
-    if (now_ < introduce_at_) return;
-    introduce_at_ = now_ + options_.heartbeat_interval;
-    introduce asked;
-    asked.term = hard_.term;
-    if ((fence_.up() || flow_.machine_lost) && leader() && !leads()) {
-        // Also while it fetches: a leader that is not told ships no longer than the entries lag.
-        if (flow_.machine_lost && flow_.step <= install_step::fetching)
-            asked.lacks = std::max(log_.base().index, index_t{1});
-        send_held(leader(), now_stamp(), asked);
-        asked.lacks = {};
-        touch();
-    }
-    if (may_vote()) return;
-    // The one it waited for may have been removed meanwhile: then nobody is left to answer.
-    if (members_.latest().index <= commit_) try_join();
-    for (const node_id each : waits_for()) send_held(each, now_stamp(), asked);
-    touch();
-}
-
-template <class Unused>
-inline bool basic_consensus<Unused>::introduces_self() const noexcept {
-    return fence_.up() || flow_.machine_lost || (!may_vote() && members_.latest().votes(who_.self));
-}
-
-template <class Unused>
-inline std::vector<node_id> basic_consensus<Unused>::waits_for() const {
-    std::vector<node_id> missing;
-    if (may_vote() || !members_.latest().votes(who_.self)) return missing;
-    for (const member& each : members_.latest().members) {
-        if (each.id == who_.self || !members_.latest().votes(each.id)) continue;
-        bool known = false;
-        for (const auto& [id, term] : introduced_) known |= id == each.id;
-        if (!known) missing.push_back(each.id);
-    }
-    return missing;
-}
-
-template <class Unused>
-inline void basic_consensus<Unused>::try_join() noexcept {
-    if (may_vote() || !members_.latest().votes(who_.self)) return;
-    if (!options_.first_start_trusted && !waits_for().empty()) return;
-    term_t largest = hard_.term;
-    for (const auto& [id, term] : introduced_) largest = std::max(largest, term);
-    if (largest > hard_.term) become_follower(largest, {});
-    if (hard_.term && !hard_.voted_for) {
-        hard_.voted_for = vote_blocked;
-        hard_changed();
-    }
-    book_.joined = true;
-    book_changed();
-}
-
-template <class Unused>
-inline void basic_consensus<Unused>::on(node_id from, const introduce& who) noexcept {
-    if (!who.answer) {
-        // Where its log begins, which is committed: no index above ours.
-        progress* each = peer(from);
-        if (each != nullptr) each->present = true;
-        if (each != nullptr && who.lacks && who.lacks <= log_.last_index()) each->lack(who.lacks);
-        introduce answer;
-        answer.term = hard_.term;
-        answer.answer = true;
-        answer.asker = book_.find(from);
-        // Who led this term before a restart may have lost what it committed.
-        if (leads()) answer.last = log_.last_index();
-        send_held(from, now_stamp(), answer);
-        touch();
-        return;
-    }
-    // Who speaks wire 1 answers the marker of wire 2. A removed one's term would depose a leader.
-    if (!introduces_self()) return;
-    // What was told to an earlier life may be less than what that one went on to promise.
-    if (who.asker != 0 && who.asker != who_.incarnation) return reject();
-    if (who.term > hard_.term) become_follower(who.term, {});
-    if (who.last && from == leader() && who.term == hard_.term) {
-        fence_.introduced(hard_.term, who.last);
-        if (fence_.up()) lift_fence();
-    }
-    if (may_vote() || !members_.latest().votes(from)) return;
-    for (auto& [id, term] : introduced_) {
-        if (id != from) continue;
-        term = std::max(term, who.term);
-        return;
-    }
-    introduced_.emplace_back(from, who.term);
-    try_join();
-}
-
-// The reset is one batch, and the book a later one.
-template <class Unused>
-inline bool basic_consensus<Unused>::forget_first_list() noexcept {
-    // A term is no promise: it may come from a member that has lost its list of directories.
-    const bool promised = hard_.voted_for || log_.last_index() || may_vote() || fence_.up();
-    if (!running() || promised) return false;
-    if (!members_.latest().members.empty()) {
-        reset_log_to({});
-        announce_members(members_.latest());
-    }
-    introduced_.clear();
-    book_.newcomer = true;
-    book_changed();
-    return true;
 }
 
 template <class Unused>

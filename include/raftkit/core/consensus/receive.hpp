@@ -10,9 +10,9 @@ namespace core {
 
 template <class Unused>
 inline void basic_consensus<Unused>::receive(const envelope& mail) noexcept {
-    if (!running()) return;
+    if (!running() || is_superseded()) return;
     if (!mail.peer || mail.peer == who_.self) return reject();
-    if (!knows_sender(mail)) return reject();
+    if (!accepts_sender(mail)) return reject();
     // One after the other, the frequent ones first: a jump table would mispredict.
     if (!take<append_request>(mail) && !take<append_reply>(mail)) receive_rare(mail);
 }
@@ -37,51 +37,9 @@ bool basic_consensus<Unused>::take(const envelope& mail) noexcept {
     return true;
 }
 
-// Of another directory under the name of one whose removal is in our log: who leads was elected by
-// those who know of its return. Only that is believed, and the book stays: what it promises does
-// not count here before the configuration names it.
-template <class Unused>
-inline bool basic_consensus<Unused>::leads_elsewhere(const envelope& mail) const noexcept {
-    const configuration& now = members_.latest();
-    return !now.members.empty() && now.find(mail.peer) == nullptr &&
-           (std::holds_alternative<append_request>(mail.body) ||
-            std::holds_alternative<snapshot_offer>(mail.body));
-}
-
-// The first incarnation seen of a node is the one it has; another one is a wiped directory under an
-// old name, and is refused. A higher count of the same one is a node that was fenced since.
-template <class Unused>
-inline bool basic_consensus<Unused>::knows_sender(const envelope& mail) noexcept {
-    if (mail.incarnation == 0) return true;  // a host without identities
-    for (auto& [id, incarnation] : book_.incarnations) {
-        if (id != mail.peer) continue;
-        if (incarnation == mail.incarnation) return true;
-        if (!same_directory(incarnation, mail.incarnation)) return leads_elsewhere(mail);
-        if (mail.incarnation < incarnation) return false;
-        incarnation = mail.incarnation;
-        if (progress* each = peer(mail.peer)) each->forget(log_.last_index().next());
-        book_changed();
-        return true;
-    }
-    const member* named = members_.latest().find(mail.peer);
-    if (named != nullptr && named->incarnation != 0 &&
-        !same_directory(named->incarnation, mail.incarnation)) {
-        return false;
-    }
-    if (book_.incarnations.size() >= book_entries_max && !forget_stranger()) return false;
-    book_.incarnations.emplace_back(mail.peer, mail.incarnation);
-    book_order_.push_back(mail.peer);
-    detail::sort_few(book_.incarnations.data(), book_.incarnations.size(),
-                     [](const auto& a, const auto& b) { return a.first < b.first; });
-    // What another directory of this name acknowledged says nothing about this one.
-    progress* replaced = peer(mail.peer);
-    if (replaced != nullptr && replaced->match()) replaced->forget(log_.last_index().next());
-    book_changed();
-    return true;
-}
-
 template <class Unused>
 inline void basic_consensus<Unused>::on(node_id from, const vote_request& asked) noexcept {
+    note_campaign(from);
     vote_reply reply;
     reply.round = asked.round;
     reply.pre = asked.pre;
@@ -164,18 +122,9 @@ template <class Unused>
             if (office->transfer->target == from) end_transfer({});  // it leads: as was asked
         become_follower(term, from);
         timer_.leader_found(now_, options_, random_);
+        note_campaign(from);
     }
     return true;
-}
-
-// A voter that nobody has met yet does not. But whoever catches up on an empty disk finds in the
-// log who was there before it, under its name: it must get past that although others may be gone.
-template <class Unused>
-inline bool basic_consensus<Unused>::may_acknowledge() const noexcept {
-    const member* named = members_.latest().find(who_.self);
-    const bool another = named != nullptr && named->incarnation != 0 &&
-                         !same_directory(named->incarnation, who_.incarnation);
-    return book_.newcomer || another || may_vote() || !members_.latest().votes(who_.self);
 }
 
 template <class Unused>
@@ -186,6 +135,7 @@ inline void basic_consensus<Unused>::on(node_id from, const append_request& requ
         stale.rejected = request.previous.index;
         return send_held(from, now_stamp(), stale);
     }
+    if (from != leader() && !accepts_leader(from, request)) return reject();
     if (!follow(from, request.term)) return;
     stir();
     leaders_commit_ = request.commit;

@@ -257,6 +257,7 @@ inline void basic_consensus<Unused>::snapshot_restored(accepted_install what) no
     const bool keeps = log_.terms().contains(id.at);
     if (!keeps) {
         reset_log_to(meta);
+        forget_removed();
         members_in_force();
     }
     applied_ = handed_ = id.at.index;

@@ -29,6 +29,9 @@ inline basic_consensus<Unused>::basic_consensus(const identity& who, const core:
     for (const auto& [id, incarnation] : book_.incarnations) book_order_.push_back(id);
     for (configuration& each : found.members) members_.append(std::move(each));
     if (members_.latest().members.empty()) book_.newcomer = true;
+    superseded_ = book_.find(who_.self) != 0;
+    // Replies are addressed by id, so a vote for one directory may be delivered to another.
+    rounds_ = who_.incarnation >> 32 << 32;
     if (found.machine_has_base) machine_base_ = log_.base().index;
     if (newest_ && newest_->id.at.index >= machine_base_) {
         // Start plan row 7: persist the reset before anything else is acknowledged.
@@ -79,42 +82,6 @@ inline void basic_consensus<Unused>::book_changed() noexcept {
     ++book_version_;
     dirty_ |= book_dirty;
     touch();
-}
-
-// Whoever knows the cluster may write to us under any id, but the book has bounds: a stranger makes
-// room for the next one, the oldest first. To forget him is as if he had never written. Members,
-// those who leave and those we promised something are never crowded out.
-template <class Unused>
-inline bool basic_consensus<Unused>::forget_stranger() noexcept {
-    const configuration& now = members_.latest();
-    const configuration& before = members_.at(commit_);
-    book_order_.erase_if([&](node_id id) { return book_.find(id) == 0; });
-    for (const node_id id : book_order_) {
-        const bool bound = now.find(id) != nullptr || before.find(id) != nullptr ||
-                           id == leader() || id == hard_.voted_for;
-        if (bound) continue;
-        detail::drop_few(book_.incarnations, [id](const auto& known) { return known.first == id; });
-        book_order_.erase_if([&](node_id each) { return each == id; });
-        return true;
-    }
-    return false;
-}
-
-// Who left a committed configuration may come back with another directory. One whom the newest
-// configuration names with another directory is that one already, committed or not: a leader with
-// a new directory could not tell us that it is. Truncation never brings the old one back, because
-// nobody is named anew before his removal is committed.
-template <class Unused>
-inline void basic_consensus<Unused>::forget_removed() noexcept {
-    const configuration& now = members_.latest();
-    if (now.members.empty()) return;
-    const bool agreed = !now.joint && now.index <= commit_;
-    const std::size_t gone = detail::drop_few(book_.incarnations, [&](const auto& known) {
-        const member* named = now.find(known.first);
-        if (named == nullptr) return agreed && known.first != leader();
-        return named->incarnation != 0 && !same_directory(named->incarnation, known.second);
-    });
-    if (gone != 0) book_changed();
 }
 
 template <class Unused>
@@ -288,6 +255,7 @@ inline const core::status& basic_consensus<Unused>::status() const noexcept {
     s.snapshot = newest_ ? newest_->id.at.index : index_t{};
     s.snapshot_term = newest_ ? newest_->id.at.term : term_t{};
     s.joined = may_vote();
+    s.awaits_founding = !options_.founds_cluster && !founding_seen_ && waits_to_found();
     s.fenced = fence_.up();
     s.needs_install = flow_.machine_lost;
     s.joint = members_.latest().joint;
@@ -301,7 +269,7 @@ inline const core::status& basic_consensus<Unused>::status() const noexcept {
     s.peer_count = 0;
     s.serving_reads = false;
     s.spare_voters = 0;
-    s.transfer_target = {};
+    s.transfer_target = s.needs_upgrade = {};
     const leader_state* office = leading();
     if (office == nullptr) return s;
     s.serving_reads = commit_ >= office->barrier && !fence_.up();
@@ -312,6 +280,9 @@ inline const core::status& basic_consensus<Unused>::status() const noexcept {
         if (s.peer_count == peers_max) break;
         const member* known = members_.latest().find(each.id);
         answering += known != nullptr && votes_incoming(*known) && answers(each);
+        if (known != nullptr && !can_read(each) && programs_->running_at(each.id) != nullptr &&
+            each.heard_at + options_.election_timeout_min > now_)
+            s.needs_upgrade = each.id;
         const u64 lag = s.last.value > each.match().value ? s.last.value - each.match().value : 0;
         s.peers[s.peer_count++] = {each.id,
                                    known != nullptr ? known->role : member_role::none,

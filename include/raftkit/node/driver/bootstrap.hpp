@@ -111,15 +111,40 @@ void driver<Parts>::begin_anew() {
     }
 }
 
-// A member knew this id with another directory. Under the list of the first start this node would
-// count itself a voter as soon as the others let it in. So that goes first, durably; then it asks.
-// A crash between the two leads back to the start.
+// A peer knows this node's id by another directory (members.md, rules M7 and M8). A node that asks
+// to return first drops its bootstrap list durably; after a crash between the two steps, the next
+// rejection repeats them.
 template <class Parts>
 void driver<Parts>::on_directory_refused(node_id peer) noexcept {
     steward_.refused_by(peer);
-    const bool asked = returns_ || core::asks_to_return(parts_.self.incarnation);
-    if (!may_return || parts_.options.first_start != start_rule::returns || asked) return;
-    returns_ = parts_.core && parts_.core->forget_first_list();
+    if (!parts_.core || returns_ || core::asks_to_return(parts_.self.incarnation)) return;
+    const bool heals = may_return && parts_.options.first_start == start_rule::returns;
+    const bool apart = founded_apart_from(peer);
+    if (!heals && !apart) return;
+    if (parts_.core->forget_first_list()) {
+        returns_ = heals;
+    } else if (apart && parts_.core->peers().joined) {
+        parts_.core->mark_superseded(peer);
+    }
+}
+
+// A cluster that has had only the members of its bootstrap list cannot have told `peer` about any
+// directory. A peer inside the list proves nothing: it may itself be wiped, and have met a node
+// that was started on an empty disk by mistake.
+template <class Parts>
+bool driver<Parts>::founded_apart_from(node_id peer) const noexcept {
+    const std::optional<configuration>& list = first_options_.bootstrap;
+    if (!list || parts_.core->peers().newcomer || !peer || list->find(peer) != nullptr)
+        return false;
+    return !detail::some_of(parts_.core->members().members,
+                            [&](const member& each) { return list->find(each.id) == nullptr; });
+}
+
+template <class Parts>
+error driver<Parts>::superseded(const peer_book& book) const noexcept {
+    const u64 reported_by = book.find(parts_.self.self);
+    if (reported_by == 0) return {};
+    return {errc::foreign, 0, "node.identity: superseded", reported_by};
 }
 
 template <class Parts>

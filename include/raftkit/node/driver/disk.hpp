@@ -11,7 +11,9 @@ void driver<Parts>::do_disk(effects& what) noexcept {
     if (what.has & effects::persisting) {
         persist_batch batch = what.persist;
         batch.id.value += opening_ticket_.value;
-        if (batch.peers != nullptr) know(*batch.peers, parts_.core->members());
+        if (batch.peers != nullptr) directories_.update(*batch.peers, parts_.core->members());
+        if (batch.peers != nullptr && !stops_behind_ && superseded(*batch.peers))
+            stops_behind_ = batch.id;
         if (returns_ && !returns_behind_ && batch.peers != nullptr) {
             batch.incarnation = parts_.self.incarnation | core::return_mark;
             returns_behind_ = batch.id;
@@ -130,6 +132,7 @@ void driver<Parts>::on(persisted& done) noexcept {
     }
     if (returns_behind_ && done.upto >= returns_behind_) announce_return();
     if (done.status) fail(done.status);
+    if (stops_behind_ && done.upto >= stops_behind_) fail(superseded(parts_.core->peers()));
 }
 
 template <class Parts>

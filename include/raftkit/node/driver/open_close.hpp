@@ -26,6 +26,7 @@ result<void> driver<Parts>::open() {
     }
     detail::on_disk found = std::move(*gathered_);
     gathered_.reset();
+    if (const error why = superseded(found.log.peers)) return why;
     begin_behind_import(found);
     overwritten_.stored(found.log.highest_level);
     result<core::recovered> plan = startup_.plan(found);
@@ -47,7 +48,7 @@ result<void> driver<Parts>::open() {
     if (result<void> opened = parts_.transport.open(parts_.self, parts_.port()); !opened)
         return opened.why();
     transport_open_ = true;
-    know(recovered_->peers, {});
+    if (!recovered_->peers.newcomer) directories_.update(recovered_->peers, {});
 
     if (is_blank(*recovered_) || begins_behind_import_) begin_anew();
     flush_disk();  // reports how large the log is
@@ -71,31 +72,6 @@ result<void> driver<Parts>::bind_executors() {
         parts.port().post(applied{parts.queue.applied(), {}});
     };
     return {};
-}
-
-// Which directory each peer must come from: that of the book, else the one that the configuration
-// names. Who is in neither any more may come back with another one.
-template <class Parts>
-void driver<Parts>::know(const peer_book& book, const configuration& now) noexcept {
-    if constexpr (requires(node_id peer) { parts_.transport.know(peer, u64{}); }) {
-        std::vector<node_id> bound;
-        for (const auto& [peer, incarnation] : book.incarnations) {
-            // Who was removed may be back and lead before we hear of it: the core decides.
-            if (!now.members.empty() && now.find(peer) == nullptr) continue;
-            parts_.transport.know(peer, incarnation);
-            bound.push_back(peer);
-        }
-        for (const member& each : now.members) {
-            if (each.incarnation == 0 || each.id == parts_.self.self || book.find(each.id) != 0)
-                continue;
-            parts_.transport.know(each.id, each.incarnation);
-            bound.push_back(each.id);
-        }
-        for (const node_id before : known_) {
-            if (!detail::is_among(before, bound)) parts_.transport.know(before, 0);
-        }
-        known_ = std::move(bound);
-    }
 }
 
 // What is recovered is durable: the core may speak.

@@ -52,6 +52,7 @@ instant driver<Parts>::poll(instant now) noexcept {
             unwell_leader_.advance([this](u64 bytes) { return has_room_for(bytes); });
             level_.advance(wants_traits_);
             steward_.advance();
+            directories_.advance();
             replacement_.advance();
             overwritten_.advance();
             if constexpr (maybe_keyed) keyed_.requests.advance();
@@ -194,7 +195,11 @@ void driver<Parts>::receive(const envelope& mail) noexcept {
     taken_bytes_ += entry_bytes;
     const u64 rejected = parts_.core->rejected();
     parts_.core->receive(mail);
-    if (parts_.core->rejected() != rejected) judge(mail);
+    if (const auto* answer = std::get_if<introduce>(&mail.body);
+        answer != nullptr &&
+        core::verdict_of(*answer, parts_.self.incarnation) == core::verdict::other_directory)
+        on_directory_refused(mail.peer);
+    if (parts_.core->rejected() != rejected) return judge(mail);
     if (const auto* done = std::get_if<snapshot_done>(&mail.body))
         snapshots_->heard_done(mail.peer, *done);
 }
@@ -246,10 +251,8 @@ bool driver<Parts>::carry_out() noexcept {
 
 template <class Parts>
 void driver<Parts>::do_wire(effects& what) noexcept {
-    if ((what.has & effects::rarely) && what.rare.members) {
-        parts_.transport.members(*what.rare.members);
-        know(parts_.core->peers(), *what.rare.members);
-    }
+    if ((what.has & effects::rarely) && what.rare.members)
+        directories_.announce(*what.rare.members);
     if ((what.has & effects::sending) == 0) return;
     for (const envelope& each : what.send) parts_.transport.send(each);
 }

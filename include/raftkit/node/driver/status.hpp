@@ -111,6 +111,11 @@ void driver<Parts>::publish() noexcept {
     describe(now);
     published_.publish(now);
     published_at_ = parts_.now;
+    const node_id old = now.needs_upgrade;
+    if (std::exchange(upgrade_reported_, old) != old && old) {
+        parts_.notify(
+            rejected{old, {errc::incompatible, 0, "level: a member must be upgraded", old.value}});
+    }
     if (now.rejected > rejected_reported_) {
         const u64 more = now.rejected - std::exchange(rejected_reported_, now.rejected);
         parts_.notify(rejected{{}, {errc::unauthentic, 0, "core: messages dropped"}, more});

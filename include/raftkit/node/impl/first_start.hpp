@@ -49,6 +49,13 @@ RAFTKIT_INLINE std::string cluster_id_in_hex(u64 cluster) {
                " is waiting to be added to cluster " + cluster_id_in_hex(now.cluster) + ": " +
                how.add;
     }
+    if (now.awaits_founding && now.waits_for_count == 0) {
+        return "first start: waits for the instruction to found a cluster. If the cluster is "
+               "new, " +
+               how.found +
+               " one node. If it exists and this node has lost its data, do not: start the other "
+               "members, and add this node again";
+    }
     if (now.waits_for_count == 0) return {};
     std::string text =
         now.waits_for_count == 1 ? "first start: waits for node " : "first start: waits for nodes ";

@@ -1,0 +1,206 @@
+// The rules of member identity (node/members.md), one message at a time. The node under test is 1.
+
+#include <doctest/doctest.h>
+
+#include <support/lone_core.hpp>
+
+using namespace lone_tests;
+using core::verdict;
+
+namespace {
+
+constexpr u64 original(u64 id) { return id << 16; }
+constexpr u64 replacement(u64 id) { return (id + 100) << 16; }
+
+configuration named_voters(u64 count) {
+    configuration members = voters(count);
+    for (member& each : members.members) each.incarnation = original(each.id.value);
+    members.index = {1};
+    return members;
+}
+
+// A founder whose log holds one committed entry, `members`.
+core::recovered founder_with(const configuration& members) {
+    core::recovered found = joined(3);
+    found.hard = {{1}, {}, {1}};
+    found.last = {{1}, {1}};
+    found.term_runs = {found.last};
+    found.members = {members};
+    return found;
+}
+
+core::recovered empty_with_list(u64 count) {
+    core::recovered found;
+    found.base.members = voters(count);
+    return found;
+}
+
+std::vector<verdict> verdicts_for(lone& asked, u64 from, u64 incarnation) {
+    asked.sent.clear();
+    asked.hear(from, introduce{}, incarnation);
+    std::vector<verdict> all;
+    for (const envelope& each : asked.sent) {
+        const auto* answer = std::get_if<introduce>(&each.body);
+        const auto outcome =
+            answer != nullptr ? core::verdict_of(*answer, incarnation) : std::nullopt;
+        if (outcome) all.push_back(*outcome);
+    }
+    return all;
+}
+
+bool campaigns(lone& idle) {
+    for (i64 second = 0; second < 10; ++second) {
+        idle.node.advance(instant{} + seconds(second));
+        idle.turn();
+    }
+    return idle.node.status().elections != 0;
+}
+
+}  // namespace
+
+TEST_CASE("a wiped node does not campaign under a configuration in which it was the only voter") {
+    core::recovered found = founder_with(named_voters(1));
+    found.base.members = {};
+    found.peers.newcomer = true;
+    SUBCASE("after a restart") { found.peers.joined = false; }
+    SUBCASE("after 0.2 has marked it as joined") { found.peers.joined = true; }
+    SUBCASE("if that configuration names no directory") {
+        found.peers.joined = false;
+        found.members[0].members[0].incarnation = 0;
+    }
+    lone wiped(std::move(found), {}, replacement(1));
+    CHECK_FALSE(campaigns(wiped));
+    CHECK_FALSE(wiped.node.status().joined);
+}
+
+TEST_CASE("a member registers voters only, and tells other nodes why not") {
+    configuration members = named_voters(3);
+    members.members[2].role = member_role::learner;
+    lone asked(founder_with(members), {}, original(1));
+    asked.node.advance({});
+    CHECK(verdicts_for(asked, 2, original(2)) == std::vector{verdict::registered});
+    CHECK(verdicts_for(asked, 2, replacement(2)) == std::vector{verdict::other_directory});
+    CHECK(verdicts_for(asked, 3, original(3)) == std::vector{verdict::already_founded});
+    CHECK(verdicts_for(asked, 4, original(4)) == std::vector{verdict::already_founded});
+}
+
+TEST_CASE("a node that waits to be added answers no introduction") {
+    core::recovered found = empty_with_list(3);
+    found.peers.newcomer = true;
+    lone waiting(std::move(found), {}, replacement(1));
+    waiting.node.advance({});
+    CHECK(verdicts_for(waiting, 2, replacement(2)).empty());
+}
+
+TEST_CASE("0.1 and 0.2 ignore a rejection, because it does not carry their incarnation") {
+    for (const verdict outcome : {verdict::already_founded, verdict::other_directory}) {
+        const introduce answer = core::answer_introduction(original(2), outcome, {});
+        CHECK(answer.asker != 0);
+        CHECK(answer.asker != original(2));
+        CHECK(core::verdict_of(answer, original(2)) == outcome);
+        CHECK_FALSE(core::verdict_of(answer, replacement(2)));
+    }
+}
+
+TEST_CASE("a would-be founder gives up its list when it is told that the cluster exists") {
+    lone wiped(empty_with_list(2), {}, replacement(1));
+    wiped.node.advance({});
+    const auto answer = [](verdict outcome) {
+        return core::answer_introduction(replacement(1), outcome, {});
+    };
+    wiped.hear(2, answer(verdict::already_founded), original(2));
+    CHECK(wiped.node.peers().newcomer);
+    CHECK(wiped.node.members().members.empty());
+    wiped.hear(2, answer(verdict::registered), original(2));
+    CHECK_FALSE(campaigns(wiped));
+}
+
+TEST_CASE("an imported backup does not keep a wiped node from giving up its list") {
+    core::recovered found = empty_with_list(3);
+    found.hard.term = {4};
+    found.base.at = found.last = {{70}, {4}};
+    found.snapshot.emplace();
+    found.snapshot->id.at = found.last;
+    found.restore_skipped = true;
+    lone wiped(std::move(found), {}, replacement(1));
+    CHECK(wiped.node.forget_first_list());
+    CHECK(wiped.node.waits_for().empty());
+    CHECK(wiped.node.status().last == index_t{70});
+}
+
+TEST_CASE("a voter that missed a replacement votes for it only if the candidate's log is ahead") {
+    lone sleeper(founder_with(named_voters(3)), {}, original(1));
+    sleeper.node.advance({});
+    vote_request asked;
+    asked.term = {2};
+    asked.last = {{1}, {1}};
+    sleeper.hear(3, asked, replacement(3));
+    CHECK(sleeper.node.term() == term_t{1});
+    asked.last = {{9}, {1}};
+    sleeper.hear(3, asked, replacement(3));
+    CHECK(sleeper.node.status().voted_for == node_id{3});
+}
+
+TEST_CASE("a follower accepts an unknown leader only while its own configuration is not current") {
+    for (const u64 unknown : {3U, 7U}) {  // a replaced member, and a non-member
+        CAPTURE(unknown);
+        lone follower(founder_with(named_voters(3)), {}, original(1));
+        follower.node.advance({});
+        follower.hear(2, append_of(1, {{1}, {1}}, {}, 1), original(2));
+        REQUIRE(follower.node.membership_is_current());
+        const append_request heartbeat = append_of(5, {{9}, {4}}, {}, 9);
+        follower.hear(unknown, heartbeat, replacement(unknown));
+        CHECK(follower.node.leader() == node_id{2});
+        follower.node.date(instant{} + seconds(1));
+        follower.hear(unknown, heartbeat, replacement(unknown));
+        CHECK(follower.node.leader() == node_id{unknown});
+    }
+}
+
+TEST_CASE("a candidate does not count the vote of another directory") {
+    lone candidate(founder_with(named_voters(3)), {}, original(1));
+    REQUIRE(campaigns(candidate));
+    const vote_request asked = candidate.last_sent<vote_request>().value_or(vote_request{});
+    const vote_reply granted{asked.term, asked.round, asked.pre, true};
+    candidate.hear(2, granted, replacement(2));
+    CHECK(candidate.node.status().role == role_kind::pre_candidate);
+    candidate.hear(2, granted, original(2));
+    CHECK(candidate.node.status().role == role_kind::candidate);
+}
+
+TEST_CASE("two directories of one id never use the same round number for their campaigns") {
+    const auto first_round = [](u64 incarnation) {
+        lone candidate(joined(3), {}, incarnation);
+        REQUIRE(campaigns(candidate));
+        return candidate.last_sent<vote_request>().value_or(vote_request{}).round;
+    };
+    CHECK(first_round(u64{5} << 40) >> 32 != first_round(u64{6} << 40) >> 32);
+}
+
+TEST_CASE("with founds_cluster off, a node joins when it is told to or sees a founder campaign") {
+    core::options on_request;
+    on_request.founds_cluster = false;
+    lone founder(empty_with_list(2), on_request, original(1));
+    founder.node.advance({});
+    founder.hear(2, core::answer_introduction(original(1), verdict::registered, {}), original(2));
+    CHECK_FALSE(campaigns(founder));
+    CHECK(founder.node.status().awaits_founding);
+    SUBCASE("told") {
+        REQUIRE(founder.node.reconfigure({}));
+        founder.node.advance(instant{} + seconds(11));
+    }
+    SUBCASE("sees a campaign") { founder.hear(2, vote_request{{1}, {}, 1, true}, original(2)); }
+    CHECK(founder.node.status().joined);
+    CHECK_FALSE(founder.node.status().awaits_founding);
+}
+
+TEST_CASE("a superseded founder steps down, and does not lead again after a restart") {
+    lone founder(empty_with_list(1), {}, replacement(1));
+    founder.win_alone();
+    founder.node.mark_superseded({2});
+    CHECK_FALSE(founder.node.leads());
+    core::recovered found = empty_with_list(1);
+    found.peers = founder.node.peers();
+    lone restarted(std::move(found), {}, replacement(1));
+    CHECK_FALSE(campaigns(restarted));
+}
