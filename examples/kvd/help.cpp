@@ -54,6 +54,8 @@ constexpr subcommand_row subcommands[] = {
     {"sentinel", "slaves", 3, role::read, " <cluster>", "The old name of REPLICAS."},
     {"raft", "add", -4, role::admin, " <id> <host:port> [VOTER]",
      "Add a learner by its peer address. VOTER: promote it when it has caught up."},
+    {"raft", "found", 2, role::admin, "",
+     "Found a new cluster whose nodes run with --found on-request. Send it to one node, once."},
     {"raft", "leader", 2, role::read, "", "The id of the leader, 0 if none is known."},
     {"raft", "level", -2, role::admin, " [<level>]",
      "The cluster's level; or raise it, and shut older programs out."},

@@ -349,6 +349,11 @@ void do_raft(session& self, words args) {
         return;
     }
     if (same_text(args[1], "snapshot")) return self.begin_snapshot();
+    if (same_text(args[1], "found")) {
+        const std::string why = self.host().found_cluster();
+        if (why.empty()) return self.answer().status("OK");
+        return self.answer().error("ERR RAFT FOUND: " + why);
+    }
     if (same_text(args[1], "level")) return do_level(self, args, now);
     if (same_text(args[1], "replace")) return replace_member(self, args);
     if (!same_text(args[1], "transfer")) return change_members(self, args);

@@ -45,6 +45,7 @@ parsed parse_options(int count, char** words) {
     static_cast<serving::parsed&>(made) =
         serving::parse_options(program, made.values, count, words);
     made.values.add_and_promote = add_and_promote;
+    made.values.found_request = "RAFT FOUND";
     return made;
 }
 

@@ -123,6 +123,7 @@ void server::read(raftkit::operation& done) { host_->node.read(done); }
 void server::read_anywhere(raftkit::any_member::read& done) { host_->node.read_anywhere(done); }
 void server::snapshot(raftkit::snapshot_ticket& done) { host_->node.snapshot_now(done); }
 void server::transfer(raftkit::leadership_transfer& done) { host_->node.transfer(done); }
+std::string server::found_cluster() { return host_->found_cluster(); }
 void server::raise_level(raftkit::operation& done) { host_->node.raise_level(done); }
 void server::change_members(raftkit::membership_change& done) { host_->node.change_members(done); }
 const raftkit::configuration* server::membership() const { return host_->node.members(); }

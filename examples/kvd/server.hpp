@@ -73,6 +73,8 @@ public:
     void read_anywhere(raftkit::any_member::read& done);
     void snapshot(raftkit::snapshot_ticket& done);
     void transfer(raftkit::leadership_transfer& done);
+    /// Returns why this node cannot found its cluster, or nothing if it now will.
+    std::string found_cluster();
     void raise_level(raftkit::operation& done);
     void change_members(raftkit::membership_change& done);
     const raftkit::configuration* membership() const;  // null: none is known yet

@@ -14,9 +14,11 @@ inline raftkit::detail::join_steps join_steps_of(const options& of) {
     const std::string id = std::to_string(of.id.value);
     const auto own = of.cluster.find(of.id);
     const std::string address = own != of.cluster.end() ? own->second : "HOST:PEER_PORT";
-    if (of.add_and_promote == nullptr)
-        return {"--join ", "on the leader, add node " + id + " at " + address + " and promote it"};
-    return {"--join ", "send the leader " + of.add_and_promote(id, address)};
+    const std::string add =
+        of.add_and_promote == nullptr
+            ? "on the leader, add node " + id + " at " + address + " and promote it"
+            : "send the leader " + of.add_and_promote(id, address);
+    return {"--join ", add, std::string("send ") + of.found_request + " to"};
 }
 
 /// Says what the node's first start waits for; empty if it does not wait. A joining node passes

@@ -109,6 +109,18 @@ public:
                                    std::to_string(options_->id.value) + '"';
         return text + guard.metrics(labels, node.transport());
     }
+    /// Lets a node that was started with --found on-request found its cluster. Call it on the
+    /// node's event loop. Returns why it cannot, or nothing.
+    std::string found_cluster() {
+        if (!status().awaits_founding) {
+            return "this node is not waiting to found a cluster: it runs without --found "
+                   "on-request, or knows that its cluster exists already";
+        }
+        raftkit::node_options told = numbers_;
+        told.founds_cluster = true;
+        const raftkit::result<void> done = node.reconfigure(told);
+        return done ? std::string() : to_string(done.why());
+    }
     /// Returns the answer for /readyz. Call it on the node's event loop.
     readiness_report readiness() {
         const raftkit::node_status now = status();
@@ -369,7 +381,7 @@ int host<Node, Server, Session>::run() {
                            last.stop_cause.detail, last.stop_cause.where);
     }
     say("%s: stopped: %s\n", program_, to_string(last.stop_cause).c_str());
-    return 1;
+    return last.stop_cause.code == raftkit::errc::foreign ? 3 : 1;  // A restart would not help.
 }
 
 template <class Node, class Server, class Session>
@@ -622,7 +634,7 @@ void host<Node, Server, Session>::turn_end() {
     // Members that start together wait for a moment, and one that joins passes through old lists of
     // members: neither is worth a warning.
     const bool waits = now.readiness == raftkit::node_readiness::state::not_added ||
-                       (now.waits_for_count != 0 && options_->join == 0);
+                       now.awaits_founding || (now.waits_for_count != 0 && options_->join == 0);
     const bool held_up = waits && raftkit::monotonic_now() - begun_ > raftkit::seconds(1);
     if (held_up || waits_) waits_ = first_start_.look(now);
     if constexpr (requires(raftkit::node_id who) { server_->way_back_of(who); }) {

@@ -37,6 +37,7 @@ raftkit::node_options node_numbers(const options& of, raftkit::u64 command_bytes
     made.snapshot_lease = std::max(made.snapshot_lease, of.election_max * 2);
     made.heartbeat_interval = of.heartbeat;
     made.priority = static_cast<raftkit::u32>(of.priority);
+    made.founds_cluster = !of.founds_on_request;
     if (of.heal) made.first_start = raftkit::start_rule::returns;
     made.care.takes_back = made.care.promotes = of.heal;
     made.care.stands_by = of.stand_by;

@@ -235,6 +235,13 @@ constexpr option_row common[] = {
      [](options& o, const std::string& t) { return take_yes_or_no(t, o.lease_reads); }},
     {"heal", "yes|no", "a member with an emptied --data is taken back by itself; on all nodes (no)",
      [](options& o, const std::string& t) { return take_yes_or_no(t, o.heal); }},
+    {"found", "WHEN",
+     "automatic or on-request: when an empty --data founds the cluster of --cluster (automatic)",
+     [](options& o, const std::string& t) {
+         o.founds_on_request = t == "on-request";
+         if (o.founds_on_request || t == "automatic") return std::string();
+         return "give automatic or on-request, " + not_this(t);
+     }},
     {"stand-by", "yes|no", "while it is a learner, this node may take a lost voter's place (no)",
      [](options& o, const std::string& t) { return take_yes_or_no(t, o.stand_by); }},
     {"replace-after", "SECONDS",

@@ -66,6 +66,9 @@ struct options {
     /// Returns the server's own requests that add node `id` at `address` and promote it, for use
     /// in messages. If null, messages describe these steps without naming requests.
     std::string (*add_and_promote)(const std::string& id, const std::string& address) = nullptr;
+    bool founds_on_request = false;
+    /// The server's own request that founds a cluster, for use in messages.
+    const char* found_request = "the request to found it";
 };
 
 struct option_row {

@@ -111,6 +111,11 @@ void replace_member(session& from, request& asked) {
     host.replace_member(gone, fresh, form.parameter("address"), answer_when_done(from, asked));
 }
 
+void found_cluster(session& from, request& /*asked*/) {
+    const std::string why = from.host().found_cluster();
+    why.empty() ? from.answer(200, "{}") : from.answer(409, error_json(why));
+}
+
 // The number is asked for, so that nobody shuts older programs out by a slip.
 void raise_level(session& from, request& asked) {
     request form;

@@ -10,6 +10,7 @@ void add_member(session& from, request& asked);
 void promote_member(session& from, request& asked);
 void remove_member(session& from, request& asked);
 void replace_member(session& from, request& asked);
+void found_cluster(session& from, request& asked);
 void raise_level(session& from, request& asked);
 void transfer_lead(session& from, request& asked);
 void set_client_peers(session& from, request& asked);

@@ -414,6 +414,7 @@ constexpr route routes[] = {
     {"POST", "/db/compare", role::admin, compare},
     {"GET", "/status", role::read, status},
     {"GET", "/nodes", role::read, nodes},
+    {"POST", "/nodes/found", role::admin, found_cluster},
     {"POST", "/nodes/add", role::admin, add_member, forwarding::of_change},
     {"POST", "/nodes/promote", role::admin, promote_member, forwarding::of_change},
     {"POST", "/nodes/remove", role::admin, remove_member, forwarding::of_change},

@@ -183,6 +183,8 @@ void server::replace_member(raftkit::node_id gone, raftkit::node_id fresh, std::
     host_->node.replace_member(*order);
 }
 
+std::string server::found_cluster() { return host_->found_cluster(); }
+
 void server::raise_level(answered then) {
     host_->node.raise_level(*new ordered<raftkit::operation>(*this, std::move(then)));
 }

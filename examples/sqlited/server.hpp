@@ -49,6 +49,8 @@ public:
     void change_members(raftkit::configuration next, bool force, answered then);
     void replace_member(raftkit::node_id gone, raftkit::node_id fresh, std::string address,
                         answered then);
+    /// Returns why this node cannot found its cluster, or nothing if it now will.
+    std::string found_cluster();
     void raise_level(answered then);
     void transfer(raftkit::node_id to, answered then);  // {}: to the follower that has most
     using opened = raftkit::opened_snapshot<raftkit::file_snapshots>;

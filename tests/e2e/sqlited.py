@@ -808,6 +808,15 @@ def test_replaced_and_promoted():
         assert cluster.same_everywhere("SELECT n FROM t") == [[7]]
 
 
+def test_founding_on_request():
+    """with --found on-request a node waits for POST /nodes/found, which works only once"""
+    with SqlCluster(1, ["--found", "on-request"], start=False) as cluster:
+        node = cluster.nodes[0].start()
+        assert b"POST /nodes/found" in node.http("GET", "/readyz")[2]
+        assert node.http("POST", "/nodes/found", "")[0] == 200
+        assert cluster.leader().http("POST", "/nodes/found", "")[0] == 409
+
+
 def test_readiness():
     """a joining node is told how to be added, and a learner that is meant to vote is not ready before it votes"""
     with SqlCluster(1, ["--segment-bytes", 16384]) as cluster:

@@ -32,7 +32,7 @@ NEEDS = {
     "admin": {"POST /db/load", "GET /db/backup", "POST /db/snapshot", "POST /db/compare",
               "POST /nodes/add", "POST /nodes/promote", "POST /nodes/remove", "POST /nodes/replace",
               "POST /nodes/level", "POST /nodes/transfer", "POST /nodes/client-peers",
-              "POST /protection/reload"},
+              "POST /nodes/found", "POST /protection/reload"},
 }
 INSERT = '["INSERT INTO t VALUES(1)"]'
 LARGE = '["SELECT zeroblob(3000000)"]'

@@ -1,0 +1,125 @@
+"""Wiped disks and reused member ids, with real processes and TCP's rejection of unexpected directories."""
+
+import re
+import shutil
+
+from readiness import get, wait_until_ready
+from support import SLOW, Cluster, Error, Node, info, run, take_in, tests_of, wait_until
+
+ELECTION = "300-600"
+
+
+def wipe(node):
+    node.kill()
+    shutil.rmtree(node.data)
+
+
+def grow(cluster, count):
+    """Adds nodes up to `count`. The founders keep the options that they were first started with."""
+    leader = cluster.leader()
+    for founder in cluster.nodes:
+        founder.words = lambda words=founder.words(): words
+    fresh = [Node(cluster, number + 1) for number in range(len(cluster.nodes), count)]
+    cluster.nodes += fresh
+    for node in fresh:
+        take_in(node, leader)
+    wait_until_ready(*cluster.nodes)
+
+
+def replace_by_hand(cluster, node):
+    wipe(node)
+    wait_until(lambda: cluster.leader().ask("RAFT", "REMOVE", node.id) == "OK", what="the removal")
+    take_in(node, cluster.leader())
+    wait_until_ready(node)
+
+
+def test_superseded_founder():
+    """a wiped founder of a cluster of one stops when a member contacts it, and does not start again"""
+    with Cluster(1, election=ELECTION) as cluster:
+        cluster.write(5)
+        founder = cluster.nodes[0]
+        grow(cluster, 3)
+        wipe(founder)
+        for _ in range(2):
+            founder.start(wait=False)
+            assert founder.process.wait(20 * SLOW) == 3
+        assert len(re.findall("founded a second cluster", founder.log_text())) >= 2
+        assert cluster.leader().ask("GET", "k0") == b"v0" + b"x" * 20
+
+
+def test_founding_on_request():
+    """with --found on-request a cluster waits for RAFT FOUND, and a wiped founder never serves"""
+    with Cluster(1, options=["--found", "on-request"], election=ELECTION, start=False) as cluster:
+        founder = cluster.nodes[0].start()
+        assert "RAFT FOUND" in founder.ask("SET", "a", "1")
+        assert "RAFT FOUND" in get(founder, "/readyz")[1]
+        assert founder.ask("RAFT", "FOUND") == "OK"
+        cluster.write(5)
+        assert isinstance(founder.ask("RAFT", "FOUND"), Error)
+        grow(cluster, 3)
+        wipe(founder)
+        founder.start()
+        wait_until(lambda: "not a member yet" in founder.ask("SET", "ghost", "1"), what="it to give up its list")
+        assert founder.raft()["last_log_index"] == 0
+        assert isinstance(founder.ask("RAFT", "FOUND"), Error)
+        survivor = wait_until(lambda: next((node for node in cluster.nodes[1:] if node.serves()), None))
+        assert survivor.ask("RAFT", "REMOVE", 1) == "OK"
+        assert survivor.ask("RAFT", "ADD", 1, "127.0.0.1:%d" % founder.peer) == "OK"
+        wait_until(lambda: survivor.ask("RAFT", "PROMOTE", 1) == "OK", what="the founder to catch up")
+
+
+def test_one_instruction_founds_three():
+    """RAFT FOUND on one of three nodes founds the cluster"""
+    with Cluster(3, options=["--found", "on-request"], election=ELECTION, start=False) as cluster:
+        for node in cluster.nodes:
+            node.start()
+        assert cluster.nodes[1].ask("RAFT", "FOUND") == "OK"
+        wait_until_ready(*cluster.nodes)
+
+
+def test_every_voter_in_turn():
+    """all three disks are replaced in turn, and the last node catches up through the old configurations"""
+    with Cluster(3, election=ELECTION) as cluster:
+        cluster.write(5)
+        for node in cluster.nodes:
+            replace_by_hand(cluster, node)
+        assert cluster.leader().ask("GET", "k4") == b"v4" + b"x" * 20
+
+
+def test_sleeper_accepts_the_replacement():
+    """a voter that was down during a replacement elects the replacement"""
+    with Cluster(5, election=ELECTION) as cluster:
+        one, two, three, four, five = cluster.nodes
+        cluster.write(5)
+        wait_until_ready(*cluster.nodes)
+        one.kill()
+        replace_by_hand(cluster, five)
+        four.kill()
+        wait_until(lambda: cluster.leader().ask("SET", "late", "1") == "OK", what="a write that node 4 misses")
+        two.kill()
+        three.kill()
+        one.start()
+        four.start()
+        assert cluster.leader(40).ask("GET", "late") == b"1"
+
+
+def test_removed_pair():
+    """two removed members that start empty with their old options wait to be added"""
+    with Cluster(3, election=ELECTION) as cluster:
+        one, two, three = cluster.nodes
+        cluster.write(5)
+        cluster.make_leader(one)
+        for node in (two, three):
+            wait_until(lambda: one.ask("RAFT", "REMOVE", node.id) == "OK", what="the removal")
+            wipe(node)
+        for node in (two, three):
+            node.start()
+            assert info(node, "cluster")["cluster_id"] == info(one, "cluster")["cluster_id"]
+        for node in (two, three):
+            wait_until(lambda: re.search("not a member yet|was removed", node.ask("SET", "ghost", "1")),
+                       what="node %d to learn that it is no member" % node.id)
+        assert one.serves()
+
+
+if __name__ == "__main__":
+    run(tests_of(globals()), together=3)
