@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The long run of the simulator: many seeds of whole clusters, on all cores, with progress. Each of
-# its cases (tests/testing/cluster_test.cpp) runs as many, from N on.
+# its cases (cluster_test.cpp and wiped_members_test.cpp) runs as many, from N on.
 #
 #   tests/sim/run.sh [--first N] [--seeds N] [--jobs N] [--block N] [--state DIR] [--cores] [PROGRAM]
 #
@@ -17,7 +17,7 @@ first=1 seeds=100000 jobs=$(nproc) block=250 state=build/sim program=
 name=raftkit_testing_tests
 declare -A cases=([nodes]='*real nodes*every seed*' [chains]='*whose snapshots are chains*'
     [rot]='*whose disks rot*' [replaced]='*whose state is replaced*' [keys]='*whose clients ask again*'
-    [heals]='*whose disks are emptied*')
+    [heals]='*whose disks are emptied*' [wipes]='*whose members are wiped in turn*')
 while (($#)); do
     case $1 in
         --first) first=$2; shift ;;

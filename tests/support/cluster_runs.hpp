@@ -55,7 +55,26 @@ inline swarm left_to_heal(u64 seed) {
     return drawn;
 }
 
-inline void add(run_outcome& total, const run_outcome& ended) {
+// Wipes and membership changes in quick succession. All other features are drawn as usual.
+inline swarm wiped_often(u64 seed) {
+    swarm drawn = draw_swarm(seed);
+    drawn.wipe_in_turn_every = milliseconds(100);
+    drawn.grow_every = milliseconds(200);
+    drawn.spares = std::min(2U, 6 - drawn.voters);
+    drawn.outage_every = seconds(2);
+    drawn.dead_at_rest = 2;
+    drawn.time_scale = 4;
+    return drawn;
+}
+
+struct run_totals : run_outcome {
+    coverage::pair_counts pairs;
+    u64 runs_outside_fault_model = 0;
+};
+
+inline void add(run_totals& total, const run_outcome& ended) {
+    total.pairs.add(ended.exercised);
+    total.runs_outside_fault_model += ended.outside_fault_model ? 1 : 0;
     total.writes += ended.writes;
     total.reads += ended.reads;
     total.installs += ended.installs;
@@ -111,22 +130,42 @@ inline seed_range seeds_from(u64 first, u64 count, u64 part = 1) {
 
 // With RAFTKIT_SEED that one alone, and nothing to add up.
 template <class Draw>
-std::optional<run_outcome> run_seeds(seed_range seeds, Draw draw) {
+std::optional<run_totals> run_seeds(seed_range seeds, Draw draw) {
     if (const u64 only = number_from("RAFTKIT_SEED", 0)) {
         run_one_in_words(draw(only));
         return std::nullopt;
     }
-    run_outcome total;
+    run_totals total;
     for (u64 seed = seeds.first; seed < seeds.first + seeds.count; ++seed) {
         add(total, run_or_tell(draw(seed)));
     }
     return total;
 }
 
+// A seed that is kept as a regression test was found with fewer features. This takes the later ones
+// out again, so that the seed still reaches the situation in which it failed.
+inline swarm without_identity_features(swarm drawn) {
+    prng first_draws(drawn.seed ^ 0x5ca1ab1e);
+    (void)first_draws.below(8);  // the number of voters
+    const u32 spares = first_draws.below(2) == 0 ? static_cast<u32>(first_draws.below(3)) : 0;
+    drawn.spares = std::min(drawn.spares, spares);
+    if (drawn.spares != 0 || drawn.change_every.ns != 0 || drawn.voters <= 2)
+        drawn.replace_every = drawn.damage_every = {};
+    drawn.from_backup = drawn.founds_on_request = false;
+    drawn.checks_directories = drawn.exceeds_fault_model = false;
+    drawn.grow_every = drawn.wipe_in_turn_every = drawn.old_disk_every = drawn.outage_every = {};
+    drawn.dead_at_rest = 0;
+    drawn.time_scale = 1;
+    return drawn;
+}
+inline run_outcome run_kept_seed(const swarm& drawn) {
+    return run_or_tell(without_identity_features(drawn));
+}
+
 inline run_outcome run_as_before(u64 seed) {
     swarm drawn = draw_swarm(seed);
     drawn.as_before = true;
-    return run_or_tell(drawn);
+    return run_kept_seed(drawn);
 }
 
 }  // namespace cluster_runs

@@ -40,7 +40,9 @@ void check_disks_rotted(const run_outcome& total) {
 }
 
 // A simulation in which nothing happens proves nothing.
-void check_enough_happened(const run_outcome& total, u64 seeds) {
+void check_enough_happened(const run_totals& total, u64 seeds) {
+    if (number_from("RAFTKIT_PAIRS", 0) != 0) MESSAGE(total.pairs.report());
+    CHECK(total.runs_outside_fault_model < seeds / 4);  // Their liveness is not checked.
     CHECK(total.writes > seeds * 10);
     CHECK(total.reads > seeds);
     CHECK(total.installs > 0);
@@ -53,14 +55,17 @@ void check_enough_happened(const run_outcome& total, u64 seeds) {
         CHECK(std::count(never.begin(), never.end(), ' ') < 12);
         return;
     }
-    // These need luck even so: images are small and installs short. Healing has its own case.
-    for (const char* rare : {"sim_install_busy", "sim_reply_lost", "sim_healed"}) {
+    // These need luck even so: images are small and installs short. Healing and a second
+    // cluster have their own cases.
+    for (const char* rare :
+         {"sim_install_busy", "sim_reply_lost", "sim_healed", "sim_second_cluster_contacted"}) {
         const std::size_t place = never.find(rare);
         if (place == std::string::npos) continue;
         never.erase(place, std::strlen(rare));
     }
     const bool all = never.find_first_not_of(' ') == std::string::npos;
     CHECK_MESSAGE(all, "never reached: " << never);
+    for (const std::string& pair : total.pairs.missing()) FAIL_CHECK("never together: " << pair);
     CHECK(RAFTKIT_MARK_HITS(wal_direct_write) > 0);
     CHECK(RAFTKIT_MARK_HITS(wal_direct_refused) == 0);
     CHECK(RAFTKIT_MARK_HITS(wal_rotated_sealed_early) > 0);
@@ -86,7 +91,8 @@ swarm calm(u32 voters) {
     made.snapshot_every = made.trailing = 0;
     made.image_weight = 0;
     made.blocking_log = made.repairs = false;
-    made.chain_max = 1;
+    made.chain_max = made.time_scale = 1;
+    made.from_backup = made.founds_on_request = made.exceeds_fault_model = false;
     return made;
 }
 fault_action at(i64 ms, fault_kind what) { return {instant{} + milliseconds(ms), what}; }

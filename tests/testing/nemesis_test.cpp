@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include <raftkit/testing/sim/features.hpp>
 #include <raftkit/testing/sim/nemesis.hpp>
 #include <raftkit/testing/sim/nemesis/shrink.hpp>
 #include <set>
@@ -26,6 +27,7 @@ swarm stormy(u64 seed) {
     made.lease_reads = false;
     // Plans leave some of these out.
     made.disk_fault_every = made.replace_every = made.damage_every = made.rot_every = {};
+    made.wipe_in_turn_every = {};
     return made;
 }
 template <class Kind>
@@ -138,22 +140,27 @@ TEST_CASE("a budget gives a minority away, each once, and nobody while the membe
     CHECK_FALSE(fault_budget(in).spend(0));
 }
 
-TEST_CASE("who is replaced counts as lost, and nobody else may change the members meanwhile") {
+TEST_CASE("a plan keeps every wipe, also while the membership changes") {
     swarm in = draw_swarm(1);
     in.voters = 3;
-    in.spares = 0;
-    in.change_every = {};
-    const fault_action one{{}, fault::replace{{1, false}, true}},
-        two{{}, fault::replace{{2, false}}};
-    const fault_plan plan = admit(in, {one, two, one});
-    CHECK(plan.actions.size() == 2);
-    REQUIRE(plan.dropped.size() == 1);
-    CHECK(
-        plan.dropped[0] ==
-        "dropped:      0.000ms n3 is replaced by somebody with an empty disk: a majority must keep "
-        "what it has");
     in.change_every = seconds(1);
-    CHECK(admit(in, {one}).dropped.size() == 1);
+    std::vector<fault_action> wipes;
+    for (u32 place = 0; place < 3; ++place) wipes.push_back({{}, fault::replace{{place, false}}});
+    CHECK(admit(in, wipes).actions.size() == 3);
+}
+
+TEST_CASE("the report of pairs names each pair of features that no run has exercised") {
+    using coverage::feature;
+    coverage::pair_counts counts;
+    for (const feature absent : {feature::leases, feature::old_disk}) {
+        coverage::feature_set run;
+        for (std::size_t at = 0; at < coverage::features.size(); ++at)
+            run.add(static_cast<feature>(at), static_cast<feature>(at) != absent);
+        counts.add(run);
+    }
+    CHECK(counts.missing() == std::vector<std::string>{"leases + old_disk"});
+    CHECK(counts.report().find("2\tcrash + partition\n") != std::string::npos);
+    CHECK(counts.report().find("one_founder + two_founders") == std::string::npos);
 }
 
 TEST_CASE("what is left of a failing list is all that it takes") {

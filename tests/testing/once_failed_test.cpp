@@ -50,7 +50,7 @@ TEST_CASE("seeds that once failed") {
         as_then.as_before = true;
         if (!each.chains) as_then.chain_max = 1;
         if (!each.replaced) as_then.import_every = {};
-        CHECK(run_or_tell(as_then).ok);
+        CHECK(run_kept_seed(as_then).ok);
     }
 }
 
@@ -81,48 +81,46 @@ TEST_CASE("damage that took a truncation or a reset brings back what had been su
     // 900543: node 5 loses the reset to a snapshot, and has the start of its log again. 2004343:
     // node 2 loses the entry of a new leader, and has its own from before. Raft allows both behind
     // a fence (check/ghost_node.hpp); the checker did not.
-    CHECK(run_or_tell(draw_swarm(900543)).ok);
-    CHECK(run_or_tell(replaced_now_and_then(2004343)).ok);
+    CHECK(run_kept_seed(draw_swarm(900543)).ok);
+    CHECK(run_kept_seed(replaced_now_and_then(2004343)).ok);
 }
 
 TEST_CASE("a log that waits for room is not asked again and again by a node with another clock") {
     // 5015613: its node's clock was ahead, so that the next attempt was always due.
-    CHECK(run_or_tell(draw_swarm(5015613)).ok);
+    CHECK(run_kept_seed(draw_swarm(5015613)).ok);
 }
 
 TEST_CASE(
     "a snapshot is not offered on to a member that has been exchanged for the first release") {
-    CHECK(run_or_tell(draw_swarm(3616)).ok);
+    CHECK(run_kept_seed(draw_swarm(3616)).ok);
 }
 
 TEST_CASE("an emptied node that has heard a term from a repaired one still asks to return") {
-    for (const u64 seed : {10418u, 10506u}) CHECK(run_or_tell(left_to_heal(seed)).ok);
-}
-
-TEST_CASE("a leader whom an operator has replaced hands over for a member that missed that") {
-    CHECK(run_or_tell(left_to_heal(7102966)).ok);
+    for (const u64 seed : {10418u, 10506u}) CHECK(run_kept_seed(left_to_heal(seed)).ok);
 }
 
 TEST_CASE("a leader whose raise most can't read gives way to one that can be elected") {
-    CHECK(run_or_tell(draw_swarm(8000531)).ok);
+    CHECK(run_kept_seed(draw_swarm(8000531)).ok);
 }
 
-TEST_CASE("a raise that half of the voters can't read waits for their new program") {
-    CHECK(run_or_tell(draw_swarm(10009399)).ok);
+TEST_CASE("a raise that half of the voters can't read is reported, and ends with their upgrade") {
+    const u64 reported = RAFTKIT_MARK_HITS(sim_upgrade_requested);
+    CHECK(run_kept_seed(draw_swarm(10009399)).ok);
+    CHECK(RAFTKIT_MARK_HITS(sim_upgrade_requested) > reported);
 }
 
 TEST_CASE("a node that was removed ends its reads when its last leader hears it no more") {
-    CHECK(run_or_tell(draw_swarm(10003932)).ok);
+    CHECK(run_kept_seed(draw_swarm(10003932)).ok);
 }
 
 TEST_CASE("what the checks themselves had wrong") {
     // 3078, 7006489: a log keeps more spares for a while. 3359, 7004034: the first release was a
     // member at level 2, and never exchanged. 20780: a message holds its leader's whole block.
     for (const u64 seed : {3078u, 7006489u, 3359u, 7004034u})
-        CHECK(run_or_tell(draw_swarm(seed)).ok);
-    CHECK(run_or_tell(asked_again(20780)).ok);
+        CHECK(run_kept_seed(draw_swarm(seed)).ok);
+    CHECK(run_kept_seed(asked_again(20780)).ok);
     // A newcomer was removed while it still had a list from before it was added.
-    CHECK(run_or_tell(asked_again(10001871)).ok);
+    CHECK(run_kept_seed(asked_again(10001871)).ok);
     // A new leader has the joint list in its snapshot alone.
-    CHECK(run_or_tell(replaced_now_and_then(10004692)).ok);
+    CHECK(run_kept_seed(replaced_now_and_then(10004692)).ok);
 }

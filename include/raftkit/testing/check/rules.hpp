@@ -25,8 +25,10 @@
 // later ones are usually its consequences.
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include <raftkit/core/configuration.hpp>
@@ -69,6 +71,14 @@ public:
         }
         return false;
     }
+    /// Whether a configuration at or below `last`, committed or not, names this directory.
+    bool is_named_upto(index_t last, node_id who, u64 incarnation) const {
+        return std::any_of(configurations_.begin(), configurations_.end(), [&](const auto& each) {
+            const member* named = each.second.find(who);
+            return each.first.first <= last && named != nullptr &&
+                   same_directory(named->incarnation, incarnation);
+        });
+    }
     std::size_t terms_led() const noexcept { return leaders_.size(); }
 
     // --- rules/lives.hpp: starts, crashes, and what is on a disk after them
@@ -82,6 +92,10 @@ public:
     void damaged(node_id who);
     // An empty disk took the place of the one that it had; later its removal is committed.
     void emptied(node_id who);
+    /// The node's disk and the one that it had before were exchanged.
+    void swapped(node_id who);
+    /// The cluster begins with a backup that ends at `at`. Call it before any other event.
+    void begins_from_backup(log_id at);
     void forgotten(node_id who) {
         nodes_[who].former.clear();
         ++changes_;
@@ -179,9 +193,10 @@ private:
         return a.term == b.term && a.voted_for == b.voted_for;
     }
     static bool lacks_its_beginning(const ghost_node& node) noexcept;
+    void replace_disk(node_id who, ghost_node next);
     void begin_with(node_id who, ghost_disk found, const hard_state& hard, index_t base);
     void keep_vote(node_id who, const hard_state& durable) {
-        if (durable.voted_for) kept_votes_[{durable.term, who}] = durable.voted_for;
+        if (durable.voted_for) kept_votes_.emplace(durable.term, who, durable.voted_for);
     }
     void check_supersedes(node_id who, const ghost_log& log, index_t first, u64 chain);
     void check_change(node_id who, const ghost_log& log, log_id change);
@@ -190,8 +205,7 @@ private:
     void check_leader(node_id who, term_t term);
     void advance_commit(node_id who, index_t upto, term_t term);
     bool voted(node_id who, term_t term, node_id whom) const {
-        const auto vote = kept_votes_.find({term, who});
-        return vote != kept_votes_.end() && vote->second == whom;
+        return kept_votes_.contains({term, who, whom});
     }
     bool elected(node_id who, term_t term) const;
     void keep_leader_log(const ghost_node& node);
@@ -201,8 +215,10 @@ private:
     const char* rule_ = nullptr;
     std::string violation_;
     std::map<term_t, node_id> leaders_;  // I-1; never forgotten
-    // I-1; (term, voter) -> candidate: granted, and durable.
-    std::map<std::pair<term_t, node_id>, node_id> grants_, kept_votes_;
+    // I-1: the candidate to which (term, voter) was granted, and the votes that are durable.
+    std::map<std::pair<term_t, node_id>, node_id> grants_;
+    std::set<std::tuple<term_t, node_id, node_id>> kept_votes_;
+    std::map<node_id, ghost_node> previous_disks_;
     std::map<term_t, ghost_log> leader_logs_;  // of terms that are over
     std::map<place, configuration> configurations_;
     std::vector<term_t> committed_by_;  // the term of the leader; never falls

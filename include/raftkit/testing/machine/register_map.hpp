@@ -212,6 +212,7 @@ protected:
         snapshot_meta from;
         from.id.at = at;
         from.origin = snapshot_origin::imported;
+        from.through_log = true;
         if (watch_.restored != nullptr) watch_.restored(watch_.who, from, state_);
     }
 

@@ -39,6 +39,7 @@ public:
             static_cast<cluster*>(self)->piece_taken(taker);
         };
         world_.closed = [](void* self, node_id who) { static_cast<cluster*>(self)->closed(who); };
+        if (world_.plan.from_backup) world_.check.begins_from_backup(foreign_state::position);
         for (u64 id = 1; id <= plan.voters + plan.spares; ++id) {
             all_.push_back({id});
             seats_.push_back(std::make_unique<sim_seat>(world_, node_id{id}, draw_seat(id)));
@@ -52,9 +53,11 @@ public:
         for (auto& each : seats_) {
             if (world_.ok()) each->start();
         }
+        if (world_.plan.founds_on_request) request_founding();
         clients();
         under_faults();
-        if (world_.ok()) heal();
+        if (runs()) heal();
+        if (world_.second_founder) check_second_cluster_stops();
         return report();
     }
 
@@ -96,6 +99,7 @@ private:
     };
 
     sim_seat& seat(node_id id) { return *seats_[id.value - 1]; }
+    bool runs() const noexcept { return world_.ok() && !world_.second_founder; }
     seat_plan draw_seat(u64 id) const;
     void run_until(instant until);
     sim_seat* somebody(prng& dice);
@@ -119,9 +123,10 @@ private:
     template <class Act>
     void client(u64 number, duration mean, Act act);
     void heal();
-    bool is_divided_by_raise();
-    void bury_some();
-    void come_to_rest(duration bound);
+    void end_faults();
+    bool converge();
+    void note_features();
+    bool come_to_rest(duration bound);
     template <class Asked>
     void check_answered(const char* what, const std::vector<std::unique_ptr<Asked>>& all);
     template <class Look>
@@ -164,20 +169,45 @@ private:
     void perform(const fault::interrupt& what) { interrupt_ = what; }
     void perform(const fault::replace_state& what);
     void piece_taken(node_id taker);
-    bool may_lose(node_id who);
+    void note_change();
 
-    // --- the operator who replaces nodes: sim/cluster/replace.hpp
-    struct replacement {
+    // --- lost disks, and what a run may expect after them: sim/cluster/fault_model.hpp
+    void perform(const fault::old_disk& what);
+    bool has_directory_of(const member& listed);
+    template <class Counts>
+    bool has_intact_quorum(Counts counts);
+    bool quorum_is_up(node_id without = {});
+    bool may_lose(node_id who, bool beyond_model);
+    sim_seat* next_to_wipe();
+    void renew(sim_seat& node, bool old_options);
+    void watch_removal(node_id who, u32 wipes);
+    void bury_some();
+    bool can_detect_wipe(sim_seat& survivor);
+    void check_loss_is_reported();
+    bool first_cluster_contacts(node_id founder);
+    void check_second_cluster_stops();
+
+    // --- the operator: sim/cluster/replace.hpp
+    struct operator_task {  // Makes `who` a voter under its present directory, unless it retires.
         node_id who;
-        bool removed = false;    // and a majority knows it
-        index_t removed_by;      // who has this entry knows it too
-        bool by_itself = false;  // it asks to return, and leaders see to the rest
+        bool replaces = false, retires = false, wipes_used_disk = false, by_hand = false;
     };
+    void perform(const fault::grow& what);
+    sim_seat* reported_leader();
+    void request_founding();
+    operator_task* task_for(node_id who);
+    void begin_task(const operator_task& task);
+    void attend(node_id who);
+    void add_spare(node_id except);
+    bool advance_task(const operator_task& task);
+    bool needs_removal(const operator_task& task, const member* listed);
+    bool autopilot_replaces(const operator_task& task, const configuration& now);
+    void mark_replaced(const operator_task& task);
     void replace_member(prng& dice);
     void ended(asked_replacement& mine, error why, byte_span);
-    void attend(node_id who);
-    bool carry_on(replacement& mine);
-    bool all_know(const replacement& mine);
+    bool remove_awaited_founders();
+    void finish_upgrade(duration bound);
+    bool upgrade_reported_nodes();
 
     static constexpr u64 messages_max = 2'000'000;
     static constexpr u64 rest_steps_max = 10'000;  // a second; a few hundred are usual
@@ -196,7 +226,8 @@ private:
     std::vector<std::unique_ptr<asked_keyed>> tries_;
     std::vector<std::unique_ptr<asked_replacement>> replacements_;
     std::vector<std::unique_ptr<sim_seat>> seats_;
-    std::vector<replacement> replacing_;
+    std::vector<operator_task> tasks_;
+    index_t noted_change_;  // of the newest configuration that note_change() has seen
     std::optional<fault::interrupt> interrupt_;          // of the next snapshot that is sent
     std::vector<std::pair<instant, index_t>> answered_;  // since when clients have heard of each
     u64 next_value_ = 0;
@@ -211,7 +242,9 @@ inline seat_plan cluster::draw_seat(u64 id) const {
     node_options& options = made.options;
     static_cast<core::options&>(options) = world_.plan.numbers;
     options.cluster_name = "sim";
-    options.first_start = world_.plan.trusted_start ? start_rule::trusted : start_rule::all;
+    options.first_start = world_.plan.heals ? start_rule::returns : start_rule::all;
+    if (world_.plan.trusted_start) options.first_start = start_rule::trusted;
+    options.founds_cluster = !world_.plan.founds_on_request;
     options.lease_reads = world_.plan.lease_reads;
     options.snapshot_chunk_bytes = 4096;
     options.snapshot_window_chunks = one_of(dice, {1U, 2U, 8U});
@@ -244,11 +277,12 @@ inline seat_plan cluster::draw_seat(u64 id) const {
 }
 
 inline void cluster::run_until(instant until) {
-    while (world_.ok() && world_.time.next_at() <= until) {
+    while (runs() && world_.time.next_at() <= until) {
         world_.time.step();
+        note_change();
         if (world_.net.sent > messages_max) world_.fail({}, "a storm of messages");
     }
-    if (world_.ok()) world_.time.run_until(until);
+    if (runs()) world_.time.run_until(until);
 }
 
 // One request after another; each has dice of its own, so that what a fault does to one request
@@ -258,7 +292,8 @@ void cluster::client(u64 number, duration mean, Act act) {
     if (mean.ns == 0) return;
     prng dice(world_.plan.seed * 0x9e3779b97f4a7c15ULL ^ number);
     const duration wait{static_cast<i64>(1 + dice.below(static_cast<u64>(mean.ns) * 2))};
-    world_.time.after(wait * rest_between_, 0, [this, number, mean, act, dice]() mutable {
+    const i64 scale = world_.faults ? i64{world_.plan.time_scale} : rest_between_;
+    world_.time.after(wait * scale, 0, [this, number, mean, act, dice]() mutable {
         if (!quiet_) act(dice);
         client(number + 2, mean, act);
     });
@@ -380,6 +415,7 @@ inline void cluster::clients() {
 
 RAFTKIT_NAMESPACE_END
 
+#include <raftkit/testing/sim/cluster/fault_model.hpp>
 #include <raftkit/testing/sim/cluster/import.hpp>
 #include <raftkit/testing/sim/cluster/keyed.hpp>
 #include <raftkit/testing/sim/cluster/perform.hpp>

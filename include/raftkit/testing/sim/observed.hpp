@@ -282,7 +282,7 @@ public:
     }
     result<writer> restore(const snapshot_meta& of) {
         restored_ = true;
-        const bool replaces = of.origin == snapshot_origin::imported;
+        const bool replaces = of.through_log;
         return writer(std::move(*register_map::restore(of)), weight_, replaces ? this : nullptr);
     }
     void on_membership(log_id at, const configuration&) noexcept {

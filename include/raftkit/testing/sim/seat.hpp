@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <raftkit/node/node.hpp>
+#include <raftkit/testing/sim/cluster/foreign_state.hpp>
 #include <raftkit/testing/sim/disk_actions.hpp>
 #include <raftkit/testing/sim/observed.hpp>
 #include <raftkit/testing/sim/observed/keyed_machine.hpp>
@@ -49,7 +50,10 @@ public:
           id_(id),
           plan_(std::move(plan)),
           disk_(in.plan.seed * 64 + id.value),
-          wake_(in.time, this, [](void* self) { static_cast<sim_seat*>(self)->wake(); }) {}
+          wake_(in.time, this, [](void* self) { static_cast<sim_seat*>(self)->wake(); }) {
+        directory_.founder = directory_.has_list = plan_.options.bootstrap.has_value();
+        directory_.rule = plan_.options.first_start;
+    }
     sim_seat(sim_seat&&) = delete;
     ~sim_seat() {
         if (node_) kill(death::process, for_good);
@@ -113,16 +117,53 @@ public:
 
     void mend();
     void work_fast();
-    // Its disk is gone, and with it who it was; then somebody else may begin on an empty one.
+    // --- its data directories: sim/seat/directories.hpp
+    /// Stops the node and wipes its disk. The node stays down until renew().
     void lose();
+    /// Starts the node on its empty disk, with its original bootstrap list if `from_list`.
     void renew(bool from_list, start_rule rule = start_rule::all);
+    bool has_old_disk() const noexcept { return old_disk_ && !lost_ && !damaged_; }
+    /// Exchanges the disk with the one that the node had before, and starts the node.
+    void mount_old_disk();
+    /// Whether this is the directory that the bootstrap list stands for.
+    bool is_founder() const noexcept { return directory_.founder; }
+    bool has_joined() const noexcept { return directory_.joined; }
+    start_rule rule() const noexcept { return directory_.rule; }
+    bool corrupted() const noexcept { return damaged_; }
+    u32 wipes() const noexcept { return wipes_; }
+    /// The node's newest configuration when it last ran.
+    const configuration& newest_members() const noexcept { return directory_.members; }
+    term_t term() const noexcept { return node_->status().term; }
+    bool has_reported_a_peer() const noexcept {
+        return witness_->rejected_a_directory || node_->status().rejected != 0;
+    }
+    /// Instructs the running node to found the cluster.
+    void found_cluster();
+    /// The node runs the newest software version from now on, and is restarted if necessary.
+    void upgrade();
     // Ends it, and looks at what it has stored: sim/seat/shelf.hpp
     void check_shelf();
-    bool renewed() const noexcept { return renewed_; }
+    bool renewed() const noexcept { return directory_.renewed; }
     // Something was asked of the node, or arrived for it.
     void nudge() { schedule(in_->time.now()); }
 
 private:
+    struct directory_state {
+        bool founder = false, renewed = false, remounted = false, has_list = false, joined = false;
+        start_rule rule = start_rule::all;
+        configuration members{};
+    };
+    struct old_disk {
+        std::vector<std::pair<std::string, std::vector<std::byte>>> files;
+        directory_state directory;
+        bool stored_level_2 = false;
+    };
+
+    old_disk take_disk();
+    bool stops_as_superseded(error why);
+    void note_answer_of_wiped_founder(node_id asker);
+    void check_joining(const node_status& now);
+    node_options make_options();
     u64 group() const noexcept { return id_.value << 32 | life_; }
     instant local(instant at) const noexcept;
     duration real(duration local_wait) const noexcept;
@@ -167,7 +208,12 @@ private:
     scheduler::alarm wake_;
     instant scheduled_ = never;
     bool polling_ = false, opened_ = false, closing_ = false;
-    bool disturbed_ = false, damaged_ = false, lost_ = false, renewed_ = false;
+    bool disturbed_ = false, damaged_ = false, lost_ = false;
+    bool ever_joined_ = false, upgraded_ = false;
+    u32 wipes_ = 0;
+    directory_state directory_;
+    std::optional<old_disk> old_disk_;
+    node_options options_;         // of this life
     bool stored_level_2_ = false;  // ever: the first release does not start there
     u32 level_ = 1;                // of its newest list, at the last look
     index_t list_at_;              // the same
@@ -222,11 +268,11 @@ inline void sim_seat::make_witness() {
     witness_->disk = &disk_;
     witness_->seat = this;
     // Its own dice: a life is the same whichever program it has.
-    const bool upgraded = !in_->faults && in_->needs_newest_program();
     const bool old =
-        in_->plan.old_members && !upgraded && prng(in_->plan.seed * 977 ^ group()).below(2) == 0;
+        in_->plan.old_members && !upgraded_ && prng(in_->plan.seed * 977 ^ group()).below(2) == 0;
     if (old && stored_level_2_) RAFTKIT_MARK(sim_old_program_refuses);
     witness_->speaks_1 = old && !stored_level_2_;
+    in_->exercised.add(coverage::feature::old_version, witness_->speaks_1);
     witness_->stored_level_2 = &stored_level_2_;
     witness_->look = [](void* self) { static_cast<sim_seat*>(self)->look(); };
     witness_->wake = [](void* self) { static_cast<sim_seat*>(self)->nudge(); };
@@ -248,7 +294,7 @@ inline machine_watch sim_seat::watch() noexcept {
             },
             [](void* who, const snapshot_meta& from, const register_state& now) {
                 auto* self = static_cast<sim_seat*>(who);
-                const bool replaced = from.origin == snapshot_origin::imported;  // through the log
+                const bool replaced = from.through_log;
                 if (replaced && now.at != from.id.at) return;  // where it stands is told next
                 self->look();
                 if (replaced)
@@ -275,6 +321,32 @@ inline sim_keyed_machine::frame_watch sim_seat::frame_watch() noexcept {
         }};
 }
 
+inline node_options sim_seat::make_options() {
+    node_options options = plan_.options;
+    options.who.self = id_;
+    options.seed = dice_.next() | 1;
+    options.first_start = directory_.rule;
+    if (speaks_1()) options.care = {};  // Version 0.1 has no autopilot.
+    if (!directory_.has_list) options.bootstrap.reset();
+    options.persist_batches_max = plan_.numbers.persist_batches_max;
+    options.inflight_messages_max = plan_.numbers.inflight_messages_max;
+    options.apply_batch_entries_max = plan_.numbers.apply_batch_entries_max;
+    return options;
+}
+
+inline void sim_seat::found_cluster() {
+    if (std::exchange(options_.founds_cluster, true)) return;
+    if (!node_->reconfigure(options_)) in_->fail(id_, "rejects the instruction to found a cluster");
+    nudge();
+}
+
+inline void sim_seat::upgrade() {
+    upgraded_ = true;
+    if (!up() || !speaks_1()) return;
+    kill(death::process, for_good);
+    start();
+}
+
 inline void sim_seat::start() {
     RAFTKIT_ASSERT(!node_);
     ++life_;
@@ -291,13 +363,8 @@ inline void sim_seat::start() {
     if (in_->log.in_words()) in_->say(id_, "starts");
     make_workshop();
     make_witness();
-    node_options options = plan_.options;
-    options.who.self = id_;
-    options.seed = dice_.next() | 1;
+    options_ = make_options();
     const life_numbers& numbers = plan_.numbers;
-    options.persist_batches_max = numbers.persist_batches_max;
-    options.inflight_messages_max = numbers.inflight_messages_max;
-    options.apply_batch_entries_max = numbers.apply_batch_entries_max;
     wal_options log;
     log.directory = "log";
     log.segment_bytes = numbers.segment_bytes;
@@ -314,12 +381,16 @@ inline void sim_seat::start() {
     rules.work_on = sim_executor(workshop_);
     const bool misreads = in_->plan.defect == sabotage::misread_command;
     node_ = std::make_unique<sim_node>(
-        options, observed_wal(witness_, log, sim_runner(workshop_)), sim_transport(witness_),
+        options_, observed_wal(witness_, log, sim_runner(workshop_)), sim_transport(witness_),
         sim_keyed_machine(sim_machine(watch(), misreads, in_->plan.image_weight), frame_watch()),
         observed_snapshots(witness_), std::move(rules));
     in_->check.started(id_);
     sim_time_of_day = 0;
     node_->use_clocks({.unix_ns = &sim_unix_ns, .slept = in_->plan.sleeps ? &sim_sleep : nullptr});
+    if (in_->plan.from_backup && options_.bootstrap) {
+        foreign_state backup(in_->plan.seed, in_->plan.image_weight);
+        (void)node_->bootstrap_from(backup);  // open() returns its error again.
+    }
     const result<void> opened = node_->open();
     if (!opened && !disk_.crashed()) return refused(opened.why());
     opened_ = true;
@@ -372,6 +443,9 @@ inline void sim_seat::close(duration patience) {
 inline void sim_seat::look() {
     if (!node_ || !opened_) return;
     const node_status now = node_->status();
+    const configuration* list = node_->members();
+    if (list != nullptr && *list != directory_.members) directory_.members = *list;
+    check_joining(now);
     const auto& seen = in_->check.of(id_).seen;
     if (seen) mark_change(*seen, now);
     in_->check.observe(id_, now);
@@ -463,7 +537,10 @@ inline void sim_seat::deliver() {
                 in_->say(id_, "-> " + words(letter->peer) + " " + words(letter->body));
             in_->check.sending(id_, *letter);
             mark_sent(letter->body);
-            if (renewed_) check_vote(letter->body);
+            if (renewed()) check_vote(letter->body);
+            const auto* introduction = std::get_if<introduce>(&letter->body);
+            if (introduction != nullptr && introduction->answer)
+                note_answer_of_wiped_founder(letter->peer);
             if (!in_->faults && std::holds_alternative<timeout_now>(letter->body)) count_transfer();
         } else {
             mark_sent(mail.bulk()->body);
@@ -484,6 +561,7 @@ inline void sim_seat::deliver() {
 RAFTKIT_NAMESPACE_END
 
 #include <raftkit/testing/sim/seat/clock.hpp>
+#include <raftkit/testing/sim/seat/directories.hpp>
 #include <raftkit/testing/sim/seat/disk.hpp>
 #include <raftkit/testing/sim/seat/members.hpp>
 #include <raftkit/testing/sim/seat/shelf.hpp>

@@ -77,6 +77,18 @@ struct swarm {
     bool priorities = false;      // each member has one of its own
     duration keyed_every;         // requests with a key, at any member, and often more than once
     bool heals = false;           // leaders take back emptied voters, and replace silent ones
+    // Member identity. Each of these is drawn independently of all other fields.
+    bool from_backup = false;          // The founders begin with the same backup.
+    bool founds_on_request = false;    // Nodes run with founds_cluster = false.
+    bool checks_directories = false;   // The transport rejects unexpected directories, as TCP does.
+    bool exceeds_fault_model = false;  // A wipe may destroy the quorum.
+    duration grow_every;               // The operator adds a spare as a voter.
+    duration wipe_in_turn_every;       // The operator wipes the next voter, if none is recovering.
+    duration old_disk_every;           // A replaced node starts on its previous disk.
+    duration outage_every;             // A node stays down for most of the run.
+    // Multiplies the length of the fault phase and the intervals of faults and clients, so that
+    // several replacements fit into a run without making it much more expensive.
+    u32 time_scale = 1;
 };
 
 inline duration drawn(prng& dice, duration low, duration high) noexcept {
@@ -135,16 +147,15 @@ inline life_numbers draw_life(prng& dice, const swarm& in) noexcept {
 }
 
 // Own dice once more: what happens to disks changes nothing else that a seed draws.
-inline void draw_disks(swarm& made, bool fixed) noexcept {
+inline void draw_disks(swarm& made) noexcept {
     prng dice(made.seed ^ 0xd15c);
     made.disk_fault_every = sometimes(dice, milliseconds(150), seconds(2));
     made.slow_disk_every = sometimes(dice, milliseconds(500), seconds(4));
-    const duration replaced = sometimes(dice, seconds(1), seconds(4));
-    if (fixed && made.voters > 2) made.replace_every = replaced;
+    made.replace_every = sometimes(dice, seconds(1), seconds(4));
     made.image_weight = one_of(dice, {0U, 0U, 0U, 9000U, 40000U});
     const duration damaged = drawn(dice, milliseconds(100), seconds(1));
     made.repairs = dice.below(2) == 0;
-    if (made.repairs && fixed && made.voters > 2) made.damage_every = damaged;
+    if (made.repairs) made.damage_every = damaged;
     made.interrupt_every = sometimes(dice, milliseconds(100), seconds(1));
     made.chain_max = one_of(dice, {1U, 1U, 2U, 4U, 8U});
     made.rot_every = sometimes(dice, milliseconds(150), seconds(2));
@@ -175,6 +186,23 @@ inline void draw_programs(swarm& made) noexcept {
     made.heals = dice.below(2) == 0;
 }
 
+inline void draw_identities(swarm& made) noexcept {
+    prng dice(made.seed ^ 0x1de7);
+    made.dead_at_rest = one_of(dice, {0U, 0U, 1U, 2U, 3U});
+    made.from_backup = dice.below(4) == 0;
+    made.founds_on_request = dice.below(3) == 0;
+    made.checks_directories = dice.below(4) != 0;
+    made.exceeds_fault_model = dice.below(10) == 0;
+    made.grow_every = sometimes(dice, milliseconds(100), milliseconds(800));
+    const u32 spares = std::min(one_of(dice, {2U, 2U, 3U, 4U}), 6 - made.voters);
+    if (made.grow_every.ns != 0) made.spares = std::max(made.spares, spares);
+    const duration in_turn = drawn(dice, milliseconds(50), milliseconds(400));
+    if (dice.below(3) == 0) made.wipe_in_turn_every = in_turn;
+    made.old_disk_every = sometimes(dice, milliseconds(500), seconds(3));
+    made.outage_every = sometimes(dice, seconds(1), seconds(3));
+    made.time_scale = one_of(dice, {1U, 1U, 3U, 8U});
+}
+
 // What only clusters of real nodes go by. Own dice: the clusters of bare cores stay what they are.
 inline void draw_hosts(swarm& made) noexcept {
     prng dice(made.seed ^ 0xb0a7);
@@ -185,14 +213,11 @@ inline void draw_hosts(swarm& made) noexcept {
     made.snapshot_at_every = sometimes(dice, milliseconds(500), seconds(3));
     made.blocking_log = dice.below(4) == 0;
     made.staging_ttl = one_of(dice, {minutes(60), minutes(60), milliseconds(200), seconds(2)});
-    const bool fixed = made.spares == 0 && made.change_every.ns == 0;
-    const u32 spare = (made.voters - 1) / 2;
-    // A voter that never was in touch is waited for at a first start, unless the host vouches.
-    if (fixed && made.trusted_start) made.dead_at_rest = static_cast<u32>(dice.below(spare + 1));
-    draw_disks(made, fixed);
+    draw_disks(made);
     draw_digests(made);
     draw_imports(made);
     draw_programs(made);
+    draw_identities(made);
 }
 
 inline swarm draw_swarm(u64 seed) noexcept {

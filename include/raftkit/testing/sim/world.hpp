@@ -4,6 +4,7 @@
 #include <string>
 
 #include <raftkit/testing/check/real_time.hpp>
+#include <raftkit/testing/sim/features.hpp>
 #include <raftkit/testing/sim/network.hpp>
 #include <raftkit/testing/sim/swarm.hpp>
 #include <raftkit/testing/sim/trace.hpp>
@@ -25,6 +26,7 @@ struct world {
             plan.reads_anywhere = plan.old_members = plan.crashes_show = plan.cuts_reject = false;
             plan.priorities = plan.heals = false;
             plan.raise_every = plan.keyed_every = {};
+            plan.from_backup = plan.founds_on_request = plan.exceeds_fault_model = false;
         }
         net.faults = plan.wire;
         check.limit(plan.numbers);
@@ -33,17 +35,24 @@ struct world {
     ~world() { running_now = {}; }
     world(world&&) = delete;
 
-    bool ok() const noexcept { return failure.empty() && check.ok() && clients.ok(); }
+    bool ok() const noexcept {
+        return failure.empty() && (second_founder || (check.ok() && clients.ok()));
+    }
     std::string what() const {
         if (!failure.empty()) return failure;
+        if (second_founder) return {};
         return check.ok() ? clients.violation() : check.violation();
     }
-    // The first release may have been added to a cluster that had raised its level by itself.
-    bool needs_newest_program() const noexcept {
-        return plan.raise_every.ns != 0 || check.members_now().level > 1 || raise_divides;
-    }
     void fail(node_id who, const std::string& why) {
-        if (failure.empty()) failure = "node " + std::to_string(who.value) + ": " + why;
+        if (failure.empty() && !second_founder)
+            failure = "node " + std::to_string(who.value) + ": " + why;
+    }
+    // From here on two clusters run, and the checkers, which know only one, no longer apply.
+    void found_second_cluster(node_id founder) {
+        if (!ok() || second_founder) return;
+        second_founder = founder;
+        check.stop_listening();
+        if (log.in_words()) say(founder, "founds a second cluster");
     }
     void say(node_id who, const std::string& words) {
         log.say(time.now(), "n" + std::to_string(who.value) + " " + words);
@@ -64,8 +73,10 @@ struct world {
     std::string failure;
     index_t raised_at = index_max;  // somebody has called level 2 agreed with so much committed
     u32 late_transfers = 0;         // since the faults ended
-    // A raise is open that neither old nor new programs have a majority to decide.
-    bool raise_divides = false;
+    coverage::feature_set exercised;
+    node_id second_founder;  // the first node to found a second cluster; 0: none has
+    // For each node, one bit for each wiped founder that has answered its introduction.
+    flat_map<node_id, u64> answered_by_wiped;
 };
 
 }  // namespace testing

@@ -162,6 +162,12 @@ inline void trace_checker::event() {
         rules_.hears_all();
         return;
     }
+    if (name == "backup") {
+        if (lines() != 2) return broken(trace_rule::syntax, "backup must be the second line");
+        const log_id last = position();
+        if (last.index.value > 1'000'000) return broken(trace_rule::syntax, "backup is too long");
+        return rules_.begins_from_backup(last);
+    }
     who_ = {number("node")};
     if (!who_) return broken(trace_rule::syntax, "an event without a node");
     if (life_event(name)) return;
@@ -235,6 +241,10 @@ inline bool trace_checker::life_event(std::string_view name) {
         if (up) broken(trace_rule::life, "loses something while it is up");
         name == "damage" ? rules_.damaged(who_) : rules_.emptied(who_);
         if (name == "empty") now = {};
+    } else if (name == "swap") {
+        if (up) broken(trace_rule::life, "changes its disk while it is up");
+        rules_.swapped(who_);
+        now = {};
     } else if (name == "forget") {
         rules_.forgotten(who_);
     } else if (name == "crash") {

@@ -36,6 +36,16 @@ public:
     void crashed(node_id who) { both(&trace_writer::crash, &safety::crashed, who); }
     void damaged(node_id who) { both(&trace_writer::damage, &safety::damaged, who); }
     void emptied(node_id who) { both(&trace_writer::empty, &safety::emptied, who); }
+    void swapped(node_id who) { both(&trace_writer::swap_disks, &safety::swapped, who); }
+    void begins_from_backup(log_id at) {
+        if (to_ != nullptr) to_->backup(at);
+        safety::begins_from_backup(at);
+    }
+    /// Ignores all further events of the nodes, and ends the trace.
+    void stop_listening() noexcept {
+        to_ = nullptr;
+        listens_ = false;
+    }
     void forgotten(node_id who) { both(&trace_writer::forget, &safety::forgotten, who); }
     void recovered(node_id who, const hard_state& hard, log_id base, log_id last) {
         both(&trace_writer::recover, &safety::recovered, who, hard, base, last);
@@ -93,10 +103,11 @@ private:
     template <class Line, class Rules, class... Given>
     void both(Line line, Rules rules, node_id who, const Given&... given) {
         if (to_ != nullptr) (to_->*line)(who, given...);
-        (this->*rules)(who, given...);
+        if (listens_) (this->*rules)(who, given...);
     }
 
     trace_writer* to_;
+    bool listens_ = true;
 };
 
 }  // namespace testing

@@ -4,12 +4,14 @@
 // The lines, and what the checker reads into them:
 //
 //   boot      voters                                   the configuration at index 0; the first line
+//   backup    index term                               the cluster begins with this snapshot
 //   start     node                                     a life begins
 //   recover   node term vote base base_term last last_term    what it found on its disk
 //   crash     node                                     a life ends, with what was not durable
 //   damage    node                                     something on its disk was destroyed
 //   repair    as recover                               what a repair left of a damaged log
 //   empty     node                                     another disk took that one's place
+//   swap      node                                     its previous disk took that one's place
 //   forget    node                                     what it had acknowledged counts no more
 //   members   node index term voters old learners      the content of a membership entry
 //   persist   node ticket [term vote] [reset reset_term] [first terms kinds sums]
@@ -74,6 +76,14 @@ public:
     void empty(node_id who) {
         said_.erase(who);
         put(of("empty", who));
+    }
+    void swap_disks(node_id who) {
+        said_.erase(who);
+        put(of("swap", who));
+    }
+    void backup(log_id last) {
+        trace_line line("backup");
+        put(line.number("index", last.index).number("term", last.term));
     }
     void forget(node_id who) { put(of("forget", who)); }
     void crash(node_id who) {

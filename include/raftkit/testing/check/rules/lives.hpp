@@ -30,15 +30,31 @@ inline void raft_rules::damaged(node_id who) {
     if (!node.rotten) node.rotten = node.newest_snapshot();
 }
 
-inline void raft_rules::emptied(node_id who) {
-    ghost_node fresh;
+inline void raft_rules::emptied(node_id who) { replace_disk(who, {}); }
+
+// Two directories of one id are two servers to Raft, so each may vote in the same term.
+inline void raft_rules::swapped(node_id who) {
+    replace_disk(who, std::move(previous_disks_[who]));
+    std::erase_if(grants_, [who](const auto& each) { return each.first.second == who; });
+}
+
+inline void raft_rules::replace_disk(node_id who, ghost_node next) {
     ghost_node& node = nodes_[who];
     keep_leader_log(node);
-    fresh.held = std::max({node.held, node.durable.log.last_index(), node.newest_snapshot()});
-    fresh.former = std::move(node.former);
-    fresh.former.push_back(std::move(node.durable.log));
-    node = std::move(fresh);
+    // A batch that was in flight at the crash may be on that disk.
+    next.held = std::max({node.held, node.memory.log.last_index(), node.durable.log.last_index(),
+                          node.newest_snapshot()});
+    next.former = std::exchange(node.former, {});
+    next.former.push_back(node.durable.log);
+    previous_disks_[who] = std::exchange(node, std::move(next));
     ++changes_;
+}
+
+inline void raft_rules::begins_from_backup(log_id at) {
+    const u64 chain = entry_chain(0, at, 0);
+    committed_.assign(at.index.value, {at.term, chain, entry_kind::barrier});
+    committed_by_.assign(at.index.value, at.term);
+    chains_[{at.index, at.term}] = chain;
 }
 
 inline void raft_rules::recovered(node_id who, const hard_state& hard, log_id base, log_id last) {

@@ -12,6 +12,8 @@ namespace testing {
 
 class foreign_state {
 public:
+    static constexpr log_id position{{1}, {1}};
+
     foreign_state() = default;
     // `weight`: that of the images of the machines that will read it.
     foreign_state(u64 made_of, u32 weight) {
@@ -30,7 +32,7 @@ public:
         whole.digest = digest.finish();
         manifest_.chunk_bytes = 4096;
         manifest_.sections.push_back(std::move(whole));
-        manifest_.meta.id = {{{1}, {1}}, made_of};
+        manifest_.meta.id = {position, made_of};
         manifest_.meta.bytes = bytes_.size();
         manifest_.meta.sections = 1;
         manifest_.meta.digest = raftkit::digest_of(manifest_.sections);

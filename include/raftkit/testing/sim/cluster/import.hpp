@@ -30,6 +30,7 @@ inline void cluster::ended(asked_import& mine, error why, byte_span) {
     mine.refused = how == outcome::not_done;
     if (how != outcome::done) return;
     RAFTKIT_MARK(sim_state_replaced);
+    world_.exercised.add(coverage::feature::state_replaced);
     if (!world_.check.has_replaced(mine.state.name()))
         world_.fail(mine.at, "a state is said to be everybody's that nobody has");
 }

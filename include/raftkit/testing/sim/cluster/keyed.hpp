@@ -68,6 +68,7 @@ inline void cluster::ended(asked_keyed& mine, error why, byte_span reply) {
     if (how == outcome::done && !world_.check.executed(what.bytes))
         return world_.fail(mine.at, "I-18 a request is done that was not executed");
     if (why) return;
+    world_.exercised.add(coverage::feature::idempotent_requests);
     acknowledged(mine.at, what.began, what.bytes, reply);
     if (seat(mine.at).node().machine()->state().at.index.value < load_le<u64>(reply.data()))
         world_.fail(mine.at, "I-18 answers a write that a read here would not see");

@@ -13,7 +13,7 @@ inline void cluster::under_faults() {
     for (const fault_action& each : faults_.actions) {
         if (each.at > end) break;
         run_until(each.at);
-        if (!world_.ok()) return;
+        if (!runs()) return;
         if (world_.log.in_words()) world_.say({}, "nemesis: " + words(each.what));
         ++counted_.performed[each.what.index()];
         std::visit([this](const auto& what) { perform(what); }, each.what);
@@ -121,9 +121,11 @@ inline void cluster::perform(const fault::disk& what) {
     bool done = false;
     if (!destroys(what.what)) {
         done = !at.lost() && at.disturb(what.what, what.down_for);
-    } else if (may_lose(at.id())) {
+    } else if (!at.lost() && may_lose(at.id(), false)) {
         done = at.damage(what.what);
     }
+    using coverage::feature;
+    world_.exercised.add(destroys(what.what) ? feature::corruption : feature::disk_error, done);
     const auto kind = static_cast<std::size_t>(what.what.what);
     if (done) ++counted_.disk_faults[kind][static_cast<std::size_t>(what.what.where)];
 }
@@ -150,31 +152,21 @@ inline void cluster::piece_taken(node_id taker) {
     });
 }
 
-// A first start needs everybody once: until all voters have met, none may be lost. Nobody is lost
-// twice. And the plan spares a majority of the first voters only: who joined them is one too many.
-inline bool cluster::may_lose(node_id who) {
-    if (seat(who).lost() || seat(who).renewed()) return false;
-    bool votes = true, told = false;  // while nobody is up, nobody tells that he does not
-    for (const auto& each : seats_) {
-        const configuration* known = each->up() ? each->node().members() : nullptr;
-        if (known == nullptr) continue;
-        votes = (told && votes) || known->votes(who);
-        told = true;
+inline void cluster::note_change() {
+    const configuration& now = world_.check.members_now();
+    if (now.index == noted_change_) return;
+    noted_change_ = now.index;
+    using coverage::feature;
+    for (const member& each : now.members) {
+        if (!now.joint) break;
+        const bool votes = each.role == member_role::voter;
+        const bool voted = each.old_role == member_role::voter;
+        world_.exercised.add(feature::grew, votes && !voted && each.id.value > world_.plan.voters);
+        world_.exercised.add(feature::shrank, voted && !votes);
+        world_.exercised.add(feature::down_during_a_change, votes && !seat(each.id).up());
     }
-    if (votes && who.value > world_.plan.voters) {
-        if (world_.log.in_words()) world_.say(who, "is spared: it became a voter");
-        return false;
-    }
-    for (u64 id = 1; id <= world_.plan.voters; ++id) {
-        const ghost_disk& disk = world_.check.of({id}).durable;
-        // Who joined on trust may not know who is lost, and would take the next one for him.
-        if (seat({id}).renewed() || (disk.joined && (node_id{id} == who || disk.has_met(who))))
-            continue;
-        if (world_.log.in_words()) world_.say(who, "is spared: not all have met");
-        return false;
-    }
-    return true;
 }
+
 inline void cluster::perform(const fault::change& what) {
     sim_seat* at = seat_of(what.asked);
     if (at == nullptr) return;
@@ -196,7 +188,7 @@ inline std::optional<configuration> cluster::changed(const fault::change& what, 
     const auto place = std::find_if(next.members.begin(), next.members.end(),
                                     [who](const member& each) { return each.id == who; });
     if (place == next.members.end()) {
-        if (seat(who).incarnation() == 0) return {};
+        if (seat(who).incarnation() == 0 || seat(who).lost()) return {};
         next.members.push_back({who, member_role::learner, {}, seat(who).incarnation(), {}});
     } else if (place->role == member_role::learner && what.promote) {
         if (seat(who).lost()) return {};

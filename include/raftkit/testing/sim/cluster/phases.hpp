@@ -21,7 +21,7 @@ inline std::vector<observed_node> cluster::observed(std::vector<node_status>& in
     return nodes;
 }
 
-inline void cluster::heal() {
+inline void cluster::end_faults() {
     world_.faults = false;
     world_.net.heal();
     if (world_.log.in_words()) world_.say({}, "heals");
@@ -31,8 +31,6 @@ inline void cluster::heal() {
         each->pause({});
         // Who stood still does not know yet that it died in a call.
         if (each->up() && each->disk().crashed()) each->kill(death::process, sim_seat::for_good);
-        const bool upgraded = each->up() && each->speaks_1() && world_.needs_newest_program();
-        if (upgraded) each->kill(death::process, sim_seat::for_good);
         if (!each->up() && !each->lost() && world_.ok()) each->start();
         if (each->up()) {
             each->set_clock(0);
@@ -40,22 +38,38 @@ inline void cluster::heal() {
             each->nudge();
         }
     }
+}
+
+// Returns false if the run has left the fault model.
+inline bool cluster::converge() {
+    const duration timeout = world_.plan.numbers.election_timeout_max;
+    if (!quorum_is_up()) return false;
+    // The autopilot waits for one timeout before it removes a wiped voter, and then makes three
+    // changes. A node whose disk was full backs off from installs for as long, up to 30 s.
+    const duration backoff =
+        world_.plan.disk_fault_every.ns != 0 ? faults_last(world_.plan) : duration{};
+    const duration bound =
+        timeout * ((world_.plan.heals ? 12 : 6) + 3 * static_cast<i64>(tasks_.size())) +
+        std::min(backoff, seconds(30));
+    for (duration waited; runs() && waited < bound && !come_to_rest(timeout * 3);) {
+        const bool acted = upgrade_reported_nodes() || remove_awaited_founders();
+        waited = acted ? duration{} : waited + timeout * 3;
+    }
+    if (world_.plan.raise_every.ns != 0 || world_.plan.heals) finish_upgrade(bound);
+    // A change that was under way when the faults ended may have given a lost node a vote.
+    return quorum_is_up();
+}
+
+inline void cluster::heal() {
+    end_faults();
     bury_some();
     // The bound is the nodes'; that much to do meanwhile is nobody's.
     rest_between_ = 4;
     const duration timeout = world_.plan.numbers.election_timeout_max;
     const bool strong = world_.plan.numbers.prevote && world_.plan.numbers.check_quorum;
-    // Each emptied voter is silent for a time-out, and then it takes three changes.
-    come_to_rest(timeout * (world_.plan.heals ? 12 : 6));
-    // A raise that was on its way when the faults ended.
-    world_.raise_divides = is_divided_by_raise();
-    for (auto& each : seats_) {
-        if (!world_.ok() || !each->up() || !each->speaks_1() || !world_.needs_newest_program())
-            continue;
-        each->kill(death::process, sim_seat::for_good);
-        each->start();
-        come_to_rest(timeout * 6);
-    }
+    const bool has_quorum = converge();
+    if (!runs()) return;
+    if (!has_quorum) return check_loss_is_reported();
     // Whoever is no member may disturb for ever where nothing protects the leader; a host stops it.
     for (auto& each : seats_) {
         const bool member_of_it = world_.check.members_now().find(each->id()) != nullptr;
@@ -67,9 +81,8 @@ inline void cluster::heal() {
     liveness rest;
     std::vector<node_status> kept;
     rest.settle(observed(kept));
-    if (world_.ok() && !replacing_.empty()) {
-        return world_.fail(replacing_.front().who, "I-11 its replacement does not become a voter");
-    }
+    if (runs() && !tasks_.empty())
+        return world_.fail(tasks_.front().who, "I-11 the operator cannot make it a voter");
     quiet_ = true;
     const bool all_there =
         !raftkit::detail::some_of(world_.check.members_now().members,
@@ -77,7 +90,7 @@ inline void cluster::heal() {
     const bool raises = world_.plan.raise_every.ns != 0 && all_there;
     const u64 steps = world_.time.steps();
     run_until(world_.time.now() + timeout * 3);
-    if (!world_.ok()) return;
+    if (!runs()) return;
     if ((world_.time.steps() - steps) * 1000 / static_cast<u64>((timeout * 3).ns / 1'000'000) >
         rest_steps_max)
         return world_.fail({}, "I-11 somebody turns in a circle at rest");
@@ -105,43 +118,14 @@ inline void cluster::heal() {
     }
 }
 
-// For as long as the bound allows, or until there is nothing to wait for.
-inline void cluster::come_to_rest(duration bound) {
+// Runs until the cluster has converged, and returns false if `bound` expires first.
+inline bool cluster::come_to_rest(duration bound) {
     std::vector<node_status> kept;
-    for (const instant end = world_.time.now() + bound; world_.ok() && world_.time.now() < end;) {
+    for (const instant end = world_.time.now() + bound; runs() && world_.time.now() < end;) {
         run_until(world_.time.now() + milliseconds(250));
-        if (replacing_.empty() && liveness().unrest(observed(kept)).empty()) return;
+        if (tasks_.empty() && liveness().unrest(observed(kept)).empty()) return true;
     }
-}
-
-// Neither those who can store an open raise nor those who can't are a majority: node/upgrading.md
-// tells the operator to start the new program.
-inline bool cluster::is_divided_by_raise() {
-    return raftkit::detail::some_of(seats_, [this](const auto& holder) {
-        const configuration* list = holder->up() ? holder->node().members() : nullptr;
-        if (list == nullptr || list->level == 1) return false;
-        u32 voters = 0, old = 0, newest = 0;
-        for (const member& each : list->members) {
-            if (!list->votes(each.id)) continue;
-            ++voters;
-            if (seat(each.id).up()) ++(seat(each.id).speaks_1() ? old : newest);
-        }
-        return std::max(old, newest) <= voters / 2;
-    });
-}
-
-// A minority never comes back. Who has stored nothing yet may be waited for by the others.
-inline void cluster::bury_some() {
-    u32 left = world_.plan.dead_at_rest;
-    for (auto& each : seats_) {
-        if (each->weak() && left != 0) --left;
-    }
-    for (auto& each : seats_) {
-        if (left == 0 || !world_.ok() || world_.check.committed() == index_t{}) return;
-        if (!each->up() || each->renewed()) continue;
-        --left;
-        each->kill(death::power, sim_seat::for_good);
-    }
+    return false;
 }
 
 template <class Look>
@@ -180,11 +164,44 @@ void cluster::check_answered(const char* what, const std::vector<std::unique_ptr
                            home.node().status().applied >= own->index &&
                            !world_.check.is_named_after(own->index, each->at);
         if (removed && !knows) continue;
+        // It asked to wait for a leader without a deadline, and a non-member never gets one.
+        if (removed && each->waits_for_leader) continue;
         return world_.fail(each->at, std::string("I-11 ") + what + " is never answered");
     }
 }
 
+inline void cluster::note_features() {
+    using coverage::feature;
+    const swarm& plan = world_.plan;
+    coverage::feature_set& seen = world_.exercised;
+    const auto performed = [this](auto... kinds) {
+        return (counted_.performed[fault_kind(kinds).index()] + ...) != 0;
+    };
+    seen.add(feature::one_founder, plan.voters == 1);
+    seen.add(feature::two_founders, plan.voters == 2);
+    seen.add(feature::three_founders, plan.voters == 3);
+    seen.add(feature::five_founders, plan.voters == 5);
+    seen.add(feature::frequent_snapshots, plan.snapshot_every != 0 && plan.snapshot_every < 10);
+    seen.add(feature::no_snapshots, plan.snapshot_every == 0);
+    seen.add(feature::restored_from_backup, plan.from_backup);
+    seen.add(feature::founded_on_request, plan.founds_on_request);
+    seen.add(feature::leases, plan.lease_reads && world_.clients.reads != 0);
+    seen.add(feature::autopilot, plan.heals);
+    seen.add(feature::level_raised, world_.check.members_now().level > 1);
+    bool every_founder = true;
+    for (u64 id = 1; id <= plan.voters; ++id) every_founder &= seat({id}).wipes() != 0;
+    seen.add(feature::every_founder_wiped, every_founder && !counted_.outside_fault_model);
+    seen.add(feature::crash, counted_.crashes != 0);
+    seen.add(feature::partition, performed(fault::split{}, fault::isolate{}, fault::ring{},
+                                           fault::bridge{}, fault::cut{}));
+    seen.add(feature::pause, performed(fault::pause{}));
+    seen.add(feature::clock_drift, performed(fault::clock{}));
+    seen.add(feature::leadership_transfer, counted_.transfers != 0);
+    counted_.exercised = seen;
+}
+
 inline run_outcome cluster::report() {
+    note_features();
     // I-8: what was said to be certainly not executed never was.
     for (const auto& each : writes_) {
         if (each->refused && world_.check.executed(each->bytes))

@@ -20,8 +20,7 @@ inline void cluster::read(prng& dice) {
     mine->began_at = world_.time.now();
     if (anywhere) {
         mine->staleness_max = one_of(dice, {duration{}, duration{}, milliseconds(50), seconds(1)});
-        mine->waits_for_leader = dice.below(2) == 0 && at->id().value <= world_.plan.voters &&
-                                 world_.plan.change_every.ns == 0;
+        mine->waits_for_leader = dice.below(2) == 0;
         at->node().read_anywhere(*mine);
     } else {
         at->node().read(*mine);

@@ -1,13 +1,14 @@
 #pragma once
-// Bodies of testing/sim/cluster.hpp: what an operator does about a node whose disk is gone.
-// Included by it.
+// Part of testing/sim/cluster.hpp, which includes it: the simulated operator, who founds the
+// cluster, adds nodes and replaces members as node/members.md describes.
 //
-//   it is removed ─▶ the removal is committed ─▶ another one begins on an empty disk, a learner
-//                 ─▶ every voter has the removal ─▶ a voter
+// The operator knows which disks were exchanged, and can read status() and members() of running
+// nodes. Nothing here may read the checkers. Each task takes one step at a time, chosen from the
+// leader's committed configuration, because requests and leaders get lost:
 //
-// A step at a time, asked again until it is done, for leaders and answers get lost as well. Who has
-// not heard of the removal refuses the new one, and could not follow it if it led. In a
-// plan that heals, from level 2 on, the operator only looks on while the leaders take these steps.
+//   the id names another directory    remove the member, unless the autopilot will
+//   the id is not a member            start the node if it is down, and add it as a learner
+//   the node is a learner             promote it, unless the autopilot will
 
 #include <raftkit/testing/sim/cluster.hpp>
 
@@ -15,68 +16,126 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
-inline void cluster::perform(const fault::replace& what) {
-    sim_seat& at = seat(id_of(what.whom));
-    for (const replacement& each : replacing_) {
-        if (each.who == at.id()) return;  // none twice
+// Several nodes may claim to lead. The operator believes the highest term.
+inline sim_seat* cluster::reported_leader() {
+    sim_seat* best = nullptr;
+    for (auto& each : seats_) {
+        if (each->leads() && (best == nullptr || each->term() > best->term())) best = each.get();
     }
-    const bool lost = at.lost();
-    if (!lost && !may_lose(at.id())) return;
-    at.lose();
-    const configuration& agreed = world_.check.members_now();
-    const bool by_itself = world_.plan.heals && agreed.level > 1 && !agreed.joint;
-    if (by_itself || what.early) at.renew(true, by_itself ? start_rule::returns : start_rule::all);
-    replacing_.push_back({at.id(), false, {}, by_itself});
-    attend(at.id());
+    return best;
+}
+
+// The instruction does not survive a restart, so it is repeated until there is a leader. It is
+// never given to a node whose disk was exchanged.
+inline void cluster::request_founding() {
+    sim_seat& chosen = seat(all_[world_.plan.seed % world_.plan.voters]);
+    if (chosen.renewed() || reported_leader() != nullptr) return;
+    if (chosen.up()) chosen.found_cluster();
+    world_.time.after(milliseconds(50), 0, [this] { request_founding(); });
+}
+
+inline cluster::operator_task* cluster::task_for(node_id who) {
+    const auto found = std::find_if(tasks_.begin(), tasks_.end(),
+                                    [who](const operator_task& each) { return each.who == who; });
+    return found != tasks_.end() ? &*found : nullptr;
+}
+
+inline void cluster::begin_task(const operator_task& task) {
+    if (operator_task* open = task_for(task.who)) {
+        *open = task;
+        return;
+    }
+    tasks_.push_back(task);
+    world_.time.after({}, 0, [this, who = task.who] { attend(who); });
 }
 
 inline void cluster::attend(node_id who) {
-    const auto mine = std::find_if(replacing_.begin(), replacing_.end(),
-                                   [who](const replacement& each) { return each.who == who; });
-    if (quiet_ || mine == replacing_.end()) return;
-    if (carry_on(*mine)) {
-        replacing_.erase(mine);
+    if (quiet_) return;
+    const operator_task task = *task_for(who);
+    if (!advance_task(task)) {
+        world_.time.after(milliseconds(50), 0, [this, who] { attend(who); });
         return;
     }
-    world_.time.after(milliseconds(50), 0, [this, who] { attend(who); });
+    std::erase_if(tasks_, [who](const operator_task& each) { return each.who == who; });
+    if (task.retires) add_spare(who);
 }
 
-// True when it is done.
-inline bool cluster::carry_on(replacement& mine) {
-    sim_seat& at = seat(mine.who);
-    const configuration& agreed = world_.check.members_now();
-    const member* place = agreed.find(mine.who);
-    if (mine.by_itself) {
-        const bool ours = place != nullptr && same_directory(place->incarnation, at.incarnation());
-        if ((place == nullptr || ours) && !std::exchange(mine.removed, true))
-            world_.check.forgotten(mine.who);
-        const bool back = ours && !agreed.joint && place->role == member_role::voter;
-        if (back) RAFTKIT_MARK(sim_healed);
-        return back;
+// Starts to add the first node that is not a member, other than `except`.
+inline void cluster::add_spare(node_id except) {
+    sim_seat* leader = reported_leader();
+    if (leader == nullptr) return;
+    for (u64 id = world_.plan.voters + 1; id <= all_.size(); ++id) {
+        const bool taken = leader->node().members()->votes({id}) || task_for({id}) != nullptr;
+        const bool usable = seat({id}).up() || world_.faults;
+        if (node_id{id} != except && !taken && usable) return begin_task({.who = {id}});
     }
-    if (!mine.removed && !agreed.joint && place == nullptr) {
-        mine.removed = true;
-        mine.removed_by = world_.check.committed();
-        // Who began early goes by a list that is over.
-        if (!at.lost()) at.lose();
-        at.renew(false);
-        world_.check.forgotten(mine.who);
-    }
-    const bool voter = place != nullptr && place->role == member_role::voter;
-    if (mine.removed && !agreed.joint && voter) {
-        RAFTKIT_MARK(sim_replaced);
+}
+
+inline void cluster::perform(const fault::grow& /*what*/) { add_spare({}); }
+
+// Returns true when the task is complete.
+inline bool cluster::advance_task(const operator_task& task) {
+    sim_seat* leader = reported_leader();
+    if (leader == nullptr) return false;
+    const configuration& now = *leader->node().members();
+    const node_status status = leader->node().status();
+    if (now.joint || now.index > status.commit || !status.serving_reads) return false;
+
+    sim_seat& node = seat(task.who);
+    const member* listed = now.find(task.who);
+    const bool pending_voter = core::find_away(now, task.who) != nullptr;
+    configuration next = now;
+    if (listed == nullptr && !pending_voter) {
+        if (node.lost() || (task.wipes_used_disk && node.has_joined())) {
+            node.lose();
+            renew(node, task.retires);
+        }
+        if (task.retires) return true;
+        next.members.push_back({task.who, member_role::learner, {}, 0, {}});
+    } else if (needs_removal(task, listed)) {
+        if (autopilot_replaces(task, now)) return false;
+        core::remove_member(next, task.who);
+        task_for(task.who)->by_hand = true;
+    } else if (pending_voter || (listed->incarnation == 0 && !now.votes(task.who))) {
+        return false;  // The leader takes the next step.
+    } else if (listed->role == member_role::learner) {
+        core::set_role(next, task.who, member_role::voter);
+    } else {
+        if (task.replaces) mark_replaced(task);
         return true;
     }
-    sim_seat* leader = seat_of({0, true});
-    if (leader == nullptr || !leader->leads()) return false;
-    const configuration* newest = leader->node().members();
-    if (newest == nullptr || newest->votes(mine.who) == mine.removed) return false;  // on its way
-    if (newest->find(mine.who) != nullptr && mine.removed && !all_know(mine)) return false;
-    perform(fault::change{{0, true}, static_cast<u32>(mine.who.value - 1), true, false});
+    ask<membership_change>(&sim_node::change_members, *leader,
+                           [&next](membership_change& made) { made.next = next; });
     return false;
 }
 
-// Some learner for some member.
+inline bool cluster::needs_removal(const operator_task& task, const member* listed) {
+    const sim_seat& node = seat(task.who);
+    if (task.retires || node.lost()) return true;
+    if (listed == nullptr) return false;
+    if (listed->incarnation == 0) return listed->role == member_role::voter && !node.has_joined();
+    return !same_directory(listed->incarnation, node.incarnation());
+}
+
+// The conditions under which node/members.md promises that a wiped voter heals.
+inline bool cluster::autopilot_replaces(const operator_task& task, const configuration& now) {
+    const sim_seat& node = seat(task.who);
+    const bool to_vote = now.votes(task.who) || core::find_away(now, task.who) != nullptr;
+    const bool asks = node.rule() == start_rule::returns && !node.lost() && !node.has_joined() &&
+                      !node.corrupted();
+    return world_.plan.heals && now.level > 1 && to_vote && asks && !task.retires;
+}
+
+inline void cluster::mark_replaced(const operator_task& task) {
+    world_.exercised.add(coverage::feature::member_replaced);
+    if (task.by_hand) {
+        RAFTKIT_MARK(sim_replaced);
+    } else if (core::asks_to_return(seat(task.who).incarnation())) {
+        RAFTKIT_MARK(sim_healed);
+    }
+}
+
+// Calls replace_member() with a learner and a random member.
 inline void cluster::replace_member(prng& dice) {
     sim_seat* at = seat_of({0, true});
     if (!world_.faults || at == nullptr || at->node().members() == nullptr) return;
@@ -93,18 +152,48 @@ inline void cluster::replace_member(prng& dice) {
     }
 }
 
-inline void cluster::ended(asked_replacement& mine, error why, byte_span) {
+inline void cluster::ended(asked_replacement& mine, error why, byte_span /*reply*/) {
     if (!why && !seat(mine.at).disk().crashed()) RAFTKIT_MARK(sim_member_replaced);
 }
 
-inline bool cluster::all_know(const replacement& mine) {
-    for (const member& each : world_.check.members_now().members) {
-        if (each.role != member_role::voter || seat(each.id).lost()) continue;
-        if (!world_.faults && !seat(each.id).up()) continue;  // it never comes back
-        const auto& seen = world_.check.of(each.id).seen;
-        if (!seen || seen->commit < mine.removed_by) return false;
+// A founder that waits for a founder that is gone reports it. Removing that one releases it.
+inline bool cluster::remove_awaited_founders() {
+    for (auto& each : seats_) {
+        const node_status status = each->up() ? each->node().status() : node_status();
+        for (u32 at = 0; at < status.waits_for_count; ++at) {
+            const node_id awaited = status.waits_for[at];
+            if (seat(awaited).up() || task_for(awaited) != nullptr || !status.leader) continue;
+            begin_task({.who = awaited, .retires = true});
+            return true;
+        }
     }
-    return true;
+    return false;
+}
+
+// A rolling upgrade, for a cluster that is meant to reach the next feature level. It begins only
+// when the cluster has converged, so that it cannot hide a stall that no node reported.
+inline void cluster::finish_upgrade(duration bound) {
+    std::vector<node_status> kept;
+    if (!liveness().unrest(observed(kept)).empty()) return;
+    for (auto& each : seats_) {
+        if (!runs()) return;
+        const bool restarts = each->up() && each->speaks_1();
+        each->upgrade();
+        if (restarts) come_to_rest(bound);
+    }
+}
+
+// Starts the new software version on each old node that another node reports as too old.
+inline bool cluster::upgrade_reported_nodes() {
+    bool upgraded = false;
+    for (auto& each : seats_) {
+        const node_id old = each->up() ? each->node().status().needs_upgrade : node_id{};
+        if (!old || !seat(old).up() || !seat(old).speaks_1() || !world_.ok()) continue;
+        RAFTKIT_MARK(sim_upgrade_requested);
+        seat(old).upgrade();
+        upgraded = true;
+    }
+    return upgraded;
 }
 
 }  // namespace testing

@@ -111,13 +111,21 @@ struct slow_disk {
     aim whom;
     duration by, how_long;
 };
-// Its disk is gone. It is removed by the others and comes back as another one, on an empty disk: as
-// a learner first, then as a voter. `early`: it is started before it was removed, and takes itself
-// for who it was.
+// The node's disk is wiped. The operator or the autopilot removes the member, adds it again as a
+// learner on an empty disk, and promotes it.
 struct replace {
     aim whom;
-    bool early = false;
+    bool early = false;    // The node starts at once with its old options, before its removal.
+    bool retires = false;  // A spare takes its place, and the node starts with its old options.
+    bool in_turn = false;  // Ignores `whom`: wipes the voter with the oldest disk.
 };
+// A node that was wiped, the first one from `whom` on, starts on the disk that it had before.
+struct old_disk {
+    aim whom;
+    bool noticed = false;  // The operator wipes that disk before adding the node again.
+};
+// The operator adds a spare node and promotes it.
+struct grow {};
 
 // Somebody is being sent a snapshot, the next one, whoever that is. When it has so many pieces of
 // it it dies, or its sender does, or the two don't hear each other any more.
@@ -144,7 +152,7 @@ using fault_kind =
                  fault::clock, fault::split, fault::isolate, fault::ring, fault::bridge, fault::cut,
                  fault::slow, fault::join, fault::weather, fault::transfer, fault::change,
                  fault::snapshot, fault::disk, fault::slow_disk, fault::replace, fault::interrupt,
-                 fault::replace_state>;
+                 fault::replace_state, fault::old_disk, fault::grow>;
 
 struct fault_action {
     instant at;
@@ -156,9 +164,8 @@ struct fault_plan {
     std::vector<std::string> dropped;   // what was not done, and why
 };
 
-// What a plan may still destroy. Raft survives the loss of a minority's disks, once; whoever was
-// struck already costs nothing more. While the members change nobody knows ahead which minority
-// that is, so none may be lost.
+// Counts the disks that a plan destroys, for plans that should stay within a fixed minority. Drawn
+// plans do not use it: the cluster decides while it runs (sim/cluster/fault_model.hpp).
 class fault_budget {
 public:
     explicit fault_budget(const swarm& in) noexcept
@@ -190,26 +197,15 @@ inline std::string objection(const fault::clock& wanted, const swarm& in, fault_
         apart * (in.numbers.election_timeout_min.ns / 1'000'000) < in.numbers.lease_drift_max.ns;
     return within ? "" : "leases need truer clocks";
 }
-// A majority keeps its copies of everything.
-inline std::string objection(aim struck, const swarm& in, fault_budget& budget) {
-    if (struck.leader) return "whoever leads then may be the one too many";
-    const u32 place = struck.place % (in.voters + in.spares);
-    return place >= in.voters || budget.spend(place) ? "" : "a majority must keep what it has";
-}
 // Whoever is struck refuses to start and stays down, or shows that nothing is missing.
-inline std::string objection(const fault::disk& wanted, const swarm& in, fault_budget& budget) {
+inline std::string objection(const fault::disk& wanted, const swarm& in, fault_budget&) {
     if (!destroys(wanted.what)) return {};
     if (wanted.what.what == disk_fault::lying_sync)
         return "what was acknowledged last would look like what was never written";
     if (in.as_before && wanted.what.what == disk_fault::misdirected_write &&
         wanted.what.where == stored_file::segment)
         return "it may overwrite the proof of what it loses";
-    return objection(wanted.whom, in, budget);
-}
-// Who replaces somebody changes the members, and no one else may meanwhile.
-inline std::string objection(const fault::replace& wanted, const swarm& in, fault_budget& budget) {
-    if (in.change_every.ns != 0 || in.spares != 0) return "the members change already";
-    return objection(wanted.whom, in, budget);
+    return {};
 }
 
 }  // namespace testing

@@ -9,7 +9,9 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace testing {
 
 // The other half belongs to the healed cluster.
-inline duration faults_last(const swarm& in) noexcept { return in.run_for / 2; }
+inline duration faults_last(const swarm& in) noexcept {
+    return in.run_for / 2 * i64{in.time_scale};
+}
 
 class fault_drawing {
 public:
@@ -19,6 +21,7 @@ public:
     template <class Draw>
     void add(u64 number, duration mean, Draw draw) {
         if (mean.ns == 0) return;
+        mean = mean * i64{in_->time_scale};
         u64 stream = in_->seed ^ number * 0x9e3779b97f4a7c15ULL;
         prng dice(prng::scramble(stream));
         const instant end = instant{} + faults_last(*in_);
@@ -36,13 +39,6 @@ public:
         made.place = place(dice);
         made.leader = dice.below(2) == 0;
         return made;
-    }
-    // Whose disk may be destroyed: always the same few, as a majority must keep what it has. Who is
-    // no voter at first has nothing that the others need.
-    aim victim(u32 drawn) const noexcept {
-        const u32 few = (in_->voters - 1) / 2;
-        if (in_->as_before || drawn >= in_->voters || few == 0) return {drawn, false};
-        return {static_cast<u32>((in_->seed + drawn % few) % in_->voters), false};
     }
     duration down(prng& dice) const noexcept {
         return drawn(dice, milliseconds(1), in_->down_for * 2);
@@ -150,7 +146,6 @@ inline fault::disk draw_disk(const fault_drawing& from, prng& dice) {
                       stored_file::identity, stored_file::manifest, stored_file::section});
     made.what.place = dice.next() >> 32;  // short enough to be read
     made.down_for = from.down(dice);
-    if (destroys(made.what)) made.whom = from.victim(made.whom.place);  // who it is must be known
     return made;
 }
 
@@ -168,7 +163,7 @@ inline disk_action draw_rot(u64 seed) {
 // What a node that repairs may come back from.
 inline fault::disk draw_damage(const fault_drawing& from, prng& dice) {
     fault::disk made;
-    made.whom = from.victim(from.place(dice));
+    made.whom = from.somebody(dice);
     made.what.what = one_of(dice, {disk_fault::flipped_bit, disk_fault::garbage, disk_fault::zeros,
                                    disk_fault::lost_write, disk_fault::foreign_sector});
     made.what.where = one_of(dice, {stored_file::segment, stored_file::segment,
@@ -192,6 +187,15 @@ inline fault::slow_disk draw_slow_disk(const fault_drawing& from, prng& dice) {
     const aim whom = from.somebody(dice);
     const duration by = drawn(dice, milliseconds(1), milliseconds(400));
     return {whom, by, drawn(dice, milliseconds(100), seconds(3))};
+}
+
+inline fault::replace draw_wipe(const fault_drawing& from, prng& dice, bool in_turn) {
+    fault::replace made;
+    made.whom = from.somebody(dice);
+    made.early = dice.below(3) != 0;
+    made.retires = dice.below(4) == 0;
+    made.in_turn = in_turn;
+    return made;
 }
 
 inline std::vector<fault_action> wanted_faults(const swarm& in) {
@@ -234,10 +238,7 @@ inline std::vector<fault_action> wanted_faults(const swarm& in) {
              [&](prng& dice) { return fault::snapshot{from.somebody(dice)}; });
     from.add(15, in.disk_fault_every, [&](prng& dice) { return draw_disk(from, dice); });
     from.add(16, in.slow_disk_every, [&](prng& dice) { return draw_slow_disk(from, dice); });
-    from.add(17, in.replace_every, [&](prng& dice) {
-        const aim whom{from.place(dice), false};
-        return fault::replace{whom, dice.below(2) == 0};
-    });
+    from.add(17, in.replace_every, [&](prng& dice) { return draw_wipe(from, dice, false); });
     from.add(18, in.damage_every, [&](prng& dice) { return draw_damage(from, dice); });
     from.add(19, in.interrupt_every, [&](prng& dice) { return draw_interrupt(from, dice); });
     from.add(20, in.import_every, [&](prng& dice) {
@@ -247,9 +248,19 @@ inline std::vector<fault_action> wanted_faults(const swarm& in) {
     });
     const disk_action rot = draw_rot(in.seed);
     from.add(21, in.as_before ? duration{} : in.rot_every, [&](prng& dice) {
-        fault::disk made{from.victim(from.place(dice)), rot, from.down(dice)};
+        fault::disk made{from.somebody(dice), rot, from.down(dice)};
         made.what.place = dice.next() >> 32;
         return made;
+    });
+    from.add(22, in.wipe_in_turn_every, [&](prng& dice) { return draw_wipe(from, dice, true); });
+    from.add(23, in.old_disk_every, [&](prng& dice) {
+        const aim whom{from.place(dice), false};
+        return fault::old_disk{whom, dice.below(2) == 0};
+    });
+    from.add(24, in.grow_every, [](prng&) { return fault::grow{}; });
+    from.add(25, in.outage_every, [&](prng& dice) {
+        const aim whom{from.place(dice), false};
+        return fault::kill{whom, false, drawn(dice, faults_last(in) / 4, faults_last(in))};
     });
     return from.by_time();
 }

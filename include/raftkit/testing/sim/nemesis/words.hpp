@@ -114,9 +114,15 @@ inline std::string words(const fault::slow_disk& of) {
            words(of.how_long);
 }
 inline std::string words(const fault::replace& of) {
-    return words(of.whom) + " is replaced by somebody with an empty disk" +
-           (of.early ? ", who is there before it is removed" : "");
+    return (of.in_turn ? "the next voter" : words(of.whom)) + " is wiped" +
+           (of.early ? ", starts at once with its old options," : "") +
+           (of.retires ? " and is replaced by a spare" : " and is added again");
 }
+inline std::string words(const fault::old_disk& of) {
+    return "a replaced node from " + words(of.whom) + " on starts on its previous disk" +
+           (of.noticed ? ", which the operator then wipes" : "");
+}
+inline std::string words(const fault::grow&) { return "a spare is added as a voter"; }
 inline std::string words(const fault::interrupt& of) {
     const std::string when =
         "when the next one who is sent a snapshot has " + std::to_string(of.pieces) + " pieces, ";

@@ -51,8 +51,10 @@ public:
     }
     void begin_again(u64 incarnation) noexcept {
         by_->incarnation = incarnation;
+        // The autopilot requires a transport that reports unexpected directories.
+        const bool checks = by_->in->plan.checks_directories || by_->in->plan.heals;
         by_->in->net.attach(by_->id, {by_.get(), &take, incarnation, program_, &take_note, &refused,
-                                      by_->in->plan.heals ? &lets_in : nullptr, &not_let_in});
+                                      checks ? &lets_in : nullptr, &not_let_in});
     }
     void know(node_id peer, u64 incarnation) noexcept { by_->known[peer] = incarnation; }
     void send(const envelope& mail) noexcept {
@@ -158,6 +160,9 @@ private:
     }
     static void not_let_in(void* who, node_id peer, u64 answered_as) {
         auto* by = static_cast<sim_witness*>(who);
+        by->rejected_a_directory |= answered_as != 0;
+        if (by->in->log.in_words())
+            by->in->say(by->id, (answered_as != 0 ? "rejects " : "is rejected by ") + words(peer));
         by->refusals.push_back(
             {peer, refusal_reason::other_incarnation, answered_as == 0, {}, 0, answered_as});
         by->wake(by->seat);

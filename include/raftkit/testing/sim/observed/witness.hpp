@@ -36,6 +36,7 @@ struct sim_witness {
     flat_map<node_id, instant> heard_at;
     flat_map<node_id, u64> known;  // the directories that its transport lets in
     std::vector<peer_refused> refusals;
+    bool rejected_a_directory = false;  // in this life
 };
 using witness_handle = std::shared_ptr<sim_witness>;
 

@@ -82,29 +82,10 @@ inline void sim_seat::rot() {
     if (in_->log.in_words()) in_->say(id_, "finds " + words(newest.at) + " rotten");
 }
 
-inline void sim_seat::lose() {
-    if (up()) kill(death::power, for_good);
-    (void)disk_.wipe("");
-    lost_ = true;
-}
-
 // Whoever is whole again counts as the others do.
 inline bool sim_seat::weak() const noexcept {
-    if (lost_ || renewed_) return true;
+    if (lost_) return true;
     return damaged_ && (!up() || node_->status().phase != node_phase::serving);
-}
-
-// Nobody vouches for an empty directory. With the list of the first start it may take itself for
-// the one that it was: the others must not.
-inline void sim_seat::renew(bool from_list, start_rule rule) {
-    mend();
-    lost_ = damaged_ = disturbed_ = incurable_ = false;
-    renewed_ = true;
-    plan_.options.first_start = rule;
-    if (!from_list) plan_.options.bootstrap.reset();
-    in_->check.emptied(id_);
-    if (in_->log.in_words()) in_->say(id_, "begins anew on an empty disk");
-    start();
 }
 
 inline void sim_seat::slow_disk(duration by, duration how_long) {
@@ -153,6 +134,7 @@ inline bool sim_seat::excused(error why) const noexcept {
 
 inline void sim_seat::refused(error why) {
     if (excused(why)) return gives_up();
+    if (stops_as_superseded(why)) return;
     // Which file: of the damage that was found, or the call that failed.
     const bool told = why.code == errc::corrupt || why.code == errc::io;
     const std::string file =
@@ -178,6 +160,7 @@ inline void sim_seat::closed() {
 inline void sim_seat::stopped(error why) {
     if (closing_ && (!why || why.code == errc::stopped)) return closed();
     if (excused(why)) return gives_up();
+    if (stops_as_superseded(why)) return;
     const bool owed = in_->plan.repairs && !incurable_;
     if (damaged_ && (why.code == errc::corrupt || why.code == errc::io) && !owed) {
         lost_ = true;

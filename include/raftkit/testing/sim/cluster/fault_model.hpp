@@ -1,0 +1,186 @@
+#pragma once
+// Part of testing/sim/cluster.hpp, which includes it: wipes and exchanges of disks, and the fault
+// model of node/members.md, which decides what a run may expect afterwards. Unlike the operator,
+// this code may read the checkers.
+//
+//   a quorum of intact voters is up    safety and liveness are checked
+//   there is no such quorum            safety is checked, and a surviving voter must report
+//   all founders were wiped and found  the first cluster's checkers no longer apply; the second
+//   a second cluster                   cluster must stop when a member of the first contacts it
+
+#include <raftkit/testing/sim/cluster.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing {
+
+// Whether the node has the data directory that this entry of a configuration stands for.
+inline bool cluster::has_directory_of(const member& listed) {
+    const sim_seat& node = seat(listed.id);
+    if (node.lost()) return false;
+    if (listed.incarnation == 0) return node.is_founder();
+    return same_directory(listed.incarnation, node.incarnation());
+}
+
+// Whether the intact voters for which `counts` holds are a quorum of the committed configuration,
+// and of every later one that may still be committed.
+template <class Counts>
+bool cluster::has_intact_quorum(Counts counts) {
+    const auto is_majority = [&](const configuration& in, member_role member::*half) {
+        u32 voters = 0, intact = 0;
+        for (const member& each : in.members) {
+            if (each.*half != member_role::voter) continue;
+            ++voters;
+            intact += has_directory_of(each) && !seat(each.id).weak() && counts(seat(each.id));
+        }
+        return intact * 2 > voters;
+    };
+    const auto has_quorum = [&](const configuration& in) {
+        return is_majority(in, &member::role) && (!in.joint || is_majority(in, &member::old_role));
+    };
+    const configuration& committed = world_.check.members_now();
+    return has_quorum(committed) && !raftkit::detail::some_of(seats_, [&](const auto& each) {
+               const configuration& own = each->newest_members();
+               return own.index > committed.index && !has_quorum(own);
+           });
+}
+
+// A founder that has not joined yet needs an answer from every other founder.
+inline bool cluster::quorum_is_up(node_id without) {
+    bool can_found = true;
+    for (u64 id = 1; id <= world_.plan.voters; ++id)
+        can_found &= seat({id}).up() && !seat({id}).renewed() && node_id{id} != without;
+    return has_intact_quorum([&](const sim_seat& node) {
+        return node.id() != without && node.up() && (node.has_joined() || can_found);
+    });
+}
+
+// With start_rule::trusted the host vouches that no earlier directory has voted, which it cannot do
+// for a founder that some other founder has never met.
+inline bool cluster::may_lose(node_id who, bool beyond_model) {
+    for (u64 id = 1; world_.plan.trusted_start && id <= world_.plan.voters; ++id) {
+        const bool unknown = node_id{id} != who && seat({id}).is_founder() &&
+                             !world_.check.of({id}).durable.has_met(who);
+        if (unknown && seat(who).is_founder()) return false;
+    }
+    return beyond_model || has_intact_quorum([who](const sim_seat& node) {
+               return node.id() != who && node.has_joined();
+           });
+}
+
+// A rolling replacement: the voter with the oldest disk, once the previous one is done.
+inline sim_seat* cluster::next_to_wipe() {
+    sim_seat* leader = reported_leader();
+    if (leader == nullptr || !tasks_.empty()) return nullptr;
+    sim_seat* next = nullptr;
+    for (auto& each : seats_) {
+        if (!leader->node().members()->votes(each->id())) continue;
+        if (next == nullptr || each->wipes() < next->wipes()) next = each.get();
+    }
+    return next;
+}
+
+inline void cluster::perform(const fault::replace& what) {
+    sim_seat* node = what.in_turn ? next_to_wipe() : &seat(id_of(what.whom));
+    if (node == nullptr) return;
+    if (!node->lost() && !may_lose(node->id(), world_.plan.exceeds_fault_model)) return;
+    world_.exercised.add(coverage::feature::founder_wiped, node->is_founder());
+    node->lose();
+    if (what.early) renew(*node, true);
+    begin_task({.who = node->id(), .replaces = true, .retires = what.retires});
+}
+
+inline void cluster::renew(sim_seat& node, bool old_options) {
+    world_.exercised.add(coverage::feature::empty_disk_old_options,
+                         old_options && node.id().value <= world_.plan.voters);
+    node.renew(old_options, world_.plan.heals ? start_rule::returns : start_rule::all);
+    watch_removal(node.id(), node.wipes());
+}
+
+inline void cluster::perform(const fault::old_disk& what) {
+    for (std::size_t offset = 0; offset < all_.size(); ++offset) {
+        sim_seat& node = seat(all_[(what.whom.place + offset) % all_.size()]);
+        if (!node.has_old_disk() || !may_lose(node.id(), false)) continue;
+        world_.exercised.add(coverage::feature::old_disk);
+        node.mount_old_disk();
+        watch_removal(node.id(), node.wipes());
+        return begin_task({.who = node.id(), .replaces = true, .wipes_used_disk = what.noticed});
+    }
+}
+
+// The acknowledgements of a lost directory count until its removal is committed.
+inline void cluster::watch_removal(node_id who, u32 wipes) {
+    if (quiet_ || seat(who).wipes() != wipes) return;
+    const configuration& committed = world_.check.members_now();
+    const member* listed = committed.find(who);
+    if (!committed.joint && (listed == nullptr || has_directory_of(*listed)))
+        return world_.check.forgotten(who);
+    world_.time.after(milliseconds(100), 0, [this, who, wipes] { watch_removal(who, wipes); });
+}
+
+// Stops nodes for the rest of the run, as long as a quorum remains.
+inline void cluster::bury_some() {
+    u32 left = world_.plan.dead_at_rest;
+    for (std::size_t offset = 0; offset < all_.size() && left != 0 && world_.ok(); ++offset) {
+        sim_seat& node = seat(all_[(world_.plan.seed + offset) % all_.size()]);
+        if (!node.up() || task_for(node.id()) != nullptr || !quorum_is_up(node.id())) continue;
+        --left;
+        world_.exercised.add(coverage::feature::down_for_good);
+        node.kill(death::power, sim_seat::for_good);
+    }
+}
+
+// Whether `survivor` is an intact voter that knows another directory for a running wiped voter.
+inline bool cluster::can_detect_wipe(sim_seat& survivor) {
+    const configuration& own = survivor.newest_members();
+    if (!survivor.up() || survivor.weak() || !survivor.has_joined() || !own.votes(survivor.id()))
+        return false;
+    return raftkit::detail::some_of(own.members, [&](const member& peer) {
+        const bool known =
+            peer.incarnation != 0 || world_.check.of(survivor.id()).durable.has_met(peer.id);
+        return own.votes(peer.id) && known && seat(peer.id).up() && !has_directory_of(peer);
+    });
+}
+
+inline void cluster::check_loss_is_reported() {
+    RAFTKIT_MARK(sim_quorum_lost);
+    counted_.outside_fault_model = true;
+    quiet_ = true;
+    run_until(world_.time.now() + world_.plan.numbers.election_timeout_max * 3);
+    const auto detects = [this](const auto& each) { return can_detect_wipe(*each); };
+    const auto reports = [](const auto& each) { return each->up() && each->has_reported_a_peer(); };
+    if (!runs()) return;
+    if (raftkit::detail::some_of(seats_, detects) && !raftkit::detail::some_of(seats_, reports))
+        world_.fail({}, "I-21 no survivor reports the wiped voter");
+}
+
+// Whether the leader of the first cluster is not a founder, and sends to the id of `founder`.
+inline bool cluster::first_cluster_contacts(node_id founder) {
+    return raftkit::detail::some_of(seats_, [&](const auto& each) {
+        const member* listed = each->leads() ? each->newest_members().find(founder) : nullptr;
+        return each->id().value > world_.plan.voters && listed != nullptr &&
+               listed->incarnation != 0 && !has_directory_of(*listed);
+    });
+}
+
+inline void cluster::check_second_cluster_stops() {
+    RAFTKIT_MARK(sim_second_cluster);
+    counted_.outside_fault_model = true;
+    quiet_ = true;
+    const node_id founder = world_.second_founder;
+    const auto wait = [this] {
+        world_.time.run_until(world_.time.now() + world_.plan.numbers.election_timeout_max * 2);
+    };
+    end_faults();
+    wait();
+    if (!first_cluster_contacts(founder)) return;
+    wait();
+    if (!first_cluster_contacts(founder)) return;
+    RAFTKIT_MARK(sim_second_cluster_contacted);
+    if (!seat(founder).up() || !seat(founder).node().status().joined) return;
+    world_.failure = "node " + words(founder) + ": I-21 a superseded founder keeps serving";
+}
+
+}  // namespace testing
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,92 @@
+#pragma once
+// Part of testing/sim/seat.hpp, which includes it: the data directories that a simulated node has
+// over time, and the rule that only one of them may vote for its id (I-20).
+
+#include <raftkit/testing/sim/seat.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing {
+
+inline sim_seat::old_disk sim_seat::take_disk() {
+    if (up()) kill(death::power, for_good);
+    disk_.power_cut({});
+    old_disk taken{{}, directory_, stored_level_2_};
+    for (const std::string& path : disk_.paths())
+        taken.files.emplace_back(path, disk_.content(path));
+    (void)disk_.wipe("");
+    return taken;
+}
+
+inline void sim_seat::lose() {
+    if (lost_ && !damaged_ && disk_.paths().empty()) return;
+    if (up()) kill(death::power, for_good);
+    const bool keeps = in_->plan.old_disk_every.ns != 0 && !lost_ && !damaged_;
+    old_disk_ = keeps ? std::optional(take_disk()) : std::nullopt;
+    (void)disk_.wipe("");
+    lost_ = true;
+    directory_.founder = false;
+    ++wipes_;
+}
+
+// The host never vouches for a replacement, so `rule` is not start_rule::trusted.
+inline void sim_seat::renew(bool from_list, start_rule rule) {
+    mend();
+    lost_ = damaged_ = disturbed_ = incurable_ = false;
+    directory_ = {.renewed = true, .has_list = from_list, .rule = rule};
+    in_->check.emptied(id_);
+    if (in_->log.in_words()) in_->say(id_, "begins anew on an empty disk");
+    start();
+}
+
+inline void sim_seat::mount_old_disk() {
+    RAFTKIT_ASSERT(has_old_disk());
+    const old_disk mounted = *std::exchange(old_disk_, take_disk());
+    for (const auto& [path, bytes] : mounted.files) disk_.plant(path, bytes);
+    mend();
+    directory_ = mounted.directory;
+    directory_.remounted = true;
+    stored_level_2_ |= mounted.stored_level_2;
+    ++wipes_;
+    in_->check.swapped(id_);
+    if (in_->log.in_words()) in_->say(id_, "starts on its previous disk");
+    start();
+}
+
+// A node may stop as superseded only if its id has had another directory.
+inline bool sim_seat::stops_as_superseded(error why) {
+    if (why.code != errc::foreign || !(directory_.renewed || directory_.remounted)) return false;
+    if (in_->log.in_words()) in_->say(id_, std::string("stops: ") + why.where);
+    lost_ = true;
+    kill(death::process, for_good);
+    return true;
+}
+
+// A node that was wiped, and is waiting to found the cluster again, has answered `asker`.
+inline void sim_seat::note_answer_of_wiped_founder(node_id asker) {
+    const configuration& own = directory_.members;
+    const bool waits = directory_.renewed && directory_.has_list && !own.index &&
+                       !own.members.empty() && !node_->status().leader;
+    if (waits) in_->answered_by_wiped[asker] |= u64{1} << id_.value;
+}
+
+// I-20: a replacement directory may vote only once its own log names it. It may be a
+// founder itself if no earlier directory of its id ever joined.
+inline void sim_seat::check_joining(const node_status& now) {
+    if (std::exchange(directory_.joined, now.joined) || !now.joined) return;
+    const bool first = !std::exchange(ever_joined_, true);
+    if (directory_.founder || in_->check.is_named_upto(now.last, id_, incarnation())) return;
+    const u64 founders = (u64{2} << in_->plan.voters) - 2;
+    const bool all_wiped = (in_->answered_by_wiped[id_] | u64{1} << id_.value) == founders;
+    if (first && !in_->check.committed() && directory_.has_list) {
+        directory_.founder = true;
+    } else if (all_wiped && directory_.has_list && !in_->plan.founds_on_request) {
+        in_->found_second_cluster(id_);
+    } else {
+        in_->fail(id_, "I-20 may vote although its log does not name its directory");
+    }
+}
+
+}  // namespace testing
+
+RAFTKIT_NAMESPACE_END

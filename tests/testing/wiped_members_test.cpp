@@ -1,0 +1,17 @@
+// Simulated clusters with far more wipes and replacements than an ordinary seed has. The mutants of
+// the member identity rules (tests/mutants/list.txt) must fail here.
+
+#include <doctest/doctest.h>
+
+#include <support/cluster_runs.hpp>
+#include <support/sanitizer.hpp>
+
+using namespace cluster_runs;
+
+TEST_CASE("a cluster whose members are wiped in turn loses no write and stays available") {
+    const seed_range seeds = seeds_from(6'000'001, RAFTKIT_TEST_SANITIZED ? 40 : 1500, 8);
+    const auto total = run_seeds(seeds, wiped_often);
+    if (!total || seeds.count < 150) return;
+    CHECK(total->runs_outside_fault_model < seeds.count / 3);
+    if (seeds.first == 6'000'001) CHECK(RAFTKIT_MARK_HITS(sim_second_cluster_contacted) > 0);
+}
