@@ -47,6 +47,26 @@ def test_superseded_founder():
         assert cluster.leader().ask("GET", "k0") == b"v0" + b"x" * 20
 
 
+def test_second_cluster_adds_the_real_members():
+    """members that a wiped founder has added to its second cluster keep their own log"""
+    with Cluster(1, election=ELECTION) as cluster:
+        cluster.write(5)
+        founder = cluster.nodes[0]
+        cluster_id = info(founder, "cluster")["cluster_id"]
+        grow(cluster, 3)
+        for node in cluster.nodes[1:]:
+            node.kill()
+        wipe(founder)
+        founder.start()
+        cluster.write(40, "ghost")
+        for node in cluster.nodes[1:]:
+            assert founder.ask("RAFT", "ADD", node.id, "127.0.0.1:%d" % node.peer) == "OK"
+        for node in cluster.nodes[1:]:
+            node.start("--join", cluster_id)
+        assert founder.process.wait(20 * SLOW) == 3
+        assert cluster.leader().ask("DBSIZE") == 5
+
+
 def test_founding_on_request():
     """with --found on-request a cluster waits for RAFT FOUND, and a wiped founder never serves"""
     with Cluster(1, options=["--found", "on-request"], election=ELECTION, start=False) as cluster:

@@ -261,6 +261,7 @@ private:
     bool accepts_sender(const envelope& mail) noexcept;
     bool accepts_new_incarnation(const envelope& mail) noexcept;
     bool accepts_other_directory(const envelope& mail) noexcept;
+    bool may_be_replacement(const envelope& mail) const noexcept;
     bool accepts_leader(node_id from, const append_request& request) noexcept;
     void register_directory(node_id id, u64 incarnation) noexcept;
     void introduce_self() noexcept;
@@ -422,6 +423,8 @@ private:
     bool founding_seen_ = false;  // Another founder has campaigned.
     bool superseded_ = false;
     u64 unlisted_leader_ = 0;  // the leader's incarnation, if the configuration names another
+    // For a member's id, another directory that has declared itself a replacement.
+    detail::lean_vector<std::pair<node_id, u64>> replacements_;
 
     snapshot_flow flow_;
     std::optional<accept_snapshot> early_offer_;  // before the term of its leader was durable

@@ -2,7 +2,7 @@
 // The answers to `introduce`, the message with which a node asks how a peer regards its data
 // directory (node/members.md, "Rules of member identity").
 //
-// The verdict is encoded in `introduce::asker`, as the asker's incarnation with one high bit
+// The verdict is encoded in `introduce::asker`, as the asker's incarnation with some high bits
 // flipped. Every release ignores an answer that carries another incarnation than its own, so 0.1
 // and 0.2 never mistake a rejection for a registration.
 
@@ -14,11 +14,18 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace core {
 
-/// How the sender of an answer regards the directory that asked.
+/// What the sender of an answer tells the directory to which it is addressed.
 enum class verdict : u64 {
-    registered = 0,                  ///< The sender has durably bound the id to this directory.
-    already_founded = u64{1} << 62,  ///< The cluster exists, so the asker must not found it.
-    other_directory = u64{1} << 63   ///< The id belongs to another directory.
+    /// The sender has durably bound the id to this directory.
+    registered = 0,
+    /// The cluster exists, so this directory must not found it.
+    already_founded = u64{1} << 61,
+    /// The sender is a voter, and knows the id by another directory.
+    other_directory = u64{2} << 61,
+    /// The sender is not a voter, and knows the id by another directory.
+    unexpected_directory = u64{3} << 61,
+    /// The reply to either of those two: a leader has added the sender's directory to the cluster.
+    sender_was_added = u64{4} << 61
 };
 
 /// Returns the answer that gives `outcome` to the directory `asker`.
@@ -34,11 +41,9 @@ inline introduce answer_introduction(u64 asker, verdict outcome, term_t term) no
 inline std::optional<verdict> verdict_of(const introduce& answer, u64 own) noexcept {
     if (!answer.answer) return std::nullopt;
     if (answer.asker == 0) return verdict::registered;  // The host has no incarnations.
-    for (const verdict each :
-         {verdict::registered, verdict::already_founded, verdict::other_directory}) {
-        if ((answer.asker ^ own) == static_cast<u64>(each)) return each;
-    }
-    return std::nullopt;
+    const u64 flipped = answer.asker ^ own;
+    const bool known = flipped << 3 == 0 && flipped <= static_cast<u64>(verdict::sender_was_added);
+    return known ? std::optional(static_cast<verdict>(flipped)) : std::nullopt;
 }
 
 }  // namespace core

@@ -20,7 +20,7 @@ struct fence_mark {  // what a damaged voter may have acknowledged, and its term
 struct peer_book {  // lives in node.identity
     bool joined = false;
     std::vector<std::pair<node_id, u64>> incarnations;  // sorted by id
-    // Began without a list of members: one that names no directories never meant this one.
+    // The directory began without a bootstrap list, gave it up, or has lost its vote since.
     bool newcomer = false;
 
     u64 find(node_id id) const noexcept {

@@ -373,6 +373,7 @@ private:
     detail::other_members others_;
     error bootstrap_failed_;
     bool begins_behind_import_ = false;
+    bool began_with_list_ = false;  // The directory was empty when this process opened it.
     std::optional<core::recovered> recovered_;  // until the core starts
     std::optional<snapshot_meta> restore_first_;
     std::optional<std::vector<snapshot_manifest>> listing_;  // of open(), until the first poll

@@ -3,9 +3,10 @@
 // connections of any other (node/members.md, rule M4). The core checks every message again, so
 // safety does not depend on this; the rejection is how a wiped node and its operator find out.
 //
-// Two cases admit any directory, because the node's own configuration may be out of date:
+// Two cases admit any directory:
 //
-//   no configuration names this node yet     every peer: the log that it replays is history
+//   this node is not a voter                 every peer: it may be replaying old configurations,
+//                                            and a rejection can stop a founder (rule M8)
 //   it rejected a peer while it had no       that peer, until the node has caught up or the
 //   leader or was behind                     admission expires; the peer may be a replacement
 //
@@ -66,10 +67,13 @@ private:
         instant until;
     };
 
+    bool is_voter() const noexcept {
+        const auto& core = *parts_.core;
+        return core.members().votes(parts_.self.self) &&
+               (!core.peers().newcomer || core.status().joined);
+    }
     bool admits_any(node_id peer) const noexcept {
-        const bool replays_history =
-            parts_.core && parts_.core->peers().newcomer && !parts_.core->status().joined;
-        return replays_history ||
+        return (parts_.core && !is_voter()) ||
                some_of(admitted_, [peer](const admission& each) { return each.peer == peer; });
     }
 

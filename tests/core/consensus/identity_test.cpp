@@ -48,6 +48,11 @@ std::vector<verdict> verdicts_for(lone& asked, u64 from, u64 incarnation) {
     return all;
 }
 
+void declare_replacement(lone& listener, u64 id) {
+    listener.hear(id, core::answer_introduction(original(1), verdict::sender_was_added, {}),
+                  replacement(id));
+}
+
 bool campaigns(lone& idle) {
     for (i64 second = 0; second < 10; ++second) {
         idle.node.advance(instant{} + seconds(second));
@@ -131,6 +136,7 @@ TEST_CASE("an imported backup does not keep a wiped node from giving up its list
 TEST_CASE("a voter that missed a replacement votes for it only if the candidate's log is ahead") {
     lone sleeper(founder_with(named_voters(3)), {}, original(1));
     sleeper.node.advance({});
+    declare_replacement(sleeper, 3);
     vote_request asked;
     asked.term = {2};
     asked.last = {{1}, {1}};
@@ -148,12 +154,35 @@ TEST_CASE("a follower accepts an unknown leader only while its own configuration
         follower.node.advance({});
         follower.hear(2, append_of(1, {{1}, {1}}, {}, 1), original(2));
         REQUIRE(follower.node.membership_is_current());
+        declare_replacement(follower, unknown);
         const append_request heartbeat = append_of(5, {{9}, {4}}, {}, 9);
         follower.hear(unknown, heartbeat, replacement(unknown));
         CHECK(follower.node.leader() == node_id{2});
         follower.node.date(instant{} + seconds(1));
         follower.hear(unknown, heartbeat, replacement(unknown));
         CHECK(follower.node.leader() == node_id{unknown});
+    }
+}
+
+TEST_CASE("a voter never follows a directory that has founded a cluster under a member's id") {
+    lone voter(founder_with(named_voters(3)), {}, original(1));
+    voter.node.advance({});
+    voter.hear(3, append_of(5, {{9}, {4}}, {}, 9), replacement(3));
+    CHECK(voter.node.term() == term_t{1});
+    const introduce told = voter.last_sent<introduce>().value_or(introduce{});
+    CHECK(core::verdict_of(told, replacement(3)) == verdict::other_directory);
+}
+
+TEST_CASE("only a directory that a leader has added declares itself a replacement") {
+    for (const bool added : {false, true}) {
+        core::recovered found = founder_with(named_voters(3));
+        found.peers.newcomer = added;
+        lone rejected(std::move(found), {}, original(1));
+        rejected.node.advance({});
+        rejected.hear(2, core::answer_introduction(original(1), verdict::other_directory, {}),
+                      original(2));
+        const introduce told = rejected.last_sent<introduce>().value_or(introduce{});
+        CHECK((core::verdict_of(told, original(2)) == verdict::sender_was_added) == added);
     }
 }
 
@@ -174,7 +203,7 @@ TEST_CASE("two directories of one id never use the same round number for their c
         REQUIRE(campaigns(candidate));
         return candidate.last_sent<vote_request>().value_or(vote_request{}).round;
     };
-    CHECK(first_round(u64{5} << 40) >> 32 != first_round(u64{6} << 40) >> 32);
+    CHECK(first_round(u64{5} << 40) != first_round(u64{6} << 40));
 }
 
 TEST_CASE("with founds_cluster off, a node joins when it is told to or sees a founder campaign") {

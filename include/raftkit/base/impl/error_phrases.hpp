@@ -76,11 +76,11 @@ inline constexpr placed_phrase placed_phrases[] = {
     {"node.identity: the directory belongs to another group",
      {"the data directory[ @] belongs to group #", "Start the node with that group"}},
     {"node.identity: superseded",
-     {"this node has founded a second cluster on an empty directory, or runs on a replaced one: "
-      "node # knows its id by another data directory",
-      "Move this directory aside and keep it: it has the only copy of any writes accepted here. "
-      "Start the node with its proper directory. If that is lost, remove the member on the leader "
-      "of node #, then start it on a new directory with the cluster id, and add it again"}},
+     {"node # belongs to another cluster with the same id, which knows this node by another data "
+      "directory: one of the two has founded a second cluster on an empty directory",
+      "Keep every directory, and check which side has the data. If node # has it, remove this "
+      "member on its leader, and add it again with a new directory and the cluster id. If this "
+      "directory has it, or has writes that you need, inspect recover makes a new cluster of it"}},
     {"node.identity: of another version",
      {"the data directory[ @] was written by another version, in format #", "Start that version"}},
     {"node.identity is damaged",
@@ -151,14 +151,17 @@ inline constexpr placed_phrase placed_phrases[] = {
       "Correct the addresses in the list that it was given"}},
     {"transport: with another directory",
      {"[@|a member] came back without its data directory, and is refused, because it may have "
-      "voted for what it lost",
-      "If the directory still exists, start the node with it. If not, and its log does not say "
+      "voted for what it lost, or because its directory has been replaced since",
+      "If its newest directory still exists, start the node with it. If not, and its log does not "
+      "say "
       "that it asks to be taken back, remove that member on the leader. Only once that has "
       "succeeded, add it again with a new directory"}},
     {"transport: refused, with another directory",
      {"[@|a member] refuses this node, which it knows by another data directory: either this node "
-      "has lost its data, or that member has missed this node's replacement",
-      "If the old directory still exists, start this node with it. If not, and this log does not "
+      "has lost its data or runs on a replaced directory, or that member has missed this node's "
+      "replacement",
+      "If this node's newest directory is another one and still exists, start this node with it. "
+      "If not, and this log does not "
       "say that it asks to be taken back, remove this member on the leader. Only once that has "
       "succeeded, add it again with a new directory"}},
     {"transport: has this node's id",

@@ -184,12 +184,24 @@ inline void basic_consensus<Unused>::register_directory(node_id id, u64 incarnat
     book_changed();
 }
 
+// M4. A directory that founded a cluster is never a replacement: its log belongs to another
+// history, whose indexes and terms may coincide with ours. A node that may not vote has nothing to
+// lose, and cannot judge.
+template <class Unused>
+inline bool basic_consensus<Unused>::may_be_replacement(const envelope& mail) const noexcept {
+    const auto declared = [&](const auto& each) {
+        return each.first == mail.peer && same_directory(each.second, mail.incarnation);
+    };
+    return !may_vote() || members_.latest().find(mail.peer) == nullptr ||
+           asks_to_return(mail.incarnation) || detail::some_of(replacements_, declared);
+}
+
 // M3 and M4. Votes and acknowledgements of another directory never count. But this node may have
 // missed a replacement, so it listens to a candidate or leader whose log is ahead of its own.
 template <class Unused>
 inline bool basic_consensus<Unused>::accepts_other_directory(const envelope& mail) noexcept {
     if (mail.peer == leader() && same_directory(mail.incarnation, unlisted_leader_)) return true;
-    if (!membership_is_current()) {
+    if (!membership_is_current() && may_be_replacement(mail)) {
         const auto* vote = std::get_if<vote_request>(&mail.body);
         if (vote != nullptr && !at_least_as_new(log_.last(), vote->last)) return true;
         const auto* append = std::get_if<append_request>(&mail.body);
@@ -200,12 +212,19 @@ inline bool basic_consensus<Unused>::accepts_other_directory(const envelope& mai
             return true;
         }
     }
+    const configuration& now = members_.latest();
+    if (!may_vote() || now.find(mail.peer) == nullptr) return false;
     const auto* introduction = std::get_if<introduce>(&mail.body);
-    const bool is_answer = introduction != nullptr && introduction->answer;
-    if (!is_answer && may_vote() && members_.latest().find(mail.peer) != nullptr) {
-        send_now<introduce>(mail.peer,
-                            answer_introduction(mail.incarnation, verdict::other_directory, {}));
+    if (introduction == nullptr || !introduction->answer) {
+        const verdict outcome =
+            now.votes(who_.self) ? verdict::other_directory : verdict::unexpected_directory;
+        send_now<introduce>(mail.peer, answer_introduction(mail.incarnation, outcome, {}));
         touch();
+    } else if (verdict_of(*introduction, who_.incarnation) == verdict::sender_was_added) {
+        replacements_.erase_if([&](const auto& each) {
+            return each.first == mail.peer || now.find(each.first) == nullptr;
+        });
+        replacements_.emplace_back(mail.peer, mail.incarnation);
     }
     return false;
 }
@@ -253,6 +272,13 @@ template <class Unused>
 inline void basic_consensus<Unused>::on(node_id from, const introduce& who) noexcept {
     if (!who.answer) return answer_introduction_of(from, who);
     const std::optional<verdict> outcome = verdict_of(who, who_.incarnation);
+    const bool unexpected =
+        outcome == verdict::other_directory || outcome == verdict::unexpected_directory;
+    if (unexpected && book_.newcomer && may_vote()) {
+        send_now<introduce>(from,
+                            answer_introduction(book_.find(from), verdict::sender_was_added, {}));
+        touch();
+    }
     // Peers of protocol version 1 answer the version marker. A removed node's term must not depose
     // a leader either.
     if (!waits_to_found() && !fence_.up() && !flow_.machine_lost) return;
@@ -331,6 +357,8 @@ template <class Unused>
 inline void basic_consensus<Unused>::forget_removed() noexcept {
     const configuration& now = members_.latest();
     if (now.members.empty() || is_superseded()) return;
+    // A founder that loses its vote can regain it only as an added member (M4, M8).
+    if (now.index && !now.votes(who_.self) && !std::exchange(book_.newcomer, true)) book_changed();
     const bool agreed = !now.joint && now.index <= commit_;
     const std::size_t gone = detail::drop_few(book_.incarnations, [&](const auto& known) {
         const member* named = now.find(known.first);

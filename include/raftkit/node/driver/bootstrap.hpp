@@ -95,6 +95,7 @@ void driver<Parts>::begin_anew() {
     const bool listed = begins_behind_import_ || (parts_.options.bootstrap.has_value() &&
                                                   !core::asks_to_return(parts_.self.incarnation));
     if (listed) level_.founds_cluster();
+    began_with_list_ = listed;
     persist_batch book, list;
     book.peers = &seen.peers;
     list.reset = &seen.base;
@@ -128,16 +129,20 @@ void driver<Parts>::on_directory_refused(node_id peer) noexcept {
     }
 }
 
-// A cluster that has had only the members of its bootstrap list cannot have told `peer` about any
+// A cluster that has named only the members of its bootstrap list cannot have told `peer` about any
 // directory. A peer inside the list proves nothing: it may itself be wiped, and have met a node
-// that was started on an empty disk by mistake.
+// that was started on an empty disk by mistake. Version 0.2 left a directory that was added again
+// looking like a founder, so `joined` needs further proof.
 template <class Parts>
 bool driver<Parts>::founded_apart_from(node_id peer) const noexcept {
     const std::optional<configuration>& list = first_options_.bootstrap;
     if (!list || parts_.core->peers().newcomer || !peer || list->find(peer) != nullptr)
         return false;
-    return !detail::some_of(parts_.core->members().members,
-                            [&](const member& each) { return list->find(each.id) == nullptr; });
+    const configuration& now = parts_.core->members();
+    const bool founder = began_with_list_ || !now.index || list->members.size() == 1;
+    return founder && !detail::some_of(now.members, [&](const member& each) {
+               return each.incarnation != 0 && list->find(each.id) == nullptr;
+           });
 }
 
 template <class Parts>

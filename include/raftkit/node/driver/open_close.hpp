@@ -48,7 +48,6 @@ result<void> driver<Parts>::open() {
     if (result<void> opened = parts_.transport.open(parts_.self, parts_.port()); !opened)
         return opened.why();
     transport_open_ = true;
-    if (!recovered_->peers.newcomer) directories_.update(recovered_->peers, {});
 
     if (is_blank(*recovered_) || begins_behind_import_) begin_anew();
     flush_disk();  // reports how large the log is

@@ -47,7 +47,7 @@ RAFTKIT_INLINE std::string cluster_id_in_hex(u64 cluster) {
         if (now.care.waits_for == member_care::wait::taken_back) return {};
         return "first start: node " + std::to_string(now.self.value) +
                " is waiting to be added to cluster " + cluster_id_in_hex(now.cluster) + ": " +
-               how.add;
+               how.add + ". If its id is still a member, remove that member first";
     }
     if (now.awaits_founding && now.waits_for_count == 0) {
         return "first start: waits for the instruction to found a cluster. If the cluster is "
