@@ -31,6 +31,12 @@ inline const member* find_away(const configuration& in, node_id id) noexcept {
     return nullptr;
 }
 
+inline bool is_only_voter(const configuration& members, node_id who) noexcept {
+    return !detail::some_of(members.members, [&](const member& each) {
+        return members.votes(each.id) != (each.id == who);
+    });
+}
+
 inline void remove_member(configuration& from, node_id id) noexcept {
     detail::drop_few(from.members, [id](const member& each) { return each.id == id; });
     detail::drop_few(from.away, [id](const member& each) { return each.id == id; });

@@ -15,12 +15,6 @@ namespace core {
 // its id may have.
 inline constexpr node_id vote_blocked{~u64{0}};
 
-inline bool is_only_voter(const configuration& members, node_id who) noexcept {
-    return !detail::some_of(members.members, [&](const member& each) {
-        return members.votes(each.id) != (each.id == who);
-    });
-}
-
 // Whether `members` binds the id to a directory other than `incarnation`.
 inline bool names_other_directory(const configuration& members, node_id id,
                                   u64 incarnation) noexcept {
