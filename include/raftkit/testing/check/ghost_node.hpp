@@ -106,6 +106,7 @@ struct ghost_node {
     std::optional<core::status> seen;  // in this life
     u64 inherited_bytes = 0;           // uncommitted ones that it had when it came to lead
     ticket last_ticket;                // that it asked for in this life
+    std::size_t replaced_disks = 0;    // So many logs at the front of `former` are of other disks.
 
     index_t newest_snapshot() const noexcept {
         index_t newest;

@@ -97,7 +97,9 @@ public:
     /// The cluster begins with a backup that ends at `at`. Call it before any other event.
     void begins_from_backup(log_id at);
     void forgotten(node_id who) {
-        nodes_[who].former.clear();
+        ghost_node& node = nodes_[who];
+        const auto disks = static_cast<std::ptrdiff_t>(std::exchange(node.replaced_disks, 0));
+        node.former.erase(node.former.begin(), node.former.begin() + disks);
         ++changes_;
     }
 
@@ -198,7 +200,7 @@ private:
     void keep_vote(node_id who, const hard_state& durable) {
         if (durable.voted_for) kept_votes_.emplace(durable.term, who, durable.voted_for);
     }
-    void check_supersedes(node_id who, const ghost_log& log, index_t first, u64 chain);
+    void check_supersedes(node_id who, const ghost_log& log, log_id at, u64 chain);
     void check_change(node_id who, const ghost_log& log, log_id change);
     void check_role(node_id who, const core::status& now);
     void check_rising(node_id who, const core::status& before, const core::status& now);

@@ -184,6 +184,7 @@ private:
     void stopped(error why);
     void closed();
     power_cut_odds odds() const noexcept;
+    bool must_repair() const noexcept;
     bool excused(error why) const noexcept;
     std::string log_surplus(index_t first) const;
     std::string leftovers() const;

@@ -46,6 +46,7 @@ inline void raft_rules::replace_disk(node_id who, ghost_node next) {
                           node.newest_snapshot()});
     next.former = std::exchange(node.former, {});
     next.former.push_back(node.durable.log);
+    next.replaced_disks = next.former.size();
     previous_disks_[who] = std::exchange(node, std::move(next));
     ++changes_;
 }

@@ -100,7 +100,7 @@ inline void raft_rules::ask_entry(node_id who, ghost_batch& batch, log_id at, en
         if (!ok()) return;
     }
     if (log.holds(index)) {
-        check_supersedes(who, log, index, chain);
+        check_supersedes(who, log, at, chain);
         log.truncate(index);
     }
     if (kind == entry_kind::membership && fresh) check_change(who, log, at);
@@ -113,12 +113,16 @@ inline void raft_rules::ask_entry(node_id who, ghost_batch& batch, log_id at, en
 }
 
 // An entry takes the place of another: only an uncommitted one, and only if it differs.
-inline void raft_rules::check_supersedes(node_id who, const ghost_log& log, index_t first,
-                                         u64 chain) {
+inline void raft_rules::check_supersedes(node_id who, const ghost_log& log, log_id at, u64 chain) {
+    const auto [first, term] = at;
     if (log.chain_at(first) == chain) {  // known bug 17
         broken(raft_rule::superseded, who, "an entry that it already has is written again", first);
     }
-    if (first <= committed() && committed_[first.value - 1].chain == log.chain_at(first)) {
+    if (first > committed() || committed_[first.value - 1].chain != log.chain_at(first)) return;
+    // A node that has never answered the leader that committed the entry may still follow a deposed
+    // one, as in Figure 8. Its copy was not counted.
+    const term_t committer = committed_by_[first.value - 1];
+    if (term >= committer || nodes_[who].durable.hard.term >= committer) {
         broken(raft_rule::superseded, who, "a committed entry is superseded", first);
     }
 }
@@ -162,7 +166,7 @@ inline void raft_rules::durable(node_id who, ticket upto) {
         node.durable.keep(batch);
         if (batch.hard) keep_vote(who, node.durable.hard);
         // Whatever it acknowledged that can still be committed, its log has again.
-        if (batch.lifts) node.former.clear();
+        if (batch.lifts) node.former.resize(node.replaced_disks);
         node.waiting.pop_front();
     }
 }

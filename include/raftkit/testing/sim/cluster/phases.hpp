@@ -51,8 +51,10 @@ inline bool cluster::converge() {
     const duration bound =
         timeout * ((world_.plan.heals ? 12 : 6) + 3 * static_cast<i64>(tasks_.size())) +
         std::min(backoff, seconds(30));
-    for (duration waited; runs() && waited < bound && !come_to_rest(timeout * 3);) {
+    for (duration waited; runs() && waited < bound;) {
+        const bool converged = come_to_rest(timeout * 3);
         const bool acted = upgrade_reported_nodes() || remove_awaited_founders();
+        if (converged && !acted) break;
         waited = acted ? duration{} : waited + timeout * 3;
     }
     if (world_.plan.raise_every.ns != 0 || world_.plan.heals) finish_upgrade(bound);

@@ -132,6 +132,13 @@ inline bool sim_seat::excused(error why) const noexcept {
     return disturbed_ && (why.code == errc::io || why.code == errc::no_space);
 }
 
+// A node can repair itself only if its configuration names another voter to fetch from.
+inline bool sim_seat::must_repair() const noexcept {
+    const configuration& own = directory_.members;
+    return in_->plan.repairs && !incurable_ &&
+           (own.members.empty() || !core::is_only_voter(own, id_));
+}
+
 inline void sim_seat::refused(error why) {
     if (excused(why)) return gives_up();
     if (stops_as_superseded(why)) return;
@@ -139,7 +146,7 @@ inline void sim_seat::refused(error why) {
     const bool told = why.code == errc::corrupt || why.code == errc::io;
     const std::string file =
         node_->found() != nullptr ? node_->found()->file : std::string(why.where);
-    const bool owed = in_->plan.repairs && !incurable_;
+    const bool owed = must_repair();
     if (damaged_ && told && !file.empty() && !owed) {
         lost_ = true;
         if (in_->log.in_words()) in_->say(id_, "refuses to start: " + file);
@@ -161,7 +168,7 @@ inline void sim_seat::stopped(error why) {
     if (closing_ && (!why || why.code == errc::stopped)) return closed();
     if (excused(why)) return gives_up();
     if (stops_as_superseded(why)) return;
-    const bool owed = in_->plan.repairs && !incurable_;
+    const bool owed = must_repair();
     if (damaged_ && (why.code == errc::corrupt || why.code == errc::io) && !owed) {
         lost_ = true;
         if (in_->log.in_words()) in_->say(id_, std::string("stops for good: ") + why.where);
