@@ -13,7 +13,7 @@ using namespace raftkit;
 
 namespace {
 
-using office = compat::member<compat::ticket_office>;
+using office = compat::replica<compat::ticket_office>;
 using reply = result<compat::ticket>;
 
 std::string contents_of(const std::string& path) {
@@ -24,7 +24,7 @@ std::string contents_of(const std::string& path) {
 
 // Restores the snapshot that the 0.2 process "1" or "2" wrote.
 template <class Machine>
-void restore_from_0_2(compat::member<Machine>& into, const std::string& process) {
+void restore_from_0_2(compat::replica<Machine>& into, const std::string& process) {
     const compat::kept data("0.2-replies");
     conform::image_bytes sections;
     for (const char* name : {"/once", "/state"}) {
@@ -110,7 +110,7 @@ TEST_CASE("a member that restores a snapshot uses the encoding of the snapshot's
 
 TEST_CASE(
     "replies with views in a table of 0.2 are never returned, and are dropped at the agreement") {
-    compat::member<office_with_views> one;
+    compat::replica<office_with_views> one;
     restore_from_0_2(one, "1");
     CHECK(one.request(3, 1).why().code == errc::reply_lost);
     one.agree_on(core::traits_of_exactly_once);

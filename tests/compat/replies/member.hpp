@@ -35,7 +35,7 @@ inline constexpr once::bounds small_table{.table_bytes = 16'384};
 inline constexpr u64 sessions_that_fill_it = 24, requests_per_session = 3;
 
 template <class Machine>
-class member {
+class replica {
 public:
     /// Applies a configuration entry with these traits.
     void agree_on(u32 traits) {

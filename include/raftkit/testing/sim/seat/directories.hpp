@@ -78,7 +78,8 @@ inline void sim_seat::check_joining(const node_status& now) {
     if (directory_.founder || in_->check.is_named_upto(now.last, id_, incarnation())) return;
     const u64 founders = (u64{2} << in_->plan.voters) - 2;
     const bool all_wiped = (in_->answered_by_wiped[id_] | u64{1} << id_.value) == founders;
-    if (first && !in_->check.committed() && directory_.has_list) {
+    const index_t start = in_->plan.from_backup ? foreign_state::position.index : index_t{};
+    if (first && in_->check.committed() == start && directory_.has_list) {
         directory_.founder = true;
     } else if (all_wiped && directory_.has_list && !in_->plan.founds_on_request) {
         in_->found_second_cluster(id_);
