@@ -92,7 +92,7 @@ def grow_by_longer_list(before, after):
             cluster_id = cluster_id_of(cluster.nodes[int(named) - 1])
             assert cluster_id == cluster_id_of(old[0]) and given in (cluster_id, "<its cluster id>")
             restart_in_new_directory(node, "--join", cluster_id)
-            waiting = logged(node, "is waiting to be added to cluster %s: (.*)" % cluster_id)[1]
+            waiting = logged(node, "is waiting to be added to cluster %s: (.*caught up)" % cluster_id)[1]
             for told in (node.ask("SET", "k", "v"), page(node)["summary"], get(node, "/readyz")[1]):
                 assert waiting in told and "no leader" not in told.lower(), told
             add_and_promote(cluster, waiting)

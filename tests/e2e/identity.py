@@ -26,6 +26,10 @@ def grow(cluster, count):
     wait_until_ready(*cluster.nodes)
 
 
+def wait_for_instruction(node):
+    wait_until(lambda: "RAFT FOUND" in get(node, "/readyz")[1], what="node %d to ask for the instruction" % node.id)
+
+
 def replace_by_hand(cluster, node):
     wipe(node)
     wait_until(lambda: cluster.leader().ask("RAFT", "REMOVE", node.id) == "OK", what="the removal")
@@ -71,8 +75,8 @@ def test_founding_on_request():
     """with --found on-request a cluster waits for RAFT FOUND, and a wiped founder never serves"""
     with Cluster(1, options=["--found", "on-request"], election=ELECTION, start=False) as cluster:
         founder = cluster.nodes[0].start()
+        wait_for_instruction(founder)
         assert "RAFT FOUND" in founder.ask("SET", "a", "1")
-        assert "RAFT FOUND" in get(founder, "/readyz")[1]
         assert founder.ask("RAFT", "FOUND") == "OK"
         cluster.write(5)
         assert isinstance(founder.ask("RAFT", "FOUND"), Error)
@@ -93,6 +97,7 @@ def test_one_instruction_founds_three():
     with Cluster(3, options=["--found", "on-request"], election=ELECTION, start=False) as cluster:
         for node in cluster.nodes:
             node.start()
+        wait_for_instruction(cluster.nodes[1])
         assert cluster.nodes[1].ask("RAFT", "FOUND") == "OK"
         wait_until_ready(*cluster.nodes)
 
@@ -136,8 +141,9 @@ def test_removed_pair():
             node.start()
             assert info(node, "cluster")["cluster_id"] == info(one, "cluster")["cluster_id"]
         for node in (two, three):
-            wait_until(lambda: re.search("not a member yet|was removed", node.ask("SET", "ghost", "1")),
+            wait_until(lambda: re.search("is new.*(waiting to be added|was removed)", node.log_text().split("ready id=")[-1], re.S),
                        what="node %d to learn that it is no member" % node.id)
+            assert isinstance(node.ask("SET", "ghost", "1"), Error)
         assert one.serves()
 
 

@@ -11,13 +11,17 @@ from support import SLOW, Cluster, Node, info, run, tests_of, wait_until
 opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
-def get(node, path):
+def get(node, path, attempts=3):
     """The status and the body."""
     try:
         with opener.open("http://127.0.0.1:%d%s" % (node.client, path), timeout=10 * SLOW) as answer:
             return answer.status, answer.read().decode()
     except urllib.error.HTTPError as answer:
         return answer.code, answer.read().decode()
+    except ConnectionResetError:  # kvd closes client connections when leadership changes.
+        if attempts == 1:
+            raise
+        return get(node, path, attempts - 1)
 
 
 def page(node):
@@ -57,7 +61,7 @@ def test_learner():
         leader, learner = cluster.leader(), Node(cluster, 2)
         cluster.nodes.append(learner)
         learner.start("--join", info(leader, "cluster")["cluster_id"])
-        assert get(learner, "/readyz")[1].startswith("not ready (not_added): ")
+        wait_until(lambda: get(learner, "/readyz")[1].startswith("not ready (not_added): "), what="it to wait")
         assert leader.ask("RAFT", "ADD", 2, "127.0.0.1:%d" % learner.peer) == "OK"
         wait_until_ready(leader, learner)
         leader.kill()

@@ -769,7 +769,7 @@ def test_refused_changes_of_members():
             assert status == wanted and words in said, (path, form[:50], status, said)
         with open(os.path.join(HERE, "../../examples/kvd/operating.md")) as guide:
             paths = set(re.findall("/nodes/[a-z-]+", guide.read()))
-        assert len(paths) == 7, paths
+        assert len(paths) == 8, paths
         for path in paths:
             assert leader.http("POST", path, "id=%d" % alive.id, headers={"Origin": "http://other.example"})[0] == 403
             assert leader.http("GET", path + "?id=%d" % alive.id)[0] == 405
@@ -812,7 +812,7 @@ def test_founding_on_request():
     """with --found on-request a node waits for POST /nodes/found, which works only once"""
     with SqlCluster(1, ["--found", "on-request"], start=False) as cluster:
         node = cluster.nodes[0].start()
-        assert b"POST /nodes/found" in node.http("GET", "/readyz")[2]
+        wait_until(lambda: b"POST /nodes/found" in node.http("GET", "/readyz")[2], what="it to wait")
         assert node.http("POST", "/nodes/found", "")[0] == 200
         assert cluster.leader().http("POST", "/nodes/found", "")[0] == 409
 
@@ -824,6 +824,7 @@ def test_readiness():
         assert leader.order("/nodes/level", "level=2")[0] == 200
         cluster.nodes.append(joiner)
         joiner.start("--join", leader.raft()["cluster_id"])
+        wait_until(lambda: b"not_added" in joiner.http("GET", "/readyz")[2], what="it to wait")
         status, _, body = joiner.http("GET", "/readyz")
         said = json.loads(body)
         assert (status, said["ready"], said["state"]) == (503, False, "not_added"), said

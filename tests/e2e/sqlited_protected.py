@@ -240,7 +240,7 @@ def test_roles():
                     for role in reversed(ROLES):
                         got = exchange(over, request + "?id=x", cluster.logins[role])
                         if ROLES.index(role) >= ROLES.index(needs):
-                            assert got.status in (200, 400, 404, 405), (request, role, got)
+                            assert got.status in (200, 400, 404, 405, 409), (request, role, got)
                         elif role == "none":
                             assert got.status == 401, (request, got)
                             assert got.headers["WWW-Authenticate"].startswith("Basic realm=")
