@@ -180,8 +180,8 @@ TEST_CASE("a broken sector is one, and what may destroy something is told from w
     CHECK_FALSE(destroys({disk_fault::full, stored_file::segment, 0}));
 }
 
-// What a correct cluster could not survive is left out, in words.
-TEST_CASE("a plan destroys no majority's copies") {
+// Whether a quorum can spare a disk is decided while the cluster runs: sim/cluster/fault_model.hpp.
+TEST_CASE("a plan keeps all corruption that a node can detect, whichever node it strikes") {
     swarm in;
     in.voters = 3;
     in.spares = 1;
@@ -195,23 +195,21 @@ TEST_CASE("a plan destroys no majority's copies") {
         return made.dropped.empty() ? std::string() : made.dropped.back();
     };
     CHECK(left_out({hit(0, garbage, segment), hit(0, disk_fault::wiped, segment)}) == "");
-    CHECK(left_out({hit(0, garbage, segment), hit(1, garbage, stored_file::identity)})
-              .find("a majority must keep") != std::string::npos);
+    CHECK(left_out({hit(0, garbage, segment), hit(1, garbage, stored_file::identity)}) == "");
     // Errors tell whom they strike, a spare holds nothing, and who is no member has no copies.
     CHECK(left_out({hit(0, garbage, segment), hit(1, disk_fault::sync_error, segment, true),
                     hit(2, garbage, stored_file::spare), hit(1, disk_fault::full, segment),
                     hit(3, garbage, segment)}) == "");
-    CHECK(left_out({hit(0, garbage, segment, true)}).find("leads") != std::string::npos);
+    CHECK(left_out({hit(0, garbage, segment, true)}) == "");
     CHECK(left_out({hit(0, disk_fault::lying_sync, segment)}).find("last") != std::string::npos);
     CHECK(left_out({hit(0, disk_fault::misdirected_write, segment)}) == "");
     in.voters = 5;
     CHECK(left_out({hit(0, garbage, segment), hit(1, garbage, segment)}) == "");
-    in.change_every = seconds(1);  // nobody knows ahead what a majority is
-    const std::string said = left_out({hit(0, garbage, segment)});
-    CHECK(said.find("n1 gets garbage in /wal-* (7)") != std::string::npos);
+    in.change_every = seconds(1);
+    CHECK(left_out({hit(0, garbage, segment)}) == "");
 }
 
-TEST_CASE("every kind of fault is drawn, and what destroys is never aimed at a leader") {
+TEST_CASE("every kind of fault is drawn, and corruption also strikes the leader") {
     swarm in;
     in.voters = 5;
     in.run_for = seconds(100);
@@ -219,14 +217,16 @@ TEST_CASE("every kind of fault is drawn, and what destroys is never aimed at a l
     in.disk_fault_every = milliseconds(100);
     std::set<disk_fault> drawn;
     std::set<stored_file> files;
+    bool strikes_leader = false;
     for (in.seed = 1; in.seed < 20; ++in.seed) {
         for (const fault_action& each : wanted_faults(in)) {
             const auto& what = std::get<fault::disk>(each.what);
             drawn.insert(what.what.what);
             files.insert(what.what.where);
-            if (destroys(what.what)) CHECK_FALSE(what.whom.leader);
+            strikes_leader |= destroys(what.what) && what.whom.leader;
         }
     }
     CHECK(drawn.size() == disk_fault_kinds - 1);  // all but the sync that lies
     CHECK(files.size() == stored_files);
+    CHECK(strikes_leader);
 }
