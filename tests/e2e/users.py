@@ -165,7 +165,7 @@ LEAST = {
     "write": """set k 1; setnx k 1; mset k 1; del k; incr k; decr k; incrby k 1; decrby k 1;
         append k 1; flushall; once begin; once 1 1 incr k""",
     "admin": """snapshot; config set client-peers x; raft add 0 x; raft level 9; raft promote 9;
-        raft remove 9; raft replace 9 8; raft snapshot; raft transfer 9; raft reload; raft tls;
+        raft remove 9; raft replace 9 8; raft snapshot; raft transfer 9; raft reload; raft tls; raft found;
         shutdown nonsense"""}
 
 
