@@ -169,6 +169,10 @@ void asks_again(const open_options& options) {
 #include <example/include/raftkit/session/README.md>
 }
 
+namespace replies {
+#include <example/include/raftkit/session/replies.md>
+}
+
 void witnesses(const open_options& options) {
 #include <example/include/raftkit/node/witness.hpp>
 }
