@@ -58,7 +58,7 @@ struct lone {
     std::vector<load_request> loads;
     std::vector<error> transfers;
     index_t handed;
-    u32 restores = 0, accepts = 0, ships = 0;
+    u32 restores = 0, accepts = 0, ships = 0, cancelled_ships = 0;
 
     lone(core::recovered found, const core::options& numbers = {}, u64 incarnation = 0)
         : node(identity{7, 1, {1}, incarnation}, numbers, std::move(found), 1) {}
@@ -78,6 +78,7 @@ struct lone {
                     restores += std::holds_alternative<restore_snapshot>(each);
                     accepts += std::holds_alternative<accept_snapshot>(each);
                     ships += std::holds_alternative<ship_snapshot>(each);
+                    cancelled_ships += std::holds_alternative<cancel_ship>(each);
                 }
                 if (out.rare.transfer) transfers.push_back(*out.rare.transfer);
             }

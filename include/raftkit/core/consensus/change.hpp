@@ -213,7 +213,7 @@ template <class Unused>
         if (!left || each.leaving) continue;
         // It came back, perhaps with another directory: what it acknowledged is forgotten with it.
         each.leave_by = never;
-        if (book_.find(each.id) == 0) each.forget(log_.last_index().next());
+        if (book_.find(each.id) == 0) reset_progress(each);
     }
     count_voters(*office);
     // A removed peer stays connected until it can know that it is (known bug 92).

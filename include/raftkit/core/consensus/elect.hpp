@@ -136,10 +136,7 @@ inline void basic_consensus<Unused>::leave_office() noexcept {
     RAFTKIT_ASSERT(office != nullptr);
     fail_reads(*office);
     if (office->transfer) end_transfer({errc::leader_changed, 0, "core.transfer"});
-    for (progress& each : office->peers) {
-        if (each.shipment() != nullptr && each.shipment()->shipping)
-            snapshot_effects(cancel_ship{each.id});
-    }
+    for (progress& each : office->peers) cancel_shipment(each);
     timer_.restart(now_, options_, random_);
     verified_ = {};
     reply_ = {};

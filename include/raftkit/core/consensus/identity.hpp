@@ -160,7 +160,7 @@ template <class Unused>
     register_directory(mail.peer, mail.incarnation);
     // Whatever an earlier incarnation acknowledged says nothing about this one.
     progress* each = peer(mail.peer);
-    if (each != nullptr && (known != 0 || each->match())) each->forget(log_.last_index().next());
+    if (each != nullptr && (known != 0 || each->match())) reset_progress(*each);
     return true;
 }
 

@@ -153,12 +153,31 @@ template <class Unused>
         return;
     }
     if (!office->leaving) return;
-    const std::size_t gone = office->peers.erase_if([&](const progress& each) {
+    const auto has_left = [&](const progress& each) {
         return each.leaving && ((each.match() >= members_.latest().index &&
                                  each.told_commit >= members_.latest().index) ||
                                 now_ >= each.leave_by);
-    });
-    if (gone != 0) count_voters(*office);
+    };
+    for (progress& each : office->peers) {
+        if (has_left(each)) cancel_shipment(each);
+    }
+    if (office->peers.erase_if(has_left) != 0) count_voters(*office);
+}
+
+// Stops the snapshot transfer to a peer, if one is running. The host repeats its offer until then,
+// even if another directory or an older software version has taken the peer's place.
+template <class Unused>
+[[gnu::noinline]] inline void basic_consensus<Unused>::cancel_shipment(progress& each) noexcept {
+    snapshotting* shipment = each.shipment();
+    if (shipment != nullptr && std::exchange(shipment->shipping, false))
+        snapshot_effects(cancel_ship{each.id});
+}
+
+// The peer was repaired or replaced, so replication to it starts over.
+template <class Unused>
+inline void basic_consensus<Unused>::reset_progress(progress& each) noexcept {
+    cancel_shipment(each);
+    each.forget(log_.last_index().next());
 }
 
 // `now`: something must go out even without entries.
@@ -168,11 +187,7 @@ inline void basic_consensus<Unused>::flush_peer(leader_state& office, progress& 
     if (!can_read(each)) [[unlikely]] {
         // Exchanged in the middle of a shipment. One that is only disconnected may go on with it.
         const bool connected = programs_->running_at(each.id) != nullptr;
-        snapshotting* begun = each.shipment();
-        if (begun != nullptr && begun->shipping && connected) {
-            snapshot_effects(cancel_ship{each.id});
-            begun->shipping = false;
-        }
+        if (connected) cancel_shipment(each);
         // give_way() must know who has all that is committed, and no entry can find that out.
         const bool raises = connected && members_.latest().index > commit_;
         if (now || office.heartbeat_due) send_heartbeat(office, each, raises ? commit_ : index_t{});

@@ -106,8 +106,8 @@ inline void basic_consensus<Unused>::on(node_id from, const snapshot_done& done)
     if (good) {
         if (done.match > log_.last_index()) return reject();
         const bool rose = each->accept(done.match);
-        if (snapshotting* shipment = each->shipment()) {
-            if (shipment->shipping) snapshot_effects(cancel_ship{from});
+        if (each->shipment() != nullptr) {
+            cancel_shipment(*each);
             each->shipped();
             touch();
         }
@@ -117,11 +117,8 @@ inline void basic_consensus<Unused>::on(node_id from, const snapshot_done& done)
     }
     // Refused or failed: a refusal never moves match. `installing` and `busy` leave the shipment as
     // it is.
-    snapshotting* shipment = each->shipment();
-    if (shipment == nullptr || !shipment->shipping) return;
     if (done.status == install_status::installing || done.status == install_status::busy) return;
-    snapshot_effects(cancel_ship{from});
-    shipment->shipping = false;
+    cancel_shipment(*each);
 }
 
 template <class Unused>

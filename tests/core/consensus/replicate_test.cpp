@@ -1,0 +1,93 @@
+// What a leader sends to a peer that is repaired, removed or downgraded. The leader is node 1.
+
+#include <doctest/doctest.h>
+
+#include <support/lone_core.hpp>
+
+using namespace lone_tests;
+
+namespace {
+
+constexpr u64 peer_directory = u64{1} << 16;
+
+core::about newest_version() {
+    core::about version;
+    version.level_max = core::level_newest;
+    return version;
+}
+
+// Leads three voters that run the newest version. Only node 2 has stored the first entry.
+struct leader_of_three : lone {
+    core::peer_programs versions;
+
+    leader_of_three() : lone(joined(3), {}, peer_directory) {
+        win_with_one_vote(*this, peer_directory);
+        for (const u64 peer : {2U, 3U}) learn_version(peer, newest_version());
+        replicate_to_node_2();
+    }
+    void learn_version(u64 peer, const core::about& version) {
+        versions.heard({peer}, version, {}, nullptr);
+        node.programs_are(versions);
+        turn();
+    }
+    void replicate_to_node_2() {
+        turn();
+        while (node.commit() < node.status().last)
+            hear_stored(2, node.status().last.value, peer_directory);
+        node.applied(handed);
+    }
+    void propose_level_2() {
+        configuration wanted;
+        wanted.level = 2;
+        REQUIRE(node.raise_level(wanted));
+    }
+    void start_shipping_to_node_3() {
+        snapshot_meta snapshot;
+        snapshot.id = {{node.commit(), node.term()}, 1};
+        snapshot.members = node.members();
+        node.snapshot_published(snapshot);
+        node.compact_to(node.commit().next());
+        hear_stored(3, 0, peer_directory);
+        REQUIRE(ships == 1);
+        REQUIRE(cancelled_ships == 0);
+    }
+};
+
+}  // namespace
+
+TEST_CASE("a leader cancels the snapshot transfer to a peer that is no longer the same") {
+    leader_of_three leader;
+    leader.propose_level_2();
+    leader.replicate_to_node_2();
+    leader.start_shipping_to_node_3();
+    SUBCASE("it has repaired its log") { leader.hear(3, introduce{}, peer_directory + 1); }
+    SUBCASE("it was restarted with version 0.1") { leader.learn_version(3, {}); }
+    SUBCASE("it was removed and has stopped answering") {
+        configuration next = leader.node.members();
+        core::remove_member(next, {3});
+        REQUIRE(leader.node.change_members(next));
+        leader.replicate_to_node_2();
+        while (leader.node.status().peer_count == 2) {
+            leader.node.advance(leader.node.deadline());
+            leader.hear_stored(2, leader.node.commit().value, peer_directory);
+        }
+        REQUIRE(leader.node.leads());
+    }
+    CHECK(leader.cancelled_ships == 1);
+}
+
+TEST_CASE(
+    "a leader finds out whether a peer that cannot read its raise has all committed entries") {
+    leader_of_three leader;
+    leader.learn_version(3, {});
+    leader.propose_level_2();
+    leader.turn();
+    leader.sent.clear();
+    leader.node.advance(leader.node.deadline());
+    leader.turn();
+    REQUIRE_FALSE(leader.sent.empty());
+    REQUIRE(leader.sent.back().peer == node_id{3});
+    const append_request heartbeat = leader.last_sent<append_request>().value_or(append_request{});
+    CHECK(heartbeat.entries.empty());
+    CHECK(heartbeat.previous.index == leader.node.commit());
+}
