@@ -60,6 +60,22 @@ TEST_CASE("who begins without a list remembers it before the first message, unti
     CHECK_FALSE(disk.peers.newcomer);
 }
 
+TEST_CASE("a member that was added does not become a founder when a repair empties its log") {
+    cluster repaired(3);
+    plain_disk& disk = repaired.at(1).disk;
+    disk.hard.term = {7};
+    disk.fence = fence_mark{};
+    disk.fence->at_damage = {7};
+    SUBCASE("an added member") { disk.peers.newcomer = true; }
+    SUBCASE("a founder gets its list back") { disk.peers.joined = true; }
+    const bool added = disk.peers.newcomer;
+    REQUIRE(repaired.start(1).why().code == errc::ok);
+    repaired.poll();
+    CHECK(disk.peers.newcomer == added);
+    CHECK(repaired.status(1).waits_for_count == 0);
+    CHECK(repaired.node(1).members()->members.size() == (added ? 0 : 3));
+}
+
 TEST_CASE("a first start names the members that it waits for") {
     cluster c(3);
     REQUIRE(c.start(1).why().code == errc::ok);

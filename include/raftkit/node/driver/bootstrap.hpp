@@ -81,7 +81,7 @@ void driver<Parts>::begin_behind_import(detail::on_disk& found) {
     if (!never_used(found.log) || found.listing.empty()) return;
     const snapshot_meta& state = found.listing.front().meta;
     if (!state.installing || state.origin != snapshot_origin::imported) return;
-    found.log.hard.term = state.id.at.term;
+    found.log.hard.term = std::max(found.log.hard.term, state.id.at.term);
     found.log.base = {state.id.at, state.members};
     found.log.last = state.id.at;
     begins_behind_import_ = true;
@@ -92,17 +92,21 @@ void driver<Parts>::begin_behind_import(detail::on_disk& found) {
 template <class Parts>
 void driver<Parts>::begin_anew() {
     core::recovered& seen = *recovered_;
-    const bool listed = begins_behind_import_ || (parts_.options.bootstrap.has_value() &&
-                                                  !core::asks_to_return(parts_.self.incarnation));
-    if (listed) level_.founds_cluster();
-    began_with_list_ = listed;
+    // A repair may leave the log empty, but that does not make an added member a founder (M2).
+    const bool repaired = seen.fence.has_value();
+    const bool has_list = begins_behind_import_ || (parts_.options.bootstrap.has_value() &&
+                                                    !core::asks_to_return(parts_.self.incarnation));
+    const bool newcomer = !has_list || (repaired && seen.peers.newcomer);
+    const bool listed = begins_behind_import_ || !newcomer;
+    began_with_list_ = listed && !repaired;
+    if (began_with_list_) level_.founds_cluster();
     persist_batch book, list;
     book.peers = &seen.peers;
     list.reset = &seen.base;
     if (begins_behind_import_) list.hard = &seen.hard;
-    if (seen.peers.newcomer == listed) book.id = {++opening_ticket_.value};
+    if (seen.peers.newcomer != newcomer) book.id = {++opening_ticket_.value};
     if (listed) list.id = {++opening_ticket_.value};
-    seen.peers.newcomer = !listed;
+    seen.peers.newcomer = newcomer;
     if (listed && !begins_behind_import_) seen.base = {{}, *parts_.options.bootstrap};
     opening_durable_ = !opening_ticket_;
     for (const persist_batch* each : {&book, &list}) {
