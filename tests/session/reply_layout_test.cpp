@@ -104,6 +104,13 @@ struct copies_text {
     copies_text(const char* text) noexcept : first(*text) {}
     char first;
 };
+// The default constructor does not compile for a T that has none, and need not until it is used.
+template <class T>
+struct strong_type {
+    constexpr strong_type() : value() {}
+    constexpr explicit strong_type(T from) : value(from) {}
+    T value;
+};
 struct incomplete;
 struct cyclic;
 struct refers_to_others {
@@ -142,6 +149,16 @@ TEST_CASE("pointers and views are found at any depth of an aggregate") {
     CHECK(all_contain_pointers<std::array<holding<int*>, 3>, derived_from_view>);
     CHECK(all_contain_pointers<with_arrays, bit_fields_and_pointer>);
     CHECK(all_contain_pointers<std::optional<holding<std::optional<const char*>>>>);
+}
+
+TEST_CASE("inspecting a type does not instantiate the default constructors of its members") {
+    using no_default = strong_type<private_members>;
+    struct with_pointer {
+        const char* text;
+        no_default value;
+    };
+    CHECK(none_contains_pointers<no_default, std::array<no_default, 3>>);
+    CHECK(all_contain_pointers<with_pointer>);
 }
 
 TEST_CASE("no pointer is reported where there is none, or where it cannot be seen") {

@@ -11,6 +11,7 @@
 
 #include <cstdlib>
 #include <cstring>
+#include <initializer_list>
 #include <optional>
 #include <string_view>
 #include <system_error>
@@ -141,8 +142,20 @@ struct member_probe {
 };
 using silent_probe = member_probe<false>;
 
+// Too short a list of probes must never initialize a T. That would instantiate the default
+// constructors of the remaining members, whose bodies need not compile. So the list is only offered
+// to two overloads: the call is ambiguous exactly if a T could be initialized from it.
+struct probe_list {
+    probe_list(std::initializer_list<silent_probe> /*probes*/) noexcept {}
+};
+template <class T>
+struct overloads_for {
+    static void call(T);
+    static void call(probe_list);
+};
 template <class T, std::size_t... Index>
-auto accepts_each(std::index_sequence<Index...>) -> decltype(void(T{silent_probe{Index}...}));
+auto rejects_each(std::index_sequence<Index...>)
+    -> decltype(overloads_for<T>::call({silent_probe{Index}...}));
 template <class T, class Probe, std::size_t... Index>
 auto never_throws(std::index_sequence<Index...>)
     -> std::bool_constant<noexcept(T{Probe{Index}...})>;
@@ -150,7 +163,7 @@ auto never_throws(std::index_sequence<Index...>)
 /// True if `Count` probes can initialize the aggregate T. Each element of an array takes one probe.
 template <class T, std::size_t Count>
 inline constexpr bool accepts_probes =
-    requires { accepts_each<T>(std::make_index_sequence<Count>()); };
+    !requires { rejects_each<T>(std::make_index_sequence<Count>()); };
 
 inline constexpr std::size_t required_members_max = 256, probed_members_max = 16'384;
 
@@ -172,7 +185,8 @@ constexpr std::size_t count_members_between() noexcept {
 template <class T, std::size_t Least = 1>
 constexpr std::size_t count_members() noexcept {
     if constexpr (accepts_probes<T, Least>) {
-        return count_members_between<T, Least, probed_members_max + 1>();
+        constexpr std::size_t count = count_members_between<T, Least, probed_members_max + 2>();
+        return count <= probed_members_max ? count : 0;
     } else if constexpr (Least < required_members_max) {
         return count_members<T, Least + 1>();  // a later member may have no default value
     } else {
@@ -205,8 +219,10 @@ constexpr bool contains_pointer() noexcept {
     } else if constexpr (!may_be_member<T> || (std::is_same_v<T, Outer> || ...)) {
         return false;
     } else if constexpr (std::is_aggregate_v<T>) {
-        using members = std::make_index_sequence<count_members<T>()>;
+        constexpr std::size_t count = count_members<T>();
+        using members = std::make_index_sequence<count>;
         return requires {
+            requires count != 0;
             requires decltype(never_throws<T, silent_probe>(members()))::value;
             requires !decltype(never_throws<T, member_probe<true, T, Outer...>>(members()))::value;
         };
