@@ -112,6 +112,8 @@ public:
     /// Lets a node that was started with --found on-request found its cluster. Call it on the
     /// node's event loop. Returns why it cannot, or nothing.
     std::string found_cluster() {
+        if (status().phase == raftkit::node_phase::recovering)
+            return "this node is still opening its data directory; try again in a moment";
         if (!status().awaits_founding) {
             return "this node is not waiting to found a cluster: it runs without --found "
                    "on-request, or knows that its cluster exists already";
