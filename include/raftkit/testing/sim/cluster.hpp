@@ -206,6 +206,7 @@ private:
     void replace_member(prng& dice);
     void ended(asked_replacement& mine, error why, byte_span);
     bool remove_awaited_founders();
+    bool replace_rejected_members();
     void finish_upgrade(duration bound);
     bool upgrade_reported_nodes();
 

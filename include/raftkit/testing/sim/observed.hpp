@@ -46,6 +46,7 @@ public:
         if (found && defect() == sabotage::forgotten_vote) found->hard.voted_for = {};
         if (found && !found->found) {
             by_->in->check.recovered(by_->id, found->hard, found->base.at, found->last);
+            by_->in->check.recovered_peers(by_->id, found->peers);
             last_ = found->last.index;
         }
         return found;
@@ -56,6 +57,7 @@ public:
         if (found && !found->found) {
             RAFTKIT_MARK(sim_log_repaired);
             by_->in->check.repaired(by_->id, found->hard, found->base.at, found->last);
+            by_->in->check.recovered_peers(by_->id, found->peers);
             last_ = found->last.index;
         }
         return found;

@@ -61,11 +61,11 @@ bool same_field(const Field& one, const Field& other) noexcept {
     return one == other;
 }
 inline bool same_field(const bytes_view& one, const bytes_view& other) noexcept {
-    return std::ranges::equal(one.bytes(), other.bytes());
+    return as_text(one.bytes()) == as_text(other.bytes());
 }
 inline bool same_field(const run_view& one, const run_view& other) noexcept {
     return one.first == other.first && one.term == other.term && one.count == other.count &&
-           std::ranges::equal(one.span(), other.span());
+           as_text(one.span()) == as_text(other.span());
 }
 
 }  // namespace detail

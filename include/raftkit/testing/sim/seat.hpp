@@ -137,6 +137,15 @@ public:
     bool has_reported_a_peer() const noexcept {
         return witness_->rejected_a_directory || node_->status().rejected != 0;
     }
+    /// Whether the node has bound the id of `peer` to a directory other than `incarnation`.
+    bool expects_other_directory(node_id peer, u64 incarnation) const noexcept {
+        const u64* known = witness_->known.find(peer);
+        return known != nullptr && *known != 0 && !same_directory(*known, incarnation);
+    }
+    /// Whether the node has sent a message to `peer` since the faults ended.
+    bool has_contacted(node_id peer) const noexcept {
+        return (witness_->contacted >> peer.value & 1) != 0;
+    }
     /// Instructs the running node to found the cluster.
     void found_cluster();
     /// The node runs the newest software version from now on, and is restarted if necessary.
@@ -514,7 +523,9 @@ inline void sim_seat::sort_out() {
     if (opened_) look();
     if (opened_ && settled_) {
         in_->check.check_commit(id_);
-        if (node_->members() != nullptr) in_->check.check_in_force(id_, *node_->members());
+        // The core of a node that has stopped may hold a configuration that never reached the log.
+        const bool logs = !disk_.crashed() && !witness_->failed && !node_->closed();
+        if (logs && node_->members() != nullptr) in_->check.check_in_force(id_, *node_->members());
         // At a start a node counts what it restores as applied before the machine has it, and it
         // may stop in the middle of that.
         const bool runs = phase_ == node_phase::replaying || phase_ == node_phase::serving;
@@ -546,6 +557,7 @@ inline void sim_seat::deliver() {
         } else {
             mark_sent(mail.bulk()->body);
         }
+        if (!in_->faults) witness_->contacted |= u64{1} << mail.peer().value;
         in_->net.send(id_, std::move(mail));
     }
     for (const auto& [mail, keep] : std::exchange(witness_->notes_leaving, {})) {

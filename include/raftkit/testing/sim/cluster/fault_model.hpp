@@ -130,15 +130,17 @@ inline void cluster::bury_some() {
     }
 }
 
-// Whether `survivor` is an intact voter that knows another directory for a running wiped voter.
+// Whether `survivor` is an intact voter that has contacted a running wiped voter, and knows another
+// directory for it.
 inline bool cluster::can_detect_wipe(sim_seat& survivor) {
     const configuration& own = survivor.newest_members();
     if (!survivor.up() || survivor.weak() || !survivor.has_joined() || !own.votes(survivor.id()))
         return false;
     return raftkit::detail::some_of(own.members, [&](const member& peer) {
-        const bool known =
-            peer.incarnation != 0 || world_.check.of(survivor.id()).durable.has_met(peer.id);
-        return own.votes(peer.id) && known && seat(peer.id).up() && !has_directory_of(peer);
+        const bool known = peer.incarnation != 0 ||
+                           survivor.expects_other_directory(peer.id, seat(peer.id).incarnation());
+        return own.votes(peer.id) && known && seat(peer.id).up() && !has_directory_of(peer) &&
+               survivor.has_contacted(peer.id);
     });
 }
 
@@ -146,11 +148,13 @@ inline void cluster::check_loss_is_reported() {
     RAFTKIT_MARK(sim_quorum_lost);
     counted_.outside_fault_model = true;
     quiet_ = true;
-    run_until(world_.time.now() + world_.plan.numbers.election_timeout_max * 3);
-    const auto detects = [this](const auto& each) { return can_detect_wipe(*each); };
+    const duration timeout = world_.plan.numbers.election_timeout_max;
+    run_until(world_.time.now() + timeout * 2);
+    const bool detectable = raftkit::detail::some_of(
+        seats_, [this](const auto& each) { return can_detect_wipe(*each); });
+    run_until(world_.time.now() + timeout);
     const auto reports = [](const auto& each) { return each->up() && each->has_reported_a_peer(); };
-    if (!runs()) return;
-    if (raftkit::detail::some_of(seats_, detects) && !raftkit::detail::some_of(seats_, reports))
+    if (runs() && detectable && !raftkit::detail::some_of(seats_, reports))
         world_.fail({}, "I-21 no survivor reports the wiped voter");
 }
 

@@ -53,7 +53,8 @@ inline bool cluster::converge() {
         std::min(backoff, seconds(30));
     for (duration waited; runs() && waited < bound;) {
         const bool converged = come_to_rest(timeout * 3);
-        const bool acted = upgrade_reported_nodes() || remove_awaited_founders();
+        const bool acted =
+            upgrade_reported_nodes() || remove_awaited_founders() || replace_rejected_members();
         if (converged && !acted) break;
         waited = acted ? duration{} : waited + timeout * 3;
     }
@@ -162,7 +163,8 @@ void cluster::check_answered(const char* what, const std::vector<std::unique_ptr
         if (each->over || !home.up() || home.life() != each->life) continue;
         const configuration* own = home.node().members();
         const bool removed = world_.check.members_now().find(each->at) == nullptr;
-        const bool knows = own != nullptr && !own->joint && own->find(each->at) == nullptr &&
+        const bool knows = own != nullptr && !own->members.empty() && !own->joint &&
+                           own->find(each->at) == nullptr &&
                            home.node().status().applied >= own->index &&
                            !world_.check.is_named_after(own->index, each->at);
         if (removed && !knows) continue;

@@ -170,6 +170,22 @@ inline bool cluster::remove_awaited_founders() {
     return false;
 }
 
+// The autopilot may remove a member just as its original disk is mounted again. The leader then
+// reports that it rejects the directory, and the node has to start on an empty one.
+inline bool cluster::replace_rejected_members() {
+    sim_seat* leader = reported_leader();
+    if (leader == nullptr || !leader->has_reported_a_peer()) return false;
+    for (const auto& each : seats_) {
+        const configuration& members = *leader->node().members();
+        if (!each->up() || task_for(each->id()) != nullptr ||
+            !core::names_other_directory(members, each->id(), each->incarnation()))
+            continue;
+        begin_task({.who = each->id(), .replaces = true, .wipes_used_disk = true});
+        return true;
+    }
+    return false;
+}
+
 // A rolling upgrade, for a cluster that is meant to reach the next feature level. It begins only
 // when the cluster has converged, so that it cannot hide a stall that no node reported.
 inline void cluster::finish_upgrade(duration bound) {

@@ -127,13 +127,23 @@ private:
         if (by.speaks_1 || theirs == nullptr || (known != nullptr && *known == *theirs)) return;
         by.notes_arrived.emplace_back(core::note_envelope{peer, incarnation, *theirs});
     }
+    // Version 0.1 closes a connection that carries feature level 2. It has answered the version
+    // marker that opens each connection by then, which tells the sender its protocol version.
+    static void answer_version_marker(sim_witness& by, node_id peer) {
+        introduce answer;
+        answer.answer = true;
+        answer.asker = 1;  // No node has this incarnation, so the answer registers nobody.
+        by.leaving.emplace_back(envelope{peer, by.incarnation, answer});
+        by.wake(by.seat);
+    }
     static void take(void* who, parcel&& mail) {
         auto* by = static_cast<sim_witness*>(who);
         if (by->in->log.in_words() && mail.letter() != nullptr) {
             by->in->say(by->id,
                         "<- " + words(mail.letter()->peer) + " " + words(mail.letter()->body));
         }
-        if (by->speaks_1 && mail.letter() != nullptr && names_level_2(*mail.letter())) return;
+        if (by->speaks_1 && mail.letter() != nullptr && names_level_2(*mail.letter()))
+            return answer_version_marker(*by, mail.peer());
         meet(*by, mail.peer(), mail.incarnation());
         by->arrived.push_back(std::move(mail));
         by->wake(by->seat);

@@ -37,6 +37,7 @@ struct sim_witness {
     flat_map<node_id, u64> known;  // the directories that its transport lets in
     std::vector<peer_refused> refusals;
     bool rejected_a_directory = false;  // in this life
+    u64 contacted = 0;                  // one bit for each peer sent to since the faults ended
 };
 using witness_handle = std::shared_ptr<sim_witness>;
 
