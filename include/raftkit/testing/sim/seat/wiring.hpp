@@ -1,0 +1,102 @@
+#pragma once
+// Part of testing/sim/seat.hpp, which includes it: the callbacks through which the components of a
+// simulated node report to the checkers. They are created again at each start.
+
+#include <raftkit/testing/sim/seat.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing {
+
+inline void sim_seat::make_workshop() {
+    workshop_ = std::make_shared<sim_workshop>();
+    workshop_->time = &in_->time;
+    workshop_->group = group();
+    workshop_->dice = prng(dice_.next());
+    workshop_->blocking = in_->plan.blocking_log;
+    workshop_->commit_max = in_->plan.disk_max;
+    workshop_->job_max = in_->plan.disk_max;
+    workshop_->slower_by = slower_by_;
+    workshop_->slower_until = slower_until_;
+    if (!in_->faults) work_fast();
+    workshop_->who = this;
+    workshop_->durable = [](void* who, const persisted& done) {
+        auto* self = static_cast<sim_seat*>(who);
+        // If the process died during this write, only recovery shows whether it is durable.
+        if (self->disk_.crashed()) return;
+        self->in_->check.durable(self->id_, done.upto);
+    };
+    workshop_->posted = [](void* who, error failed) {
+        auto* self = static_cast<sim_seat*>(who);
+        if (failed) self->witness_->failed = true;
+        self->nudge();
+    };
+    workshop_->blocked = [](void* who, duration how_long) {
+        auto* self = static_cast<sim_seat*>(who);
+        self->paused_until_ = std::max(self->paused_until_, self->in_->time.now() + how_long);
+    };
+}
+
+inline void sim_seat::make_witness() {
+    witness_ = std::make_shared<sim_witness>();
+    witness_->in = in_;
+    witness_->id = id_;
+    witness_->disk = &disk_;
+    witness_->seat = this;
+    // A separate generator, so that the software version changes no other random choice.
+    const bool old =
+        in_->plan.old_members && !upgraded_ && prng(in_->plan.seed * 977 ^ group()).below(2) == 0;
+    if (old && stored_level_2_) RAFTKIT_MARK(sim_old_program_refuses);
+    witness_->speaks_1 = old && !stored_level_2_;
+    in_->exercised.add(coverage::feature::old_version, witness_->speaks_1);
+    witness_->stored_level_2 = &stored_level_2_;
+    witness_->look = [](void* self) { static_cast<sim_seat*>(self)->look(); };
+    witness_->wake = [](void* self) { static_cast<sim_seat*>(self)->nudge(); };
+}
+
+inline machine_watch sim_seat::watch() noexcept {
+    return {this,
+            [](void* who, const command& done, const register_state& now) {
+                auto* self = static_cast<sim_seat*>(who);
+                if (done.at.index > self->in_->check.committed()) self->look();
+                if (self->node_->machine().takes_keys_now()) {
+                    self->in_->check.executes(self->id_, done.at.index, done.body);
+                } else {
+                    self->in_->check.applied_command(self->id_,
+                                                     {done.at, entry_kind::command, done.body});
+                }
+                self->in_->check.digest(self->id_, done.at.index, digest_of(now));
+                self->in_->log.note(now.chain);
+            },
+            [](void* who, const snapshot_meta& from, const register_state& now) {
+                auto* self = static_cast<sim_seat*>(who);
+                const bool replaced = from.through_log;
+                if (replaced && now.at != from.id.at) return;  // The next call has the position.
+                self->look();
+                if (replaced)
+                    return self->in_->check.replaced(self->id_, now.at, now.chain, digest_of(now));
+                ++self->installs_;
+                if (self->in_->log.in_words())
+                    self->in_->say(self->id_, "restored " + words(from.id.at));
+                self->in_->check.restored(self->id_, from.id.at);
+                self->in_->check.digest(self->id_, now.at.index, digest_of(now));
+            }};
+}
+
+inline sim_keyed_machine::frame_watch sim_seat::frame_watch() noexcept {
+    return {
+        this,
+        [](void* who, const command& entry) {
+            auto* self = static_cast<sim_seat*>(who);
+            if (entry.at.index > self->in_->check.committed()) self->look();
+            self->in_->check.applied_framed(self->id_, {entry.at, entry_kind::command, entry.body});
+        },
+        [](void* who, index_t at, u64 table) {
+            auto* self = static_cast<sim_seat*>(who);
+            self->in_->check.remembers(self->id_, at, table);
+        }};
+}
+
+}  // namespace testing
+
+RAFTKIT_NAMESPACE_END
