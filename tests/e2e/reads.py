@@ -44,12 +44,21 @@ def test_deposed_leader():  # scenario F102
 
 def test_new_leader():  # scenarios F99 and F100, known bug 93
     """a new leader applies what its predecessor acknowledged before it answers the first read"""
-    with begun() as cluster:
-        old = cluster.leader()
+    # A transfer fails if it takes longer than the election timeout, and kvd closes a connection that it has
+    # redirected for five seconds. So only the first election has a short timeout, and only transfers move the leader.
+    long_timeout = "5000-9000"
+    with begun(patience=["200-400", long_timeout, long_timeout]) as cluster:
+        first, old = cluster.nodes[:2]
+        cluster.make_leader(old)
+        first.kill()
+        first.election = long_timeout
+        cluster.begin(first)
         # Slow syncs make a long moment of the one in which it leads and has not applied that yet.
         for disk in cluster.disks.values():
             disk.set("slow 20")
         for turn in range(6):
+            # A former leader closes its connections when it learns of its successor, so connect only after that.
+            assert cluster.leader() is old
             new = cluster.nodes[old.id % 3]
             with old.connect() as one, new.connect() as other:
                 # In one message: the entry is committed when the leadership goes, and nobody was told.
