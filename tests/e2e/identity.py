@@ -1,5 +1,6 @@
 """Wiped disks and reused member ids, with real processes and TCP's rejection of unexpected directories."""
 
+import os
 import re
 import shutil
 
@@ -69,6 +70,58 @@ def test_second_cluster_adds_the_real_members():
             node.start("--join", cluster_id)
         assert founder.process.wait(20 * SLOW) == 3
         assert cluster.leader().ask("DBSIZE") == 5
+
+
+def test_stray_learner():
+    """a learner of a second cluster with the same id does not stop the real founder"""
+    with Cluster(1, election=ELECTION) as cluster:
+        cluster.write(5)
+        founder, stray = cluster.nodes[0], Node(cluster, 2)
+        founder.words = lambda words=founder.words(): words
+        founder.kill()
+        os.rename(founder.data, founder.data + "-unmounted")
+        founder.start()
+        cluster.write(40, "ghost")
+        cluster.nodes.append(stray)
+        stray.start("--join", info(founder, "cluster")["cluster_id"])
+        assert founder.ask("RAFT", "ADD", 2, "127.0.0.1:%d" % stray.peer) == "OK"
+        cluster.caught_up(stray)
+        wipe(founder)
+        os.rename(founder.data + "-unmounted", founder.data)
+        for _ in range(2):  # A superseded directory would not open a second time.
+            mark = len(founder.log_text())
+            founder.start()
+            wait_until(lambda: "peer=2 connected" in founder.log_text()[mark:] or founder.dead(), what="contact")
+            wait_until(founder.serves, what="the founder to serve")
+            assert founder.ask("SET", "k0", "again") == "OK" and founder.ask("DBSIZE") == 5
+            assert founder.stop() == 0
+
+
+def test_replaced_directory_returns():
+    """a removed voter that starts on its old directory does not disturb its replacement at another address"""
+    with Cluster(3, election=ELECTION) as cluster:
+        cluster.write(5)
+        one, two, old = cluster.nodes
+        old.words = lambda words=old.words(): words
+        old.kill()
+        wait_until(lambda: cluster.leader().ask("RAFT", "REMOVE", 3) == "OK", what="the removal")
+        leader = cluster.leader()
+        new = cluster.nodes[2] = Node(cluster, 3)
+        new.data, new.log = new.data + "-new", new.log + "-new"
+        take_in(new, leader)
+        wait_until_ready(*cluster.nodes)
+        for node in (one, two):  # The lists in their options still have the old address.
+            assert node.stop() == 0
+            wait_until_ready(node.start())
+        old.start()
+        try:
+            wait_until(lambda: "refuses this node" in old.log_text(), what="the old directory to be rejected")
+            one.kill()  # From now on every write needs the replacement.
+            wait_until(lambda: cluster.leader().ask("SET", "late", "1") == "OK", what="a write")
+            assert cluster.leader().ask("DBSIZE") == 6
+            assert isinstance(old.ask("SET", "ghost", "1"), Error)
+        finally:
+            old.kill()
 
 
 def test_founding_on_request():
