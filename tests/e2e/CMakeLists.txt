@@ -25,7 +25,7 @@ else()
 endif()
 
 set(names command_line resp beside_redis garbage failover discovery many_clients snapshots exports tools clients operating once)
-list(APPEND names tls users readiness advice identity)
+list(APPEND names tls users readiness advice disk_advice identity)
 if(TARGET kvd_judge)
     list(APPEND names judged nemesis reads)
 endif()

@@ -8,6 +8,7 @@ import re
 import shutil
 import subprocess
 
+from identity import grow
 from readiness import get, page, wait_until_ready
 from support import SLOW, Closed, Cluster, Error, Node, run, tests_of, wait_until
 
@@ -53,16 +54,21 @@ def follow_way_back(cluster, node, advice):
     add_and_promote(cluster, advice)
 
 
-def check_data(cluster, *prefixes):
-    """Every running node is ready and has the 20 keys of each prefix."""
+def remove_and_add_again(cluster, node):
+    wait_until(lambda: send_to_leader(cluster, "RAFT REMOVE %d" % node.id), what="the removal")
+    cluster_id = cluster_id_of(next(other for other in cluster.alive() if other is not node))
+    restart_in_new_directory(node, "--join", cluster_id)
+    add_and_promote(cluster, logged(node, "RAFT ADD.*")[0])
+
+
+def check_data(cluster):
+    """Every running node is ready and has every key that `cluster.write` has written."""
     wait_until_ready(*cluster.alive())
     for node in cluster.alive():
         cluster.caught_up(node)
         with node.connect() as reader:
             assert reader.ask("READONLY") == "OK"
-            for prefix in prefixes:
-                for k in range(20):
-                    assert reader.ask("GET", "%s%d" % (prefix, k)) == b"v%d" % k + b"x" * 20
+            assert reader.ask("MGET", *cluster.written) == list(cluster.written.values())
 
 
 def corrupt(node):
@@ -100,7 +106,7 @@ def grow_by_longer_list(before, after):
         for node in old:
             assert "--join " + cluster_id in node.log_text()
             assert not re.search("(new|empty) (data )?(directory|--data)", node.log_text() + page(node)["summary"])
-        check_data(cluster, "k")
+        check_data(cluster)
 
 
 def test_one_node_to_three():
@@ -124,7 +130,7 @@ def test_mistaken_first_list():
         cluster.nodes.pop()
         restart_in_new_directory(two)
         cluster.write(20)
-        check_data(cluster, "k")
+        check_data(cluster)
 
 
 def test_wiped_founder():
@@ -142,13 +148,15 @@ def test_wiped_founder():
         shutil.rmtree(founder.data)
         founder.words = lambda: first_options
         founder.start(wait=False)
-        advice = logged(cluster.nodes[1], "to bring node 1 back.*")[0]
+        # The founder stops at the first contact, so only one of the others may meet it.
+        advice = wait_until(lambda: re.search("to bring node 1 back.*", "".join(
+            node.log_text() for node in cluster.nodes[1:])), what="advice from a member")[0]
         logged(founder, "another data directory")
         founder.kill()
         assert "its data is good" not in founder.log_text()
         del founder.words
         follow_way_back(cluster, founder, advice)
-        check_data(cluster, "k")
+        check_data(cluster)
 
 
 def test_wiped_majority():
@@ -169,7 +177,7 @@ def test_wiped_majority():
         for node in cluster.nodes:
             node.kill()
         recover(survivor)
-        check_data(cluster, "k")
+        check_data(cluster)
 
 
 def recover(node):
@@ -189,10 +197,8 @@ def test_corruption_while_a_member_is_down():
         advice = corrupt(broken)
         assert "Start the other members and remove this one on their leader; only once that has succeeded" in advice
         down.start()
-        wait_until(lambda: send_to_leader(cluster, "RAFT REMOVE %d" % broken.id), what="the removal")
-        restart_in_new_directory(broken, "--join", cluster_id_of(down))
-        add_and_promote(cluster, logged(broken, "RAFT ADD.*")[0])
-        check_data(cluster, "k", "late")
+        remove_and_add_again(cluster, broken)
+        check_data(cluster)
 
 
 def test_corruption_of_one_of_two():
@@ -203,7 +209,7 @@ def test_corruption_of_one_of_two():
         assert "If half of the voters or more are lost for good, use inspect recover on the survivor" in corrupt(broken)
         survivor.kill()
         recover(survivor)
-        check_data(cluster, "k")
+        check_data(cluster)
 
 
 def test_forced_removal():
@@ -221,7 +227,135 @@ def test_forced_removal():
         silent.start()
         wait_until(lambda: send_to_leader(cluster, "SET k v"), what="writes to resume")
         living.kill()
-        check_data(cluster, "k")
+        check_data(cluster)
+
+
+def test_superseded_founder():
+    """a superseded founder rejoins its first cluster, and inspect recover saves the writes of its second one"""
+    with Cluster(1, election=ELECTION) as cluster, Cluster(1, election=ELECTION, start=False) as second:
+        cluster.write(20)
+        founder = cluster.nodes[0]
+        grow(cluster, 3)
+        for node in cluster.nodes:
+            node.kill()
+        shutil.rmtree(founder.data)
+        founder.start()
+        wait_until(lambda: founder.ask("SET", "second", "v") == "OK", what="a write to the second cluster")
+        for node in cluster.nodes[1:]:
+            node.start()
+        assert founder.process.wait(20 * SLOW) == 3
+        logged(founder, "remove this member on its leader, and add it again with a new directory and the cluster id.*"
+                        "has writes that you need, inspect recover makes a new cluster of it")
+        second.nodes[0].data = founder.data
+        recover(second.nodes[0])
+        assert second.leader().ask("GET", "second") == b"v"
+        del founder.words
+        remove_and_add_again(cluster, founder)
+        check_data(cluster)
+
+
+def test_original_directory_still_exists():
+    """a member that was started without its volume needs no removal once it has its directory back"""
+    with Cluster(election=ELECTION) as cluster:
+        cluster.write(20)
+        node = cluster.followers()[0]
+        node.kill()
+        volume, node.data = node.data, node.data + "-unmounted"
+        node.start()
+        logged(node, "If this node's newest directory is another one and still exists, start this node with it")
+        node.kill()
+        cluster.write(20, "late")
+        node.data = volume
+        node.start()
+        check_data(cluster)
+
+
+def follow_status_page(cluster, advice):
+    """Wipes a follower that asks to be healed, and follows the advice on the leader's status page."""
+    node = cluster.followers()[0]
+    node.options = ["--heal", "yes"]
+    restart_in_new_directory(node)
+    wait_until(lambda: any(advice in page(each)["summary"] for each in cluster.nodes), what=advice)
+    remove_and_add_again(cluster, node)
+    check_data(cluster)
+
+
+def test_leader_without_heal():
+    """the status page's way back works for a wiped member whose leader runs without --heal"""
+    with Cluster(election=ELECTION) as cluster:
+        cluster.write(20)
+        wait_until(lambda: send_to_leader(cluster, "RAFT LEVEL 2"), what="feature level 2")
+        follow_status_page(cluster, "remove that node and, once that has succeeded, add it again")
+
+
+def test_heal_at_level_1():
+    """the status page's way back works for a wiped member that cannot heal at feature level 1"""
+    with Cluster(election=ELECTION) as cluster:
+        cluster.write(20)
+        # A learner that never starts keeps the feature level at 1.
+        wait_until(lambda: send_to_leader(cluster, "RAFT ADD 4 127.0.0.1:%d" % Node(cluster, 4).peer), what="a learner")
+        for node in cluster.nodes:
+            node.kill()
+            node.start("--heal", "yes")
+        follow_status_page(cluster, "needs level 2: remove that node, add it again")
+
+
+def test_removal_for_a_level_raise():
+    """the feature level can be raised once the offline member that blocks it is removed"""
+    with Cluster(election=ELECTION) as cluster:
+        node = cluster.followers()[0]
+        node.kill()
+        cluster.write(20)
+        wait_until(lambda: "Start that node or remove it, then ask again" in cluster.leader().ask("RAFT", "LEVEL", 2),
+                   what="a refusal that names the offline member")
+        for command in ("RAFT REMOVE %d" % node.id, "RAFT LEVEL 2"):
+            wait_until(lambda: send_to_leader(cluster, command), what=command)
+        check_data(cluster)
+
+
+def test_removed_member_is_taken_back():
+    """a removed member that still runs on its directory returns with the commands from its log"""
+    with Cluster(election=ELECTION) as cluster:
+        cluster.write(20)
+        leader, node = cluster.leader(), cluster.followers()[0]
+        wait_until(lambda: send_to_leader(cluster, "RAFT REMOVE %d" % node.id), what="the removal")
+        advice = logged(node, "take it back with .*")[0]
+        assert leader.ask("SET", "late", "v") == "OK"
+        cluster.written["late"] = b"v"
+        add_and_promote(cluster, advice)
+        check_data(cluster)
+
+
+def test_replacement_by_the_same_id():
+    """a member that cannot replace itself is removed, added again and promoted instead"""
+    with Cluster(election=ELECTION) as cluster:
+        cluster.write(20)
+        node = cluster.followers()[0]
+        refusal = cluster.leader().ask("RAFT", "REPLACE", node.id, node.id, "127.0.0.1:%d" % node.peer)
+        assert "remove this one, add it again and promote it" in refusal, refusal
+        remove_and_add_again(cluster, node)
+        check_data(cluster)
+
+
+def test_replacement_at_another_address():
+    """a learner that was added with another address is removed, and the replacement then succeeds"""
+    with Cluster(election=ELECTION) as cluster:
+        cluster.write(20)
+        leader, old = cluster.leader(), cluster.followers()[0]
+        cluster.nodes.append(Node(cluster, 4))
+        add = "RAFT ADD 4 127.0.0.1:%d" % cluster.nodes[3].peer
+        cluster.nodes[3].start("--join", cluster_id_of(leader))
+        wait_until(lambda: send_to_leader(cluster, add), what="the learner")
+        cluster.caught_up(cluster.nodes[3])
+        cluster.nodes[3].kill()
+        new = cluster.nodes[3] = Node(cluster, 4)
+        restart_in_new_directory(new, "--join", cluster_id_of(leader))
+        replace = "RAFT REPLACE %d 4 127.0.0.1:%d" % (old.id, new.peer)
+        wait_until(lambda: "remove that learner, and ask again" in leader.ask(*replace.split()), what="the refusal")
+        for command in ("RAFT REMOVE 4", replace):
+            wait_until(lambda: send_to_leader(cluster, command), what=command)
+        old.kill()
+        check_data(cluster)
 
 
 if __name__ == "__main__":

@@ -275,6 +275,67 @@ def test_compare():
         assert cluster.same_everywhere("SELECT count(*) FROM t") == [[66]]
 
 
+def test_repair_of_replicas_that_each_lack_rows():
+    """the README's repair keeps every acknowledged row when no replica has them all"""
+    with SqlCluster(options=["--segment-bytes", 16384], election="300-600") as cluster:
+        cluster.leader().execute("CREATE TABLE t(id INTEGER PRIMARY KEY)", "INSERT INTO t VALUES(1), (2), (3), (4)")
+        for node in cluster.nodes:
+            cluster.edit_behind_its_back(node, "DELETE FROM t WHERE id = %d" % node.id)
+        assert sorted(cluster.compare().values()) == ["different", "different", "equal"]
+        for node in cluster.followers():
+            wait_until(lambda: "keep both: save GET /db/backup of every member" in node.log_text(), what="the advice")
+
+        saved = [pathlib.Path(cluster.folder, "%d.sqlite" % node.id) for node in cluster.nodes]
+        for node, path in zip(cluster.nodes, saved):
+            path.write_bytes(node.http("GET", "/db/backup")[2])
+        with contextlib.closing(sqlite3.connect(saved[0])) as merged:
+            for path in saved[1:]:
+                merged.executescript("ATTACH '%s' AS other; INSERT OR IGNORE INTO t SELECT * FROM other.t; "
+                                     "DETACH other" % path)
+        assert cluster.leader().http("POST", "/db/load", saved[0].read_bytes())[0] == 200
+        assert set(cluster.compare().values()) == {"equal"}
+        assert cluster.same_everywhere("SELECT id FROM t") == [[1], [2], [3], [4]]
+
+
+def test_replacement_of_a_divergent_replica():
+    """a leader that differs from the majority is removed and added again, and then has every acknowledged row"""
+    with SqlCluster(options=["--segment-bytes", 16384], election="300-600") as cluster:
+        cluster.leader().execute("CREATE TABLE t(id INTEGER PRIMARY KEY)", "INSERT INTO t VALUES(1), (2)")
+        odd = cluster.followers()[0]
+        cluster.edit_behind_its_back(odd, "DELETE FROM t WHERE id = 1")
+        assert cluster.leader().order("/nodes/transfer", "id=%d" % odd.id)[0] == 200
+        assert cluster.leader() is odd and list(cluster.compare().values()).count("different") == 2
+        digests = [node.raft()["comparison"]["digest"] for node in cluster.nodes]
+        assert [node for node, digest in zip(cluster.nodes, digests) if digests.count(digest) == 1] == [odd]
+
+        assert odd.order("/nodes/remove", "id=%d" % odd.id)[0] == 200
+        odd.kill()
+        leader = cluster.leader()
+        shutil.rmtree(odd.data)
+        odd.start("--join", leader.raft()["cluster_id"])
+        assert leader.order("/nodes/add", "id=%d&address=127.0.0.1:%d" % (odd.id, odd.peer))[0] == 200
+        assert leader.order("/nodes/promote", "id=%d" % odd.id)[0] == 200
+        assert set(cluster.compare().values()) == {"equal"}
+        assert cluster.same_everywhere("SELECT id FROM t") == [[1], [2]]
+
+
+def test_several_states_without_a_link():
+    """linking state.sqlite to the lowest state, as the message says, keeps every acknowledged row"""
+    with SqlCluster(1, ["--segment-bytes", 16384]) as cluster:
+        node = cluster.leader()
+        node.execute("CREATE TABLE t(a)", "INSERT INTO t VALUES(1)")
+        node.kill()
+        states = pathlib.Path(node.data, "sqlite")
+        (states / "state.sqlite").unlink()
+        (states / "state-9.sqlite").write_bytes(b"the beginning of an interrupted install")
+        node.start(wait=False)
+        assert node.process.wait(20 * SLOW) != 0
+        assert "link state.sqlite to the state-N.sqlite with the lowest N" in node.log_text()
+        (states / "state.sqlite").symlink_to(min(states.glob("state-*.sqlite")).name)
+        node.start()
+        assert cluster.leader().rows("SELECT a FROM t") == [[1]]
+
+
 def test_settings():
     """pragmas report the settings that the README lists, and its way to rebuild a table keeps child rows"""
     with open(os.path.join(HERE, "../../examples/sqlited/README.md")) as manual:

@@ -316,6 +316,7 @@ class Cluster:
         self.folder = folder()
         self.options = [str(each) for each in options]
         self.election = election
+        self.written = {}  # the keys and values of all acknowledged writes of write()
         self.nodes = []
         self.nodes = [self.node_type(self, k + 1) for k in range(count)]
         if start:
@@ -383,10 +384,11 @@ class Cluster:
         with self.leader().connect() as one:
             for begin in range(0, count, 200):
                 some = range(begin, min(begin + 200, count))
-                one.send(b"".join(encode("SET", "%s%d" % (prefix, k), "v%d" % k + "x" * size)
-                                  for k in some))
+                batch = {"%s%d" % (prefix, k): b"v%d" % k + b"x" * size for k in some}
+                one.send(b"".join(encode("SET", key, value) for key, value in batch.items()))
                 for _ in some:
                     assert one.read() == "OK"
+                self.written.update(batch)
 
     def caught_up(self, node, seconds=20):
         goal = self.leader().raft()["commit_index"]
