@@ -131,6 +131,23 @@ TEST_CASE("an emptied voter is removed, added and promoted, and all wait in the 
     CHECK(c.set(3, 3).code == errc::ok);
 }
 
+TEST_CASE("a voter that starts without its disk and is then switched off stays a member") {
+    cared_for nodes(heals);
+    const u64 unmounted = nodes.follower();
+    nodes.crash(unmounted);
+    plain_disk original = std::exchange(nodes.at(unmounted).disk, {});
+    nodes.at(unmounted).disk.drawn = original.drawn + 100;
+    REQUIRE(nodes.start(unmounted));
+    REQUIRE(nodes.run_until([&] { return nodes.waits_for() == waits::silence; }));
+    nodes.crash(unmounted);
+    nodes.run(seconds(20));
+    CHECK(nodes.steps().empty());
+    nodes.at(unmounted).disk = std::move(original);
+    REQUIRE(nodes.start(unmounted));
+    CHECK(nodes.is_back(unmounted));
+    CHECK(nodes.steps().empty());
+}
+
 TEST_CASE("the next leader goes on with a return, and so does the node after a restart") {
     cared_for c(heals);
     const u64 emptied = c.follower();
