@@ -87,6 +87,7 @@ TEST_CASE("a member registers voters only, and tells other nodes why not") {
     CHECK(verdicts_for(asked, 2, replacement(2)) == std::vector{verdict::other_directory});
     CHECK(verdicts_for(asked, 3, original(3)) == std::vector{verdict::already_founded});
     CHECK(verdicts_for(asked, 4, original(4)) == std::vector{verdict::already_founded});
+    CHECK(verdicts_for(asked, 4, replacement(4)) == std::vector{verdict::already_founded});
 }
 
 TEST_CASE("a node that waits to be added answers no introduction") {

@@ -207,9 +207,15 @@ inline bool basic_consensus<Unused>::accepts_other_directory(const envelope& mai
         }
     }
     const configuration& now = members_.latest();
-    if (!may_vote() || now.find(mail.peer) == nullptr) return false;
+    if (!may_vote()) return false;
     const auto* introduction = std::get_if<introduce>(&mail.body);
-    if (introduction == nullptr || !introduction->answer) {
+    if (now.find(mail.peer) == nullptr) {
+        // M5. A late message of a removed member can put its old directory back into the peer book.
+        if (!now.index || introduction == nullptr || introduction->answer) return false;
+        send_now<introduce>(mail.peer,
+                            answer_introduction(mail.incarnation, verdict::already_founded, {}));
+        touch();
+    } else if (introduction == nullptr || !introduction->answer) {
         const verdict outcome =
             now.votes(who_.self) ? verdict::other_directory : verdict::unexpected_directory;
         send_now<introduce>(mail.peer, answer_introduction(mail.incarnation, outcome, {}));
