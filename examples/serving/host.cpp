@@ -66,7 +66,7 @@ int say_not_opened(const char* program, const options& of, const error& why) {
     if (why.code == errc::corrupt)
         return say_damaged(program, of.data, raftkit::detail::number_in(why), why.where);
     const char* advice = "";
-    if (why.code == errc::foreign && of.join != 0)
+    if (of.join != 0 && std::string_view(why.where).ends_with("belongs to another cluster"))
         advice = ". --join needs a new directory: leave it out where a node has started before";
     say("%s: --data %s: %s%s\n", program, of.data.c_str(), text.c_str(), advice);
     return why.code == errc::no_space ? 1 : 3;

@@ -54,9 +54,13 @@ std::string founding_text(const overview& of) {
     for (raftkit::u32 at = 0; at < now.waits_for_count; ++at) {
         if (now.waits_for[at] != now.differs) missing.push_back(now.waits_for[at].value);
     }
-    std::string text = "This cluster starts for the first time, and needs every member once. ";
+    std::string text = "This node has no data yet. A new cluster needs every member once. ";
     if (!missing.empty()) text += list_of(missing) + " did not answer yet. ";
-    if (!now.differs) return text;
+    if (!now.differs) {
+        return text +
+               "If the cluster exists already, its members may be rejecting this node: see the "
+               "warnings below. ";
+    }
     return text + raftkit::detail::other_cluster_text(now, of.join) + ". ";
 }
 
@@ -64,6 +68,10 @@ std::string founding_text(const overview& of) {
 std::string isolation_text(const overview& of) {
     const raftkit::node_status& now = of.now;
     if (now.waits_for_count != 0 && !now.leader) return founding_text(of);
+    if (now.awaits_founding && !now.leader) {
+        return "This node waits for the instruction to found a cluster. If the cluster is new, " +
+               of.join.found + " one node. If it exists already, start its other members instead. ";
+    }
     if (of.removed) {
         return "Node " + number(now.self.value) +
                " was removed from the cluster, and gets no news of it: its log says what to do. ";

@@ -192,7 +192,9 @@ std::string node_part(const overview& of) {
            fact("Leader", now.leader ? "node " + number(now.leader.value) : "none known") +
            fact("Phase", name_of(now.phase)) + fact("Committed up to", number(now.commit.value)) +
            fact("Applied up to", number(now.applied.value)) +
-           fact("Log", number(now.first.value) + " to " + number(now.last.value)) +
+           fact("Log", now.last < now.first
+                           ? "empty"
+                           : number(now.first.value) + " to " + number(now.last.value)) +
            fact("Running for", time_text(static_cast<u64>(of.uptime.ns) / 1'000'000'000)) +
            fact("Level", number(now.level) +
                              (now.level == 1 && now.last ? ": the first release fits" : "")) +

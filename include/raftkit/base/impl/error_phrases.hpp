@@ -88,7 +88,7 @@ inline constexpr placed_phrase placed_phrases[] = {
       "Keep the directory, and check this host's disk. If the cluster has a leader, remove this "
       "member there; once that has succeeded, add it again with a new directory"}},
     {"wal-*.log: of another",
-     {"a file of the log belongs to another node or cluster",
+     {"a file of the log and node.identity belong to different nodes or clusters",
       "Move the files that were copied into the data directory elsewhere, and keep the others"}},
     {"wal-*.log: ", {"a file of the log was written by a newer version", "Start that version"}},
     {"node: no space for the log",
