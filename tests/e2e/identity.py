@@ -52,6 +52,47 @@ def test_superseded_founder():
         assert cluster.leader().ask("GET", "k0") == b"v0" + b"x" * 20
 
 
+def test_second_cluster_with_other_options():
+    """a wiped founder stops even if it was restarted with --join before a member contacted it"""
+    with Cluster(1, election=ELECTION) as cluster:
+        founder = cluster.leader()
+        cluster_id = info(founder, "cluster")["cluster_id"]
+        grow(cluster, 3)
+        for node in cluster.nodes[1:]:
+            node.kill()
+        wipe(founder)
+        founder.start()
+        cluster.write(5, "ghost")
+        assert founder.stop() == 0
+        for node in cluster.nodes:
+            node.start("--join", cluster_id)
+        assert founder.process.wait(20 * SLOW) == 3
+        assert "founded a second cluster" in founder.log_text()
+
+
+def test_second_cluster_with_a_raised_level():
+    """two wiped founders stop even if they have changed their configuration and were restarted"""
+    with Cluster(2, election=ELECTION) as cluster:
+        cluster_id = info(cluster.leader(), "cluster")["cluster_id"]
+        grow(cluster, 3)
+        *founders, added = cluster.nodes
+        added.kill()
+        for node in founders:
+            wipe(node)
+        for node in founders:
+            node.start()
+        wait_until(lambda: cluster.leader().ask("RAFT", "LEVEL", 2) == "OK", what="the level to be raised")
+        for node in founders:
+            cluster.caught_up(node)
+        for node in founders:
+            assert node.stop() == 0
+        for node in founders:
+            node.start()
+        added.start("--join", cluster_id)
+        for node in founders:
+            assert node.process.wait(20 * SLOW) == 3
+
+
 def test_second_cluster_adds_the_real_members():
     """members that a wiped founder has added to its second cluster keep their own log"""
     with Cluster(1, election=ELECTION) as cluster:

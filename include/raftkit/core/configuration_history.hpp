@@ -25,6 +25,14 @@ public:
         }
         return known_.front();
     }
+    /// Returns the bootstrap list if the history begins with it, and `id` has been a voter ever
+    /// since. Otherwise returns null.
+    const configuration* bootstrap_list_of(node_id id) const noexcept {
+        for (const configuration& each : known_) {
+            if (!each.votes(id)) return nullptr;
+        }
+        return known_.front().index ? nullptr : &known_.front();
+    }
     // The newest one whose entry lies above `after`; null if none.
     const configuration* first_above(index_t after) const noexcept {
         for (std::size_t k = 1; k < known_.size(); ++k) {

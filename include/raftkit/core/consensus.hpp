@@ -125,6 +125,10 @@ public:
     const core::status& status() const noexcept;
     const configuration& members() const noexcept { return members_.latest(); }
     const configuration& members_at(index_t at) const noexcept { return members_.at(at); }
+    /// Returns the bootstrap list if the log shows that this node has been a voter ever since.
+    const configuration* stored_bootstrap_list() const noexcept {
+        return members_.bootstrap_list_of(who_.self);
+    }
     const identity& who() const noexcept { return who_; }
     term_t term_at(index_t at) const noexcept { return log_.term_at(at); }
     term_t term() const noexcept { return hard_.term; }

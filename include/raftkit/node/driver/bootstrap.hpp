@@ -136,17 +136,18 @@ void driver<Parts>::on_directory_refused(node_id peer) noexcept {
 // A cluster that has named only the members of its bootstrap list cannot have told `peer` about any
 // directory. A peer inside the list proves nothing: it may itself be wiped, and have met a node
 // that was started on an empty disk by mistake. Version 0.2 left a directory that was added again
-// looking like a founder, so `joined` needs further proof.
+// looking like a founder, so `joined` needs further proof: the log, or else the options.
 template <class Parts>
 bool driver<Parts>::founded_apart_from(node_id peer) const noexcept {
-    const std::optional<configuration>& list = first_options_.bootstrap;
-    if (!list || parts_.core->peers().newcomer || !peer || list->find(peer) != nullptr)
+    const configuration* list = parts_.core->stored_bootstrap_list();
+    const std::optional<configuration>& given = first_options_.bootstrap;
+    if (list == nullptr && given && (began_with_list_ || given->members.size() == 1))
+        list = &*given;
+    if (list == nullptr || parts_.core->peers().newcomer || !peer || list->find(peer) != nullptr)
         return false;
-    const configuration& now = parts_.core->members();
-    const bool founder = began_with_list_ || !now.index || list->members.size() == 1;
-    return founder && !detail::some_of(now.members, [&](const member& each) {
-               return each.incarnation != 0 && list->find(each.id) == nullptr;
-           });
+    return !detail::some_of(parts_.core->members().members, [&](const member& each) {
+        return each.incarnation != 0 && list->find(each.id) == nullptr;
+    });
 }
 
 template <class Parts>
