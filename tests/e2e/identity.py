@@ -64,6 +64,7 @@ def test_second_cluster_with_other_options():
         founder.start()
         cluster.write(5, "ghost")
         assert founder.stop() == 0
+        del founder.words  # Its options now list all three nodes.
         for node in cluster.nodes:
             node.start("--join", cluster_id)
         assert founder.process.wait(20 * SLOW) == 3
