@@ -4,7 +4,7 @@
 //
 // The verdict is encoded in `introduce::asker`, as the asker's incarnation with some high bits
 // flipped. Every release ignores an answer that carries another incarnation than its own, so 0.1
-// and 0.2 never mistake a rejection for a registration.
+// and 0.2 never mistake a rejection for a registration. The one exception is `repaired_learner`.
 
 #include <optional>
 
@@ -25,7 +25,10 @@ enum class verdict : u64 {
     /// The sender is not a voter, and knows the id by another directory.
     unexpected_directory = u64{3} << 61,
     /// The reply to either of those two: a leader has added the sender's directory to the cluster.
-    sender_was_added = u64{4} << 61
+    sender_was_added = u64{4} << 61,
+    /// The same as `already_founded`, but 0.1 and 0.2 read it as a registration, which they need
+    /// to complete a repair. It is encoded in `introduce::lacks`, which they ignore in an answer.
+    repaired_learner = 1
 };
 
 /// Returns the answer that gives `outcome` to the directory `asker`.
@@ -33,7 +36,12 @@ inline introduce answer_introduction(u64 asker, verdict outcome, term_t term) no
     introduce answer;
     answer.term = term;
     answer.answer = true;
-    answer.asker = asker ^ static_cast<u64>(outcome);
+    answer.asker = asker;
+    if (outcome == verdict::repaired_learner) {
+        answer.lacks = index_t{1};
+    } else {
+        answer.asker ^= static_cast<u64>(outcome);
+    }
     return answer;
 }
 
@@ -42,6 +50,7 @@ inline std::optional<verdict> verdict_of(const introduce& answer, u64 own) noexc
     if (!answer.answer) return std::nullopt;
     if (answer.asker == 0) return verdict::registered;  // The host has no incarnations.
     const u64 flipped = answer.asker ^ own;
+    if (flipped == 0 && answer.lacks) return verdict::repaired_learner;
     const bool known = flipped << 3 == 0 && flipped <= static_cast<u64>(verdict::sender_was_added);
     return known ? std::optional(static_cast<verdict>(flipped)) : std::nullopt;
 }

@@ -108,6 +108,24 @@ TEST_CASE("0.1 and 0.2 ignore a rejection, because it does not carry their incar
     }
 }
 
+TEST_CASE("the answer to a repaired learner completes a repair in 0.2, but makes no founder") {
+    configuration members = named_voters(2);
+    members.members[1] = {{2}, member_role::learner, {}, replacement(2), {}};
+    lone leader(founder_with(members), {}, original(1));
+    leader.win_alone();
+    leader.sent.clear();
+    const u64 repaired = replacement(2) + 1;
+    leader.hear(2, introduce{}, repaired);
+    u32 registrations_in_0_2 = 0;
+    for (const envelope& each : leader.sent) {
+        const auto* answer = std::get_if<introduce>(&each.body);
+        if (answer == nullptr) continue;
+        registrations_in_0_2 += answer->asker == repaired && answer->last ? 1 : 0;
+        CHECK(core::verdict_of(*answer, repaired) != verdict::registered);
+    }
+    CHECK(registrations_in_0_2 == 1);
+}
+
 TEST_CASE("a would-be founder gives up its list when it is told that the cluster exists") {
     lone wiped(empty_with_list(2), {}, replacement(1));
     wiped.node.advance({});

@@ -321,9 +321,9 @@ inline void basic_consensus<Unused>::answer_introduction_of(node_id from,
         if (leads()) reply.last = log_.last_index();
         send_held(from, now_stamp(), reply);
     };
-    // A repaired learner of 0.1 or 0.2 needs a registration from its leader to lift its fence.
     const bool repaired = leads() && listed != nullptr && (asker & repair_count_mask) != 0;
-    if (now.votes(from) || repaired) answer(verdict::registered);
+    if (repaired && !now.votes(from)) answer(verdict::repaired_learner);
+    if (now.votes(from)) answer(verdict::registered);
     // The leader also releases a named founder, which may be waiting for a founder that is gone.
     const bool named = listed != nullptr && listed->incarnation != 0;
     if (now.index && (!now.votes(from) || (named && leads()))) answer(verdict::already_founded);

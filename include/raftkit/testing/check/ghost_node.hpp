@@ -25,6 +25,7 @@ struct ghost_batch {
     std::optional<std::vector<node_id>> met;  // whose directories it knows from now on
     index_t first;                            // of entries
     std::vector<ghost_entry> entries;
+    bool newcomer = false;  // valid if `met` is set
 };
 
 struct ghost_disk {
@@ -33,6 +34,7 @@ struct ghost_disk {
     bool joined = false;  // it needs no further introduction
     std::vector<node_id> met;
     std::vector<ghost_log> replaced{};  // before each truncation and reset, oldest first
+    bool newcomer = false;              // It has no bootstrap list, or has given it up.
 
     bool has_met(node_id who) const noexcept {
         return std::find(met.begin(), met.end(), who) != met.end();
@@ -44,6 +46,7 @@ struct ghost_disk {
         if (batch.reset) log.reset(*batch.reset, batch.reset_chain);
         joined = joined || batch.joined;
         if (batch.met) met = *batch.met;
+        if (batch.met) newcomer = batch.newcomer;
         if (batch.entries.empty()) return;
         log.truncate(batch.first);
         for (const ghost_entry& each : batch.entries) log.append(each);

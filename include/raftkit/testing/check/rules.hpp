@@ -90,9 +90,10 @@ public:
     void repaired(node_id who, const hard_state& hard, log_id base, log_id last);
     // Only recovery shows whether a batch that changed nothing but the peer book was durable.
     void recovered_peers(node_id who, const peer_book& book) {
-        std::vector<node_id>& met = nodes_[who].durable.met;
-        met.clear();
-        for (const auto& known : book.incarnations) met.push_back(known.first);
+        ghost_disk& disk = nodes_[who].durable;
+        disk.newcomer = book.newcomer;
+        disk.met.clear();
+        for (const auto& known : book.incarnations) disk.met.push_back(known.first);
     }
     // Something was destroyed on its disk: what is missing may be missed, never made up.
     void damaged(node_id who);

@@ -116,6 +116,7 @@ inline void safety::persisting(node_id who, const persist_batch& wanted) {
     }
     if (wanted.peers != nullptr) {
         batch.joined = wanted.peers->joined;
+        batch.newcomer = wanted.peers->newcomer;
         batch.met.emplace();
         for (const auto& known : wanted.peers->incarnations) batch.met->push_back(known.first);
     }

@@ -45,11 +45,14 @@ bool cluster::has_intact_quorum(Counts counts) {
            });
 }
 
-// A founder that has not joined yet needs an answer from every other founder.
+// A founder that has not joined yet needs its list, and an answer from every other founder.
 inline bool cluster::quorum_is_up(node_id without) {
     bool can_found = true;
-    for (u64 id = 1; id <= world_.plan.voters; ++id)
-        can_found &= seat({id}).up() && !seat({id}).renewed() && node_id{id} != without;
+    for (u64 id = 1; id <= world_.plan.voters; ++id) {
+        const sim_seat& founder = seat({id});
+        const bool gave_up = !founder.has_joined() && world_.check.of({id}).durable.newcomer;
+        can_found &= founder.up() && !founder.renewed() && !gave_up && founder.id() != without;
+    }
     return has_intact_quorum([&](const sim_seat& node) {
         return node.id() != without && node.up() && (node.has_joined() || can_found);
     });
