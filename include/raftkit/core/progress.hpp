@@ -74,6 +74,7 @@ public:
     instant leave_by = never;     // when a removed peer is given up
     bool loading = false;         // a load request is out for it
     bool load_paused = false;     // it failed; the next heartbeat tries again
+    u32 failed_loads = 0;         // in a row
     request_id load;              // which
     instant heard_at = long_ago;  // any message of it in this term
     u64 read_round = 0;           // highest confirmed
@@ -98,6 +99,7 @@ public:
     void shipped() noexcept {
         lacks_ = {};
         beside_ = {};
+        failed_loads = 0;
         become_probing(match_.next());
     }
     peer_mode mode() const noexcept { return static_cast<peer_mode>(mode_.index()); }

@@ -1,6 +1,8 @@
-// What a leader sends to a peer that is repaired, removed or downgraded. The leader is node 1.
+// What a leader sends to a peer when ordinary replication is not possible. The leader is node 1.
 
 #include <doctest/doctest.h>
+
+#include <cerrno>
 
 #include <support/lone_core.hpp>
 
@@ -90,4 +92,36 @@ TEST_CASE(
     const append_request heartbeat = leader.last_sent<append_request>().value_or(append_request{});
     CHECK(heartbeat.entries.empty());
     CHECK(heartbeat.previous.index == leader.node.commit());
+}
+
+TEST_CASE("a peer gets a snapshot if the leader keeps failing to read entries from its log") {
+    core::recovered found = joined(3);
+    found.hard = {{1}, {}, {20}};
+    found.last = {{20}, {1}};
+    found.term_runs = {{{1}, {1}}};
+    found.restore_skipped = true;
+    found.machine_applied = {20};
+    lone leader(std::move(found));
+    win_with_one_vote(leader);
+    append_reply has_nothing;
+    has_nothing.term = leader.node.term();
+    has_nothing.rejected = {20};
+    leader.hear(3, has_nothing);
+    const auto finish_load = [&](error status, std::span<const run> entries) {
+        while (leader.loads.empty()) {
+            leader.node.advance(leader.node.deadline());
+            leader.hear_stored(2, 21);
+        }
+        leader.node.loaded(std::exchange(leader.loads, {}).back().id, status, entries);
+        leader.turn();
+    };
+    for (int attempt = 0; attempt < 10; ++attempt) {
+        CHECK(leader.ships == 0);
+        finish_load({errc::io, EIO, "read"}, {});
+    }
+    CHECK(leader.ships == 1);
+    const run readable_again = entries_of(leader.pool, 1, 20, 1);
+    finish_load({}, {&readable_again, 1});
+    CHECK(leader.cancelled_ships == 1);
+    CHECK(leader.ships == 1);
 }

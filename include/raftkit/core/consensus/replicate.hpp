@@ -272,6 +272,19 @@ template <class Unused>
     out().has |= effects::loading;
 }
 
+// A sector of the log may stay unreadable. After several attempts the peer therefore gets a
+// snapshot of everything that is no longer in memory, unless a later attempt succeeds first.
+template <class Unused>
+inline void basic_consensus<Unused>::count_failed_loads(progress& each, bool failed) noexcept {
+    constexpr u32 attempts = 10;
+    if (failed) {
+        if (++each.failed_loads >= attempts) each.lack(log_.tail().first().previous());
+    } else if (std::exchange(each.failed_loads, 0) >= attempts) {
+        cancel_shipment(each);
+        each.lack({});
+    }
+}
+
 // Entries read back from disk, for a laggard or for the machine. They may be stale by now:
 // positions and terms are compared before anything is sent (known bug 22).
 template <class Unused>
@@ -304,6 +317,7 @@ inline void basic_consensus<Unused>::loaded(request_id id, error status,
         if (status.code == errc::compacted && has_state_to_ship() && !each.is_snapshotting())
             each.become_snapshotting();
         each.load_paused = bool(status);  // asked again at the next heartbeat
+        count_failed_loads(each, bool(status));
         if (status || !can_read(each)) return;
         if (each.next() <= log_.base().index)
             return;  // compacted while it was read: the log can't say what precedes

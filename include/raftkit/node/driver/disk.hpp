@@ -140,7 +140,8 @@ void driver<Parts>::on(loaded& read) noexcept {
     if (!background_.loaded(read) && parts_.core)
         parts_.core->loaded(read.id, read.status, read.entries);
     read.entries.clear();
-    if (read.status.code == errc::corrupt) background_.log_scrub.at_once();
+    if (read.status.code == errc::corrupt || read.status.code == errc::io)
+        background_.log_scrub.at_once();
     // Its own log can't be read on: the core has stopped, and its node must stop with it.
     if (read.status && parts_.core && parts_.core->status().stopped) fail(read.status);
 }
