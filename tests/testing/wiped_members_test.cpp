@@ -15,3 +15,7 @@ TEST_CASE("a cluster whose members are wiped in turn loses no write and stays av
     CHECK(total->runs_outside_fault_model < seeds.count / 3);
     if (seeds.first == 6'000'001) CHECK(RAFTKIT_MARK_HITS(sim_second_cluster_contacted) > 0);
 }
+
+TEST_CASE("a voter can be retired after an offline voter has been removed") {
+    for (const u64 seed : {41'050'401U, 41'057'841U}) CHECK(run_or_tell(draw_swarm(seed)).ok);
+}

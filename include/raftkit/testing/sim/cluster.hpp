@@ -205,6 +205,8 @@ private:
     void mark_replaced(const operator_task& task);
     void replace_member(prng& dice);
     void ended(asked_replacement& mine, error why, byte_span);
+    void ended(asked<membership_change>& mine, error why, byte_span);
+    bool remove_offline_voter();
     bool remove_awaited_founders();
     bool replace_rejected_members();
     void finish_upgrade(duration bound);
@@ -228,7 +230,8 @@ private:
     std::vector<std::unique_ptr<asked_replacement>> replacements_;
     std::vector<std::unique_ptr<sim_seat>> seats_;
     std::vector<operator_task> tasks_;
-    index_t noted_change_;  // of the newest configuration that note_change() has seen
+    bool change_lacked_quorum_ = false;  // The last membership change was rejected for that.
+    index_t noted_change_;               // of the newest configuration that note_change() has seen
     std::optional<fault::interrupt> interrupt_;          // of the next snapshot that is sent
     std::vector<std::pair<instant, index_t>> answered_;  // since when clients have heard of each
     u64 next_value_ = 0;

@@ -53,8 +53,8 @@ inline bool cluster::converge() {
         std::min(backoff, seconds(30));
     for (duration waited; runs() && waited < bound;) {
         const bool converged = come_to_rest(timeout * 3);
-        const bool acted =
-            upgrade_reported_nodes() || remove_awaited_founders() || replace_rejected_members();
+        const bool acted = upgrade_reported_nodes() || remove_awaited_founders() ||
+                           replace_rejected_members() || remove_offline_voter();
         if (converged && !acted) break;
         waited = acted ? duration{} : waited + timeout * 3;
     }

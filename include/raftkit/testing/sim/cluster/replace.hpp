@@ -156,6 +156,23 @@ inline void cluster::ended(asked_replacement& mine, error why, byte_span /*reply
     if (!why && !seat(mine.at).disk().crashed()) RAFTKIT_MARK(sim_member_replaced);
 }
 
+inline void cluster::ended(asked<membership_change>& /*mine*/, error why, byte_span /*reply*/) {
+    change_lacked_quorum_ = why.where == core::no_majority_answers;
+}
+
+// The leader rejects a change that would leave no quorum. An offline voter has to be removed first.
+inline bool cluster::remove_offline_voter() {
+    sim_seat* leader = reported_leader();
+    if (leader == nullptr || tasks_.empty() || !change_lacked_quorum_) return false;
+    for (const auto& each : seats_) {
+        const bool votes = leader->node().members()->votes(each->id());
+        if (each->up() || !votes || task_for(each->id()) != nullptr) continue;
+        begin_task({.who = each->id(), .retires = true});
+        return true;
+    }
+    return false;
+}
+
 // A founder that waits for a founder that is gone reports it. Removing that one releases it.
 inline bool cluster::remove_awaited_founders() {
     for (auto& each : seats_) {
