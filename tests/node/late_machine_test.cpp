@@ -2,7 +2,10 @@
 
 #include <doctest/doctest.h>
 
+#include <array>
+
 #include <node/support/cluster.hpp>
+#include <node/support/shelf_trio.hpp>
 
 using namespace node_tests;
 
@@ -10,7 +13,12 @@ namespace {
 
 using late_cluster = basic_cluster<gated_policies>;
 
-snapshot_id save(late_cluster& c, u64 id) {
+struct late_work_policies : gated_policies {
+    gated_work work_on{};
+};
+
+template <class Cluster>
+snapshot_id save(Cluster& c, u64 id) {
     asked<snapshot_ticket> ticket;
     c.node(id).snapshot_now(ticket);
     REQUIRE(c.run_until([&] { return ticket.done(); }));
@@ -54,29 +62,49 @@ TEST_CASE("an install waits for a busy machine, and a later leader's follows it"
     CHECK(c.at(slow).heard.restored == 2);
 }
 
-TEST_CASE("a node keeps its own snapshot until its state machine has restored an installed one") {
-    late_cluster nodes(3);
-    nodes.start_all();
-    const u64 leader = nodes.elect();
-    const u64 slow = leader % 3 + 1;
-    REQUIRE(nodes.set(1, 1).code == errc::ok);
-    nodes.run(milliseconds(300));
-    nodes.node(slow).policies().retention.count = 1;
-    const snapshot_id own = save(nodes, slow);
-    nodes.at(slow).gate.closed = true;
-    nodes.cut_off(slow);
-    for (u32 key = 0; key < 60; ++key) REQUIRE(nodes.set(key, key).code == errc::ok);
-    const snapshot_id installed = save(nodes, leader);
-    nodes.run(milliseconds(50));
+TEST_CASE("a node keeps its own snapshot until its state machine has reached a received one") {
+    u32 overtaken = 0;
+    for (u32 jobs_before_stall = 0; jobs_before_stall < 8; ++jobs_before_stall) {
+        CAPTURE(jobs_before_stall);
+        std::array<work_gate, 4> work;
+        basic_cluster<late_work_policies> nodes(3);
+        u64 started = 0;
+        nodes.prepare = [&](auto& node) {
+            node.policies().work_on.gate = &work.at(++started);
+            node.policies().retention.count = 1;
+        };
+        nodes.start_all();
+        const u64 leader = nodes.elect();
+        const u64 slow = leader % 3 + 1;
+        REQUIRE(nodes.set(1, 1).code == errc::ok);
+        nodes.run(milliseconds(300));
+        const snapshot_id own = save(nodes, slow);
+        nodes.at(slow).gate.closed = true;
+        nodes.cut_off(slow);
+        for (u32 key = 0; key < 60; ++key) REQUIRE(nodes.set(key, key).code == errc::ok);
+        const snapshot_id sent = save(nodes, leader);
+        nodes.run(milliseconds(50));
 
-    nodes.cut_off(slow, false);
-    REQUIRE(nodes.run_until([&] { return nodes.status(slow).installing; }));
-    nodes.run(milliseconds(900));
-    CHECK(nodes.status(slow).snapshots_kept == 2);
-    CHECK(nodes.status(slow).newest_snapshot == own);
-    nodes.at(slow).gate.open();
-    CHECK(nodes.run_until([&] { return nodes.status(slow).newest_snapshot == installed; }));
-    CHECK(nodes.run_until([&] { return nodes.status(slow).snapshots_kept == 1; }));
+        work.at(slow).closed = true;
+        nodes.cut_off(slow, false);
+        REQUIRE(nodes.run_until([&] { return !work.at(slow).waiting.empty(); }));
+        for (u32 job = 0; job < jobs_before_stall; ++job) {
+            nodes.run(milliseconds(20));
+            work.at(slow).step();
+        }
+        // The next leader still has the entries, so the log overtakes the transfer.
+        nodes.cut_off(leader);
+        REQUIRE(nodes.run_until([&] { return nodes.status(slow).commit > sent.at.index; }));
+        work.at(slow).open();
+        nodes.run(milliseconds(900));
+        REQUIRE(nodes.set(2, 3).code == errc::ok);
+        nodes.run(milliseconds(900));
+        CHECK(nodes.status(slow).newest_snapshot == own);
+        overtaken += nodes.status(slow).snapshots_kept == 2 && !nodes.status(slow).installing;
+        nodes.at(slow).gate.open();
+        CHECK(nodes.run_until([&] { return nodes.status(slow).applied > sent.at.index; }));
+    }
+    CHECK(overtaken > 0);
 }
 
 TEST_CASE(
