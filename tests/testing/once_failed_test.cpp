@@ -124,3 +124,7 @@ TEST_CASE("what the checks themselves had wrong") {
     // A new leader has the joint list in its snapshot alone.
     CHECK(run_kept_seed(replaced_now_and_then(10004692)).ok);
 }
+
+TEST_CASE("a start reports the corruption if its fallback snapshot was quarantined as well") {
+    CHECK(run_or_tell(draw_swarm(43'008'077)).ok);
+}

@@ -308,6 +308,8 @@ private:
     std::optional<damage> open_damage_;
     snapshot_id unreadable_;                   // where it is
     std::optional<snapshot_id> settle_first_;  // an install that a crash interrupted is finished
+    // The corruption that made this start fall back to an older snapshot.
+    std::optional<damage> skipped_corruption_;
 
     // Of a durable machine.
     index_t last_command_;

@@ -277,19 +277,23 @@ template <class Parts>
 void snapshot_manager<Parts>::open_restore_failed(const snapshot_meta& of, error why,
                                                   const std::string& file) {
     parts_.notify(snapshot_failed{bulk_use::restore, of.id.at, why});
-    if (why.code != errc::corrupt) {
+    // An older snapshot that shares the corrupt part of a chain has been quarantined with it.
+    const bool quarantined = why.code == errc::not_found && skipped_corruption_;
+    if (why.code != errc::corrupt && !quarantined) {
         open_failure_ = why;
         return;
     }
-    const damage found = damage_in(of.id, why, file);
+    const damage found = quarantined ? *skipped_corruption_ : damage_in(of.id, why, file);
     if (!fall_back(of.id)) {
-        open_failure_ = why;
+        open_failure_ = quarantined ? error{errc::corrupt, 0, found.where, found.offset} : why;
         open_damage_ = found;
         unreadable_ = of.id;
         return;
     }
-    parts_.notify(damage_found{found, damage_verdict::refuse});
     if (settle_first_ == of.id) settle_first_.reset();
+    if (quarantined) return;
+    skipped_corruption_ = found;
+    parts_.notify(damage_found{found, damage_verdict::refuse});
     actions_.add(order::quarantine_snapshot{of.id});
 }
 
