@@ -62,7 +62,8 @@ def parse(path):
 
 class Test:
     """One of the tests of a mutant: `core/script_test`, perhaps with more sources of the tree
-    (`+examples/kvd/resp.cpp`), libraries (`-lssl`) and environment (`RAFTKIT_SEEDS=40`)."""
+    (`+examples/kvd/resp.cpp`), libraries (`-lssl`), environment (`RAFTKIT_SEEDS=40`) and an
+    optimization level (`-O1`)."""
 
     def __init__(self, words):
         words = words.split()
@@ -70,6 +71,7 @@ class Test:
         self.source = f"tests/{words[0]}.cpp"
         self.more = [word[1:] for word in words[1:] if word.startswith("+")]
         self.libraries = [word for word in words[1:] if word.startswith("-l")]
+        self.optimization = [word for word in words[1:] if word.startswith("-O")]
         self.environment = dict(word.split("=", 1) for word in words[1:] if "=" in word)
 
 
@@ -131,7 +133,8 @@ class Workshop:
         objects = [os.path.join(self.directory, "main.o")]
         for at, source in enumerate([test.source] + test.more):
             objects.append(os.path.join(self.directory, f"{at}.o"))
-            wrong = self.compile(self.path(source), objects[-1], self.standard)
+            # The precompiled header can only be used at -O0.
+            wrong = self.compile(self.path(source), objects[-1], test.optimization or self.standard)
             if wrong:
                 return wrong
         program = os.path.join(self.directory, "test")
