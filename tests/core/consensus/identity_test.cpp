@@ -183,6 +183,17 @@ TEST_CASE("a follower accepts an unknown leader only while its own configuration
     }
 }
 
+TEST_CASE("a voter that missed a replacement tells it that its term as leader is over") {
+    core::recovered found = founder_with(named_voters(3));
+    found.hard.term = {9};
+    lone sleeper(std::move(found), {}, original(1));
+    sleeper.node.advance({});
+    declare_replacement(sleeper, 3);
+    sleeper.hear(3, append_of(5, {{9}, {4}}, {}, 9), replacement(3));
+    CHECK(sleeper.last_sent<append_reply>().value_or(append_reply{}).term == term_t{9});
+    CHECK_FALSE(sleeper.node.leader());
+}
+
 TEST_CASE("a voter never follows a directory that has founded a cluster under a member's id") {
     lone voter(founder_with(named_voters(3)), {}, original(1));
     voter.node.advance({});

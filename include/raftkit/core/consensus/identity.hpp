@@ -200,9 +200,11 @@ inline bool basic_consensus<Unused>::accepts_other_directory(const envelope& mai
         if (vote != nullptr && !at_least_as_new(log_.last(), vote->last)) return true;
         const auto* append = std::get_if<append_request>(&mail.body);
         const auto* offer = std::get_if<snapshot_offer>(&mail.body);
-        if ((append != nullptr && append->term >= hard_.term && append->last > commit_) ||
-            (offer != nullptr && offer->term >= hard_.term && offer->id.at.index > commit_)) {
-            unlisted_leader_ = mail.incarnation;
+        if ((append != nullptr && append->last > commit_) ||
+            (offer != nullptr && offer->id.at.index > commit_)) {
+            // A leader of an earlier term is not followed, but must learn this node's term.
+            const term_t term = append != nullptr ? append->term : offer->term;
+            if (term >= hard_.term) unlisted_leader_ = mail.incarnation;
             return true;
         }
     }
