@@ -148,6 +148,20 @@ TEST_CASE("a voter that starts without its disk and is then switched off stays a
     CHECK(nodes.steps().empty());
 }
 
+TEST_CASE("an outdated request to return does not delay the healing of another voter") {
+    cared_for nodes(heals, 5, voters({1, 2, 3, 4, 5}));
+    const u64 switched_off = nodes.leader() == 1 ? 2 : 1;
+    const u64 wiped = nodes.leader() == 5 ? 4 : 5;
+    nodes.empty(switched_off);
+    REQUIRE(nodes.run_until([&] { return nodes.waits_for() == waits::silence; }));
+    nodes.crash(switched_off);
+    nodes.empty(wiped);
+    nodes.run(seconds(10));
+    CHECK_FALSE(nodes.steps().empty());
+    CHECK(nodes.is_back(wiped));
+    CHECK(nodes.list().votes({switched_off}));
+}
+
 TEST_CASE("the next leader goes on with a return, and so does the node after a restart") {
     cared_for c(heals);
     const u64 emptied = c.follower();

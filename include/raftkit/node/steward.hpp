@@ -167,8 +167,10 @@ bool steward<Parts>::remove_emptied(const configuration& now) noexcept {
             return waits(care.takes_back ? wait::level : wait::option, each.id);
         // The request must be recent: the node may have been stopped to get its own disk back.
         const bool still_asks = parts_.now - each.met_at < parts_.options.election_timeout_min;
-        if (!for_at_least(each.silent_since, care.return_after) || !still_asks)
-            return waits(wait::silence, each.id);
+        if (!for_at_least(each.silent_since, care.return_after) || !still_asks) {
+            waits(wait::silence, each.id);
+            continue;
+        }
         configuration next = now;
         core::remove_member(next, each.id);
         next.away.push_back({each.id, member_role::voter, {}, each.returning, old.address});
