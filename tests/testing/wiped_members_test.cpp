@@ -23,3 +23,7 @@ TEST_CASE("a voter can be retired after an offline voter has been removed") {
 TEST_CASE("a single founder that was wiped before its first start remains the only voter") {
     CHECK(run_or_tell(draw_swarm(42'015'948)).ok);
 }
+
+TEST_CASE("a voter whose disk returns just before the autopilot removes it is brought back") {
+    CHECK(run_or_tell(draw_swarm(43'091'554)).ok);
+}

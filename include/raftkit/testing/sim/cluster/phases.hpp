@@ -126,7 +126,12 @@ inline bool cluster::come_to_rest(duration bound) {
     std::vector<node_status> kept;
     for (const instant end = world_.time.now() + bound; runs() && world_.time.now() < end;) {
         run_until(world_.time.now() + milliseconds(250));
-        if (tasks_.empty() && liveness().unrest(observed(kept)).empty()) return true;
+        // The autopilot is about to add each pending voter that is not a member yet.
+        const configuration& now = world_.check.members_now();
+        const bool adds_member = raftkit::detail::some_of(
+            now.away, [&](const member& each) { return now.find(each.id) == nullptr; });
+        if (tasks_.empty() && !adds_member && liveness().unrest(observed(kept)).empty())
+            return true;
     }
     return false;
 }
