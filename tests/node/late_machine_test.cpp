@@ -62,6 +62,31 @@ TEST_CASE("an install waits for a busy machine, and a later leader's follows it"
     CHECK(c.at(slow).heard.restored == 2);
 }
 
+TEST_CASE("a node keeps its own snapshot until its state machine has restored an installed one") {
+    late_cluster nodes(3);
+    nodes.start_all();
+    const u64 leader = nodes.elect();
+    const u64 slow = leader % 3 + 1;
+    REQUIRE(nodes.set(1, 1).code == errc::ok);
+    nodes.run(milliseconds(300));
+    nodes.node(slow).policies().retention.count = 1;
+    const snapshot_id own = save(nodes, slow);
+    nodes.at(slow).gate.closed = true;
+    nodes.cut_off(slow);
+    for (u32 key = 0; key < 60; ++key) REQUIRE(nodes.set(key, key).code == errc::ok);
+    const snapshot_id installed = save(nodes, leader);
+    nodes.run(milliseconds(50));
+
+    nodes.cut_off(slow, false);
+    REQUIRE(nodes.run_until([&] { return nodes.status(slow).installing; }));
+    nodes.run(milliseconds(900));
+    CHECK(nodes.status(slow).snapshots_kept == 2);
+    CHECK(nodes.status(slow).newest_snapshot == own);
+    nodes.at(slow).gate.open();
+    CHECK(nodes.run_until([&] { return nodes.status(slow).newest_snapshot == installed; }));
+    CHECK(nodes.run_until([&] { return nodes.status(slow).snapshots_kept == 1; }));
+}
+
 TEST_CASE("a node keeps its own snapshot until its state machine has reached a received one") {
     u32 overtaken = 0;
     for (u32 jobs_before_stall = 0; jobs_before_stall < 8; ++jobs_before_stall) {

@@ -123,6 +123,40 @@ TEST_CASE("a disk that does not give a cold segment is told, and looked at again
     CHECK(one.up->status().serving_reads);
 }
 
+TEST_CASE("a leader that cannot read entries for a learner checks its log and sends a snapshot") {
+    lone_member leader(true);
+    leader.start_again();                                // The entries are no longer in memory.
+    leader.run_until([] { return false; }, seconds(3));  // The next regular check is 8 s away.
+    REQUIRE(leader.disk.break_sector(second_segment, 4096));
+
+    node_options options;
+    options.who.self = {2};
+    options.who.cluster = cluster_id_of("", voters({1}));
+    plain_disk disk;
+    witness heard;
+    test_policies rules;
+    rules.observer.to = &heard;
+    test_node learner(options, plain_storage(disk), heard_transport(leader.hub, heard),
+                      testing::register_map{}, memory_snapshots{}, std::move(rules));
+    REQUIRE(learner.open().why().code == errc::ok);
+    asked<membership_change> added;
+    added.next = *leader.up->members();
+    added.next.members.push_back({{2}, member_role::learner, {}, 0, {}});
+    leader.up->change_members(added);
+    const auto run_both_until = [&](auto done, duration most) {
+        return leader.run_until(
+            [&] {
+                learner.poll(leader.now);
+                return done();
+            },
+            most);
+    };
+    CHECK(run_both_until([&] { return leader.heard.failed != 0; }, seconds(2)));
+    CHECK(leader.heard.last_failed.use == bulk_use::scrub);
+    CHECK(run_both_until(
+        [&] { return learner.machine().digest() == leader.up->machine().digest(); }, seconds(20)));
+}
+
 TEST_CASE("a node that closes does not wait for the end of its log") {
     lone_member one(true);
     one.start_again();

@@ -26,8 +26,9 @@ enum class verdict : u64 {
     unexpected_directory = u64{3} << 61,
     /// The reply to either of those two: a leader has added the sender's directory to the cluster.
     sender_was_added = u64{4} << 61,
-    /// The same as `already_founded`, but 0.1 and 0.2 read it as a registration, which they need
-    /// to complete a repair. It is encoded in `introduce::lacks`, which they ignore in an answer.
+    /// The asker is a repaired learner, and may not found a cluster. Versions 0.1 and 0.2 read this
+    /// as `registered`, which they need to complete a repair: the verdict is encoded in
+    /// `introduce::lacks`, a field that they ignore in an answer.
     repaired_learner = 1
 };
 

@@ -74,13 +74,13 @@ public:
     instant leave_by = never;     // when a removed peer is given up
     bool loading = false;         // a load request is out for it
     bool load_paused = false;     // it failed; the next heartbeat tries again
-    u32 failed_loads = 0;         // in a row
     request_id load;              // which
     instant heard_at = long_ago;  // any message of it in this term
     u64 read_round = 0;           // highest confirmed
     index_t told_commit;          // highest commit index sent to it
     bool awaits_commit = false;   // for a read
     log_cursor cursor;
+    u32 failed_loads = 0;  // Consecutive failures to read this peer's entries from the log.
 
     index_t match() const noexcept { return match_; }
     index_t next() const noexcept { return next_; }

@@ -183,7 +183,7 @@ TEST_CASE("a follower accepts an unknown leader only while its own configuration
     }
 }
 
-TEST_CASE("a voter that missed a replacement tells it that its term as leader is over") {
+TEST_CASE("a voter that missed a replacement rejects the new member's outdated AppendEntries") {
     core::recovered found = founder_with(named_voters(3));
     found.hard.term = {9};
     lone sleeper(std::move(found), {}, original(1));

@@ -1,4 +1,4 @@
-// What a leader sends to a peer when ordinary replication is not possible. The leader is node 1.
+// Tests of a leader (node 1) that cannot replicate to a peer with ordinary AppendEntries.
 
 #include <doctest/doctest.h>
 

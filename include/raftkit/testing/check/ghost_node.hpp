@@ -25,7 +25,7 @@ struct ghost_batch {
     std::optional<std::vector<node_id>> met;  // whose directories it knows from now on
     index_t first;                            // of entries
     std::vector<ghost_entry> entries;
-    bool newcomer = false;  // valid if `met` is set
+    bool newcomer = false;  // A copy of peer_book::newcomer. Valid only if `met` is set.
 };
 
 struct ghost_disk {
@@ -34,7 +34,7 @@ struct ghost_disk {
     bool joined = false;  // it needs no further introduction
     std::vector<node_id> met;
     std::vector<ghost_log> replaced{};  // before each truncation and reset, oldest first
-    bool newcomer = false;              // It has no bootstrap list, or has given it up.
+    bool newcomer = false;              // The node has no bootstrap list, or has given it up.
 
     bool has_met(node_id who) const noexcept {
         return std::find(met.begin(), met.end(), who) != met.end();

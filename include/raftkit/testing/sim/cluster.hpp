@@ -230,8 +230,9 @@ private:
     std::vector<std::unique_ptr<asked_replacement>> replacements_;
     std::vector<std::unique_ptr<sim_seat>> seats_;
     std::vector<operator_task> tasks_;
-    bool change_lacked_quorum_ = false;  // The last membership change was rejected for that.
-    index_t noted_change_;               // of the newest configuration that note_change() has seen
+    // The leader rejected the last membership change because it would have left no quorum.
+    bool change_lacked_quorum_ = false;
+    index_t noted_change_;  // of the newest configuration that note_change() has seen
     std::optional<fault::interrupt> interrupt_;          // of the next snapshot that is sent
     std::vector<std::pair<instant, index_t>> answered_;  // since when clients have heard of each
     u64 next_value_ = 0;

@@ -81,7 +81,7 @@ inline bool cluster::advance_task(const operator_task& task) {
     const node_status status = leader->node().status();
     if (now.joint || now.index > status.commit || !status.serving_reads) return false;
 
-    // The only voter cannot be removed. It can have been wiped before it founded the cluster.
+    // The last voter cannot be removed. This happens if a sole founder is wiped before it starts.
     const bool has_other_voter = raftkit::detail::some_of(
         now.members, [&](const member& each) { return each.id != task.who && now.votes(each.id); });
     if (task.retires && !has_other_voter) return true;
