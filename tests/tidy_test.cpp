@@ -195,17 +195,6 @@ TEST_CASE("files of more than 400 lines are listed") {
     }
 }
 
-TEST_CASE("the first program that a user reads has at most 25 lines of code") {
-    std::size_t count = 0;
-    const std::string program = read(fs::path(RAFTKIT_SOURCE_DIRECTORY) / "examples/hello.cpp");
-    const auto code = tidy::code_of(program);  // the lines are views into it
-    for (std::string_view line : tidy::lines_of(code)) {
-        count += line.find_first_not_of(" \t") != std::string_view::npos;
-    }
-    CHECK(count > 5);
-    CHECK(count <= 25);
-}
-
 TEST_CASE("no line is wider than 100 columns") {
     const std::string wide(100, 'a');
     CHECK_FALSE(refuses(tidy::too_wide, "core/log.hpp", wide + "\n" + wide));

@@ -9,11 +9,15 @@
 #endif
 
 #define RAFTKIT_VERSION_MAJOR 0
-#define RAFTKIT_VERSION_MINOR 1
+#define RAFTKIT_VERSION_MINOR 3
 #define RAFTKIT_VERSION_PATCH 0
 #define RAFTKIT_VERSION \
     (RAFTKIT_VERSION_MAJOR * 10000 + RAFTKIT_VERSION_MINOR * 100 + RAFTKIT_VERSION_PATCH)
-#define RAFTKIT_VERSION_STRING "0.1.0"
+// The second macro makes the preprocessor expand the arguments before it turns them into text.
+#define RAFTKIT_DETAIL_VERSION_TEXT(major, minor, patch) #major "." #minor "." #patch
+#define RAFTKIT_DETAIL_VERSION(major, minor, patch) RAFTKIT_DETAIL_VERSION_TEXT(major, minor, patch)
+#define RAFTKIT_VERSION_STRING \
+    RAFTKIT_DETAIL_VERSION(RAFTKIT_VERSION_MAJOR, RAFTKIT_VERSION_MINOR, RAFTKIT_VERSION_PATCH)
 
 // 1 (default): RAFTKIT_ASSERT is on, the scans of RAFTKIT_ASSERT_SLOW are off. 2: both are on.
 #ifndef RAFTKIT_ASSERT_LEVEL
