@@ -25,24 +25,29 @@ RAFTKIT_INLINE std::string_view without_part(std::string_view where) noexcept {
     return colon == where.npos ? std::string_view() : where.substr(colon + 2);
 }
 
+// Returns the first row of `placed_phrases` that matches the error, or null.
+RAFTKIT_INLINE const placed_phrase* find_placed_phrase(const error& why) noexcept {
+    const std::string_view where(why.where);
+    for (const placed_phrase& each : placed_phrases) {
+        if (each.only_if != nullptr && !each.only_if(why)) continue;
+        const bool word = each.place.find_first_of(":./ ") == where.npos;
+        if (word ? where == each.place : where.starts_with(each.place)) return &each;
+    }
+    return nullptr;
+}
+
 class error_text {
 public:
     explicit error_text(const error& why) : why_(why), subject_(subject_of(why)) {}
 
     [[gnu::cold]] std::string write() {
         const std::string_view where(why_.where);
-        const phrase* known = nullptr;
-        for (const placed_phrase& each : placed_phrases) {
-            if (each.only_if != nullptr && !each.only_if(why_)) continue;
-            const bool word = each.place.find_first_of(":./ ") == where.npos;
-            if (known == nullptr && (word ? where == each.place : where.starts_with(each.place)))
-                known = &each.text;
-        }
+        const placed_phrase* known = find_placed_phrase(why_);
         bool words = false;
         const bool memory = why_.code == errc::busy || why_.code == errc::no_space;
         phrase wording = phrase_of(why_.code, number_in(why_) != 0);
         if (known != nullptr) {
-            wording = *known;
+            wording = known->text;
         } else if (memory && where.find(" memory") != where.npos) {
             wording = {"there is no memory left", "Give this program more, or let it hold less"};
         } else {

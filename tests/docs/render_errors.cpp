@@ -1,0 +1,41 @@
+// Prints the messages of errors for error_messages_test.py.
+//
+// Each input line is CODE, ERRNO, DETAIL, SUBJECT and WHERE, separated by tabs, and produces one
+// line with the message. After the input, each table row that no error matched is printed as
+// "unused: PLACE".
+
+#include <raftkit/base/error_text.hpp>
+
+#include <deque>
+#include <iostream>
+#include <set>
+#include <string>
+
+namespace {
+
+raftkit::errc code_named(const std::string& name) {
+    raftkit::u16 number = 0;
+    while (name != name_of(raftkit::errc{number})) ++number;
+    return raftkit::errc{number};
+}
+
+}  // namespace
+
+int main() {
+    std::set<const void*> used_rows;
+    std::deque<std::string> wheres;  // The table of subjects keeps pointers to these.
+    std::string code, os, detail, subject;
+    const auto read_field = [](std::string& into) -> bool {
+        return !std::getline(std::cin, into, '\t').fail();
+    };
+    while (read_field(code) && read_field(os) && read_field(detail) && read_field(subject)) {
+        std::getline(std::cin, wheres.emplace_back());
+        const raftkit::error why = raftkit::detail::about_numbered(
+            {code_named(code), std::stoi(os), wheres.back().c_str(), std::stoull(detail)}, subject);
+        used_rows.insert(raftkit::detail::find_placed_phrase(why));
+        std::cout << to_string(why) << '\n';
+    }
+    for (const auto& row : raftkit::detail::placed_phrases) {
+        if (!used_rows.contains(&row)) std::cout << "unused: " << row.place << '\n';
+    }
+}
