@@ -6,17 +6,22 @@ namespace {
 
 options& of(serving::options& common) { return static_cast<options&>(common); }
 
-// The widest row of help says what the default is.
 constexpr serving::option_row rows[] = {
-    {"max-memory", "BYTES", "keys and values beyond it are refused; 0: no limit (0)",
+    {"max-memory", "BYTES",
+     "reject writes that would grow the keys and values beyond BYTES in total; 0 means no limit "
+     "(default: 0)",
      [](serving::options& o, const std::string& t) {
          return serving::take_number(t, 0, serving::no_limit, of(o).max_memory);
      }},
-    {"value-bytes-max", "N", "longest value that clients may send to this node (4194304)",
+    {"value-bytes-max", "N",
+     "largest value that this node accepts from a client, in bytes (default: 4194304)",
      [](serving::options& o, const std::string& t) {
          return serving::take_number(t, 1, 60u << 20, of(o).value_bytes_max);
      }},
-    {"follower", "HOW", "reads at a follower: redirect, stale or linearizable (redirect)",
+    {"follower", "HOW",
+     "how a follower handles reads: 'redirect' sends the client to the leader, 'stale' answers "
+     "from local state, and 'linearizable' answers after catching up with the leader (default: "
+     "redirect)",
      [](serving::options& o, const std::string& t) -> std::string {
          if (t != "redirect" && t != "stale" && t != "linearizable")
              return "give redirect, stale or linearizable, " + serving::not_this(t);
@@ -25,7 +30,9 @@ constexpr serving::option_row rows[] = {
                                           : follower_reads::linearizable;
          return {};
      }},
-    {"staleness-ms", "N", "how old reads after READONLY may be; 0: as --follower says (0)",
+    {"staleness-ms", "N",
+     "maximum staleness of reads on a READONLY connection, in milliseconds. With 0, such reads can "
+     "be arbitrarily stale unless --follower is 'linearizable' (default: 0)",
      [](serving::options& o, const std::string& t) {
          return serving::take_number(t, 0, 3'600'000, of(o).staleness_ms);
      }},

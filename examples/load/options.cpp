@@ -1,8 +1,11 @@
 #include "options.hpp"
 
 #include <charconv>
+#include <span>
 
 #include <raftkit/io/socket.hpp>
+
+#include <serving/help_text.hpp>
 
 namespace kvload {
 
@@ -51,37 +54,60 @@ std::string take_file(const std::string& text, std::string& into) {
     return text.empty() ? "give a file name" : "";
 }
 
-constexpr row table[] = {
-    {"nodes", "LIST", "host:port of the nodes' clients, separated by commas (required)",
+constexpr row connection_rows[] = {
+    {"nodes", "LIST", "client addresses of the nodes (HOST:PORT,...); required",
      [](options& o, const std::string& t) { return take_nodes(t, o.nodes); }},
-    {"seconds", "N", "write for so long",
-     [](options& o, const std::string& t) { return take_number(t, 1, 86'400, o.seconds); }},
-    {"keys", "N", "write until so many keys are acknowledged",
-     [](options& o, const std::string& t) { return take_number(t, 1, 100'000'000, o.keys); }},
-    {"clients", "N", "connections that write at the same time (8)",
+    {"clients", "N", "number of concurrent connections (default: 8)",
      [](options& o, const std::string& t) { return take_number(t, 1, 1000, o.clients); }},
-    {"prefix", "TEXT", "keys begin with it (load); give each run its own",
+    {"patience", "N", "give up on a key after retrying it for N seconds (default: 30)",
+     [](options& o, const std::string& t) { return take_number(t, 1, 3600, o.patience_seconds); }},
+};
+
+constexpr row write_rows[] = {
+    {"seconds", "N", "write for N seconds",
+     [](options& o, const std::string& t) { return take_number(t, 1, 86'400, o.seconds); }},
+    {"keys", "N", "write until N keys have been acknowledged",
+     [](options& o, const std::string& t) { return take_number(t, 1, 100'000'000, o.keys); }},
+    {"prefix", "TEXT", "prefix of the keys; use a different prefix for each run (default: load)",
      [](options& o, const std::string& t) { return take_prefix(t, o.prefix); }},
-    {"value-bytes", "N", "length of a value (64)",
+    {"value-bytes", "N", "size of each value in bytes (default: 64)",
      [](options& o, const std::string& t) { return take_number(t, 1, 64u << 20, o.value_bytes); }},
-    {"acknowledged", "FILE", "append every acknowledged key and its value to it",
-     [](options& o, const std::string& t) { return take_file(t, o.acknowledged); }},
-    {"verify", "FILE", "read all keys of such a file back instead of writing",
-     [](options& o, const std::string& t) { return take_file(t, o.verify); }},
-    {"once", "yes|no", "write through ONCE, and ask again whatever became of a try (no)",
+    {"once", "yes|no",
+     "send each write with the ONCE command, and retry writes whose outcome is unknown (default: "
+     "no)",
      [](options& o, const std::string& t) -> std::string {
          o.once = t == "yes";
          return o.once || t == "no" ? "" : "give yes or no, not '" + t + "'";
      }},
-    {"incr", "KEY", "increment this key instead, and see whether it comes out exact",
-     [](options& o, const std::string& t) { return take_prefix(t, o.counter); }},
-    {"patience", "N", "seconds that the cluster may take for one key (30)",
-     [](options& o, const std::string& t) { return take_number(t, 1, 3600, o.patience_seconds); }},
 };
 
+constexpr row verify_rows[] = {
+    {"acknowledged", "FILE", "append each acknowledged key and its value to FILE",
+     [](options& o, const std::string& t) { return take_file(t, o.acknowledged); }},
+    {"verify", "FILE",
+     "do not write; check that the cluster holds every key and value that --acknowledged recorded "
+     "in FILE",
+     [](options& o, const std::string& t) { return take_file(t, o.verify); }},
+    {"incr", "KEY",
+     "increment KEY instead of writing new keys, then check that KEY grew by the number of "
+     "acknowledged increments",
+     [](options& o, const std::string& t) { return take_prefix(t, o.counter); }},
+};
+
+// The options under one heading of --help.
+struct group {
+    const char* heading;
+    std::span<const row> rows;
+};
+
+constexpr group groups[] = {
+    {"Connections", connection_rows}, {"Writing", write_rows}, {"Verification", verify_rows}};
+
 const row* find(const std::string& name) {
-    for (const row& each : table) {
-        if (name == std::string("--") + each.name) return &each;
+    for (const group& section : groups) {
+        for (const row& each : section.rows) {
+            if (name == std::string("--") + each.name) return &each;
+        }
     }
     return nullptr;
 }
@@ -108,18 +134,23 @@ std::string parse_options(int count, char** words, options& into) {
 }
 
 std::string usage() {
+    using serving::help_entry;
     std::string text =
-        "kvload: writes to a kvd cluster, remembers what was acknowledged, and reads it back\n"
-        "usage: kvload --nodes HOST:PORT,... --seconds 10 --acknowledged FILE\n"
-        "       kvload --nodes HOST:PORT,... --verify FILE\n\n";
-    for (const row& each : table) {
-        std::string left = "  --" + std::string(each.name) + " " + each.value;
-        left.resize(std::max<std::size_t>(left.size() + 1, 24), ' ');
-        text += left + each.help + "\n";
+        "kvload: writes keys to a kvd cluster and verifies that no acknowledged write was lost\n\n"
+        "usage: kvload --nodes LIST --seconds N [OPTION...]\n"
+        "       kvload --nodes LIST --keys N [OPTION...]\n"
+        "       kvload --nodes LIST --verify FILE [OPTION...]\n";
+    for (const group& section : groups) {
+        text += "\n" + std::string(section.heading) + ":\n";
+        for (const row& each : section.rows)
+            text += help_entry("--" + std::string(each.name) + " " + each.value, each.help);
     }
-    text +=
-        "\nexit codes: 0 all is well, 1 an acknowledged key is missing, wrong or unreadable, or "
-        "nothing was acknowledged,\n2 bad options\n";
+    text += "\nExit codes:\n";
+    text += help_entry("0", "the run succeeded");
+    text += help_entry("1",
+                       "an acknowledged key is missing, wrong or unreadable, a write was rejected, "
+                       "or too few writes were acknowledged");
+    text += help_entry("2", "an option is invalid, or a file that it names cannot be used");
     return text;
 }
 

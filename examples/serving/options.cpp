@@ -10,6 +10,7 @@
 
 #include "browser_rules.hpp"
 #include "config_file.hpp"
+#include "help_text.hpp"
 #include "numbers.hpp"
 #include "typed_text.hpp"
 
@@ -196,94 +197,172 @@ std::string take_level(const std::string& text, log_level& into) {
     return {};
 }
 
-// The widest row of help says what the default is.
-constexpr option_row common[] = {
-    {"id", "N", "this node's id in --cluster (required)",
+constexpr option_row required_rows[] = {
+    {"id", "N", "id of this node; must be one of the ids in --cluster",
      [](options& o, const std::string& t) { return take_number(t, 1, no_limit - 1, o.id.value); }},
-    {"cluster", "LIST", "id=host:port of every member's peer address (required)",
+    {"cluster", "LIST",
+     "peer address of every member (ID=HOST:PORT,...). The list defines the membership only at the first start; later it only supplies addresses",
      [](options& o, const std::string& t) { return take_addresses(t, o.cluster); }},
-    {"client", "ADDR", "host:port for clients (required)",
+    {"client", "ADDR", "HOST:PORT on which this node accepts clients",
      [](options& o, const std::string& t) { return take_address(t, o.client); }},
-    {"data", "DIR", "directory of the log and the snapshots, created if missing (required)",
+    {"data", "DIR", "data directory for the log and the snapshots; created if missing",
      [](options& o, const std::string& t) { return take_directory(t, o.data); }},
-    {"client-peers", "LIST", "id=host:port where clients reach each member, for redirects",
+};
+
+constexpr option_row address_rows[] = {
+    {"client-peers", "LIST",
+     "address at which clients reach each member (ID=HOST:PORT,...). The node uses the list to redirect clients to the leader",
      [](options& o, const std::string& t) { return take_addresses(t, o.client_peers); }},
-    {"cluster-name", "NAME", "nodes of another name are refused (the program's)",
-     [](options& o, const std::string& t) { return take_text(t, o.cluster_name); }},
-    {"begin-with", "DIR", "first start: a snapshot of another cluster, the same for every member",
-     [](options& o, const std::string& t) { return take_text(t, o.begin_with); }},
-    {"join", "ID", "first start: wait until the cluster of this id adds the node",
-     [](options& o, const std::string& t) { return take_cluster(t, o.join); }},
-    {"listen", "ADDR", "peer address to bind, where it differs from the one in --cluster",
+    {"listen", "ADDR",
+     "HOST:PORT on which this node accepts connections from other nodes (default: this node's "
+     "address in --cluster)",
      [](options& o, const std::string& t) { return take_address(t, o.listen); }},
-    {"snapshot-entries", "N", "save after N applied entries, or much log; 0: by hand only (100000)",
-     [](options& o, const std::string& t) {
-         return take_number(t, 0, no_limit, o.snapshot_entries);
-     }},
-    {"trailing", "N", "entries kept in the log behind its end after a save (10000, at most 64 MiB)",
-     [](options& o, const std::string& t) {
-         o.trailing_given = true;
-         return take_number(t, 0, no_limit, o.trailing);
-     }},
-    {"segment-bytes", "N", "size of a log file, 16384 or more (67108864)",
-     [](options& o, const std::string& t) {
-         return take_number(t, 16 * 1024, u64{4} << 30, o.segment_bytes);
-     }},
-    {"disk-format", "1|2", "1: the first release opens --data also after a crash; slower (2)",
-     [](options& o, const std::string& t) { return take_number(t, 1, 2, o.disk_format); }},
-    {"lease-reads", "yes|no", "the leader answers reads without asking a majority (no)",
-     [](options& o, const std::string& t) { return take_yes_or_no(t, o.lease_reads); }},
-    {"heal", "yes|no", "a member with an emptied --data is taken back by itself; on all nodes (no)",
-     [](options& o, const std::string& t) { return take_yes_or_no(t, o.heal); }},
+    {"cluster-name", "NAME",
+     "name of the cluster; nodes with a different name are rejected (default: the name of the "
+     "program)",
+     [](options& o, const std::string& t) { return take_text(t, o.cluster_name); }},
+};
+
+constexpr option_row first_start_rows[] = {
+    {"join", "ID",
+     "do not bootstrap a cluster; wait to be added to the existing cluster with this cluster id, "
+     "which the status page of each member shows",
+     [](options& o, const std::string& t) { return take_cluster(t, o.join); }},
+    {"begin-with", "DIR",
+     "bootstrap a new cluster from the snapshot in DIR. Give every member the same snapshot. "
+     "Ignored once the data directory holds data",
+     [](options& o, const std::string& t) { return take_text(t, o.begin_with); }},
     {"found", "WHEN",
-     "automatic or on-request: when an empty --data founds the cluster of --cluster (automatic)",
+     "when a node with an empty data directory bootstraps a new cluster: 'automatic' does so at "
+     "start-up, and 'on-request' waits for the operator's command (default: automatic)",
      [](options& o, const std::string& t) {
          o.founds_on_request = t == "on-request";
          if (o.founds_on_request || t == "automatic") return std::string();
          return "give automatic or on-request, " + not_this(t);
      }},
-    {"stand-by", "yes|no", "while it is a learner, this node may take a lost voter's place (no)",
+};
+
+constexpr option_row storage_rows[] = {
+    {"snapshot-entries", "N",
+     "take a snapshot after N applied entries, or earlier if the log is large or old; 0 takes "
+     "snapshots only on request (default: 100000)",
+     [](options& o, const std::string& t) {
+         return take_number(t, 0, no_limit, o.snapshot_entries);
+     }},
+    {"trailing", "N",
+     "number of recent log entries to keep after a snapshot, so that a lagging follower can catch "
+     "up from the log (default: 10000, limited to 64 MiB)",
+     [](options& o, const std::string& t) {
+         o.trailing_given = true;
+         return take_number(t, 0, no_limit, o.trailing);
+     }},
+    {"segment-bytes", "N", "size of each log file in bytes, at least 16384 (default: 67108864)",
+     [](options& o, const std::string& t) {
+         return take_number(t, 16 * 1024, u64{4} << 30, o.segment_bytes);
+     }},
+    {"disk-format", "1|2",
+     "format of the log files. Format 1 is slower, but lets version 0.1 open the data directory "
+     "even after a crash (default: 2)",
+     [](options& o, const std::string& t) { return take_number(t, 1, 2, o.disk_format); }},
+};
+
+constexpr option_row election_rows[] = {
+    {"election-ms", "MIN-MAX",
+     "range of the random election timeout, in milliseconds (default: 1000-2000)",
+     [](options& o, const std::string& t) { return take_range(o, t); }},
+    {"heartbeat-ms", "N",
+     "interval between the leader's heartbeats, in milliseconds; at most a fifth of the minimum "
+     "election timeout (default: a tenth of the minimum election timeout)",
+     [](options& o, const std::string& t) { return take_milliseconds(t, 1, o.heartbeat, 60'000); }},
+    {"priority", "N",
+     "preference for this node as leader, from 0 to 100. A leader transfers leadership to an "
+     "up-to-date voter with a higher priority (default: 100)",
+     [](options& o, const std::string& t) { return take_number(t, 0, 100, o.priority); }},
+    {"lease-reads", "yes|no",
+     "let the leader answer reads under a lease, without contacting a quorum. Leases rely on the "
+     "hosts' clocks. Set this option on all nodes (default: no)",
+     [](options& o, const std::string& t) { return take_yes_or_no(t, o.lease_reads); }},
+};
+
+constexpr option_row autopilot_rows[] = {
+    {"heal", "yes|no",
+     "let the leader automatically re-add a member whose data directory was wiped. Set this option "
+     "on all nodes (default: no)",
+     [](options& o, const std::string& t) { return take_yes_or_no(t, o.heal); }},
+    {"stand-by", "yes|no",
+     "while this node is a learner, let the leader promote it to replace a failed voter (default: "
+     "no)",
      [](options& o, const std::string& t) { return take_yes_or_no(t, o.stand_by); }},
     {"replace-after", "SECONDS",
-     "a voter silent for so long gives way to one that stands by; 0: never (0)",
+     "replace a voter with a standby learner once the voter has not responded for SECONDS; 0 never "
+     "replaces a voter (default: 0)",
      [](options& o, const std::string& t) {
          return take_number(t, 0, seconds_max, o.replace_after_seconds);
      }},
     {"level-after", "SECONDS",
-     "all members run a newer program for so long, then its level counts (86400)",
+     "raise the feature level once all members have run the new version for SECONDS; raising the "
+     "level is irreversible (default: 86400)",
      [](options& o, const std::string& t) {
          return take_number(t, 0, seconds_max, o.level_after_seconds);
      }},
-    {"priority", "N", "0 to 100: of the nodes that keep up, the highest leads (100)",
-     [](options& o, const std::string& t) { return take_number(t, 0, 100, o.priority); }},
-    {"election-ms", "MIN-MAX", "election timeout (1000-2000)",
-     [](options& o, const std::string& t) { return take_range(o, t); }},
-    {"heartbeat-ms", "N", "at most MIN/5 (MIN/10)",
-     [](options& o, const std::string& t) { return take_milliseconds(t, 1, o.heartbeat, 60'000); }},
-    {"max-client-memory", "N", "bytes in all clients' buffers together; 0: no limit (536870912)",
+};
+
+constexpr option_row client_rows[] = {
+    {"request-ms", "N", "timeout for a client's request, in milliseconds (default: 5000)",
+     [](options& o, const std::string& t) { return take_milliseconds(t, 1, o.request); }},
+    {"max-client-memory", "N",
+     "limit on the total size of all clients' buffers, in bytes; 0 means no limit (default: "
+     "536870912)",
      [](options& o, const std::string& t) {
          if (t == "0") return take_number(t, 0, 0, o.client_memory);
          return take_number(t, 1u << 20, no_limit, o.client_memory);
      }},
-    {"timeout", "SECONDS", "end connections of clients that were idle for so long; 0: never (0)",
+    {"timeout", "SECONDS",
+     "close a client connection that has been idle for SECONDS; 0 keeps idle connections open "
+     "(default: 0)",
      [](options& o, const std::string& t) {
          return take_number(t, 0, seconds_max, o.idle_seconds);
      }},
-    {"tcp-keepalive", "SECONDS", "ask silent clients whether they still live; 0: never (300)",
+    {"tcp-keepalive", "SECONDS",
+     "send TCP keepalive probes to a client that has been silent for SECONDS; 0 disables the "
+     "probes (default: 300)",
      [](options& o, const std::string& t) {
          return take_number(t, 0, 32767, o.keepalive_seconds);  // as Linux takes it
      }},
-    {"request-ms", "N", "how long a client's request may take (5000)",
-     [](options& o, const std::string& t) { return take_milliseconds(t, 1, o.request); }},
-    {"allowed-hosts", "LIST", "names by which a browser may ask for this server, beside local ones",
+    {"allowed-hosts", "LIST",
+     "comma-separated host names by which web browsers may address this server. IP addresses and "
+     "local names are always allowed",
      [](options& o, const std::string& t) { return take_names(t, o.allowed_hosts); }},
-    {"log", "LEVEL", "what is written on stderr: all, problems or nothing (all)",
+};
+
+constexpr option_row general_rows[] = {
+    {"log", "LEVEL", "how much to log to stderr: 'all', 'problems' or 'nothing' (default: all)",
      [](options& o, const std::string& t) { return take_level(t, o.log); }},
 };
 
+// The options under one heading of --help.
+struct option_group {
+    std::string heading;
+    std::span<const option_row> rows;
+};
+
+std::vector<option_group> groups_of(const program& of) {
+    return {{"Required options", required_rows},
+            {"Addresses and cluster name", address_rows},
+            {"First start", first_start_rows},
+            {"Log files and snapshots", storage_rows},
+            {"Elections and leadership", election_rows},
+            {"Autopilot and upgrades", autopilot_rows},
+            {"Client connections", client_rows},
+            {"Options specific to " + std::string(of.name), of.rows},
+            {"Access control", access_rows()},
+            {"TLS", tls_rows()},
+            {"General options", general_rows}};
+}
+
 const option_row* find(const program& of, const std::string& name) {
-    for (const auto& rows : {std::span<const option_row>(common), of.rows, protection_rows()}) {
-        for (const option_row& each : rows) {
+    for (const option_group& group : groups_of(of)) {
+        for (const option_row& each : group.rows) {
             if (name == each.name) return &each;
         }
     }
@@ -513,42 +592,48 @@ parsed parse_options(const program& of, options& into, int count, char** words) 
 
 std::string change_client_peers(options& into, const std::string& list) {
     options changed;
-    std::string why = take(*find({}, "client-peers"), changed, list);
+    std::string why = take(*find({"", "", {}}, "client-peers"), changed, list);
     if (why.empty()) into.client_peers = std::move(changed.client_peers);
     return why;
 }
 
 std::string change_tls_client_peers(options& into, const std::string& list) {
     options changed;
-    std::string why = take(*find({}, "tls-client-peers"), changed, list);
+    std::string why = take(*find({"", "", {}}, "tls-client-peers"), changed, list);
     if (why.empty()) into.protection.client_peers = std::move(changed.protection.client_peers);
     return why;
 }
 
 std::string usage(const program& of) {
-    std::string text =
-        of.name + std::string(": ") + of.about + "\nusage: " + of.name +
-        " --id 1 --cluster 1=HOST:PORT,2=HOST:PORT,3=HOST:PORT --client HOST:PORT --data "
-        "DIR\n\n";
-    for (const auto& rows : {std::span<const option_row>(common), of.rows, protection_rows()}) {
-        for (const option_row& each : rows) {
-            std::string left = "  --" + std::string(each.name) + " " + each.value;
-            left.resize(std::max<std::size_t>(left.size() + 1, 28), ' ');
-            text += left + each.help + "\n";
-        }
+    const std::string name = of.name;
+    std::string text = name + ": " + of.about + "\n\nusage: " + name +
+                       " --id N --cluster LIST --client ADDR --data DIR [OPTION...]\n       " +
+                       name + " --config FILE [OPTION...]\n";
+    for (const option_group& group : groups_of(of)) {
+        text += "\n" + group.heading + ":\n";
+        for (const option_row& each : group.rows)
+            text += help_entry("--" + std::string(each.name) + " " + each.value, each.help);
     }
-    text +=
-        "  --config FILE             the same as key = value lines, # comments; the command line "
-        "wins\n";
-    text +=
-        "  --new-user NAME:ROLE      ask for a password, print a line for --users-file; "
-        "read, write, admin\n"
-        "  --new-token NAME:ROLE     the same with a drawn secret, which is told on stderr\n";
-    text +=
-        "  --version                 print the version\n  --help                    print this\n\n";
-    text +=
-        "exit codes: 0 asked to stop, 1 stopped at run time, 2 bad options, 3 data directory "
-        "unusable\n";
+    // These have no row, because a configuration file cannot contain them.
+    text += help_entry("--config FILE",
+                       "read options from FILE, which has one 'name = value' per line. The command "
+                       "line overrides the file");
+    text += "\nActions that do not start a node:\n";
+    text += help_entry(
+        "--new-user NAME:ROLE",
+        "read a password and print a line for the users file. ROLE is 'read', 'write' or 'admin'");
+    text += help_entry("--new-token NAME:ROLE",
+                       "generate a random token, print the token to stderr, and print its line for "
+                       "the users file to stdout");
+    text += help_entry("--version", "print the version");
+    text += help_entry("--help", "print this help");
+    text += "\nExit codes:\n";
+    text += help_entry("0", "the server was asked to stop");
+    text += help_entry("1", "the server failed at run time");
+    text += help_entry("2", "an option is invalid");
+    text += help_entry(
+        "3",
+        "the data directory is unusable: corrupt, in use, or owned by another node or cluster");
     return text;
 }
 

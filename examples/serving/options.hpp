@@ -74,7 +74,7 @@ struct options {
 struct option_row {
     const char* name;
     const char* value;
-    const char* help;
+    const char* help;  // ends with "(default: X)" if the option has a default
     std::string (*take)(options&, const std::string&);  // why not, or empty
 };
 
@@ -104,7 +104,8 @@ struct open_ports {
 };
 open_ports open_ports_of(const options& values);
 bool is_tls_only(const options& values);  // for clients
-std::span<const option_row> protection_rows();
+std::span<const option_row> access_rows();
+std::span<const option_row> tls_rows();
 std::string check_protection(options& values);  // why not, or empty
 
 // For rows.

@@ -25,57 +25,81 @@ std::string take_word(const std::string& text, const char* third, std::string& i
 }
 
 using settings = protection_options;
-constexpr option_row rows[] = {
-    {"protected-mode", "yes|no", "don't start with a port that is open to everybody (no)",
+constexpr option_row access_table[] = {
+    {"protected-mode", "yes|no",
+     "refuse to start if the peer port or the client port accepts unauthenticated connections on a "
+     "non-loopback address (default: no)",
      [](options& o, const std::string& t) {
          return take_yes_or_no(t, o.protection.protected_mode);
      }},
-    {"users-file", "FILE", "clients must log in; a line NAME:HASH:ROLE a user",
+    {"users-file", "FILE",
+     "require clients to log in as one of the users in FILE, which has one NAME:HASH:ROLE line per "
+     "user (see --new-user)",
      take_path<&settings::users_file>},
-    {"requirepass", "-", "refused: use --users-file",
+    {"requirepass", "PASSWORD",
+     "not supported, because other users can read a command line; use --users-file",
      [](options&, const std::string&) -> std::string {
          return "everybody on this machine can read a command line, and a configuration is copied "
                 "about: put what --new-user default:admin prints into a --users-file";
      }},
-    {"metrics", "ADDR", "host:port that serves /metrics and /readyz alone, without login",
+    {"metrics", "ADDR",
+     "HOST:PORT of an additional port that serves only /metrics and /readyz, without TLS or login",
      [](options& o, const std::string& t) { return take_address(t, o.protection.metrics); }},
-    {"tls-port", "N",
-     "for clients with TLS, on the host of --client; its port: TLS only; 0: none (0)",
-     [](options& o, const std::string& t) {
-         return take_number(t, 0, 65535, o.protection.tls_port);
-     }},
-    {"tls-cert-file", "FILE", "this node's certificate and its chain, PEM",
-     take_path<&settings::cert_file>},
-    {"tls-key-file", "FILE", "its key, mode 0600; a passphrase in TLS_KEY_FILE_PASS",
-     take_path<&settings::key_file>},
-    {"tls-ca-cert-file", "FILE", "the CAs that sign for clients and members",
-     take_path<&settings::ca_file>},
-    {"tls-auth-clients", "HOW", "clients must show a certificate: yes, no or optional (yes)",
-     [](options& o, const std::string& t) {
-         return take_word(t, "optional", o.protection.auth_clients);
-     }},
-    {"tls-client-peers", "LIST", "as --client-peers, for clients with TLS (those, with --tls-port)",
-     [](options& o, const std::string& t) { return take_addresses(t, o.protection.client_peers); }},
-    {"tls-cluster", "HOW", "TLS between nodes: yes, no, or both for the move between them (no)",
-     [](options& o, const std::string& t) {
-         return take_word(t, "both", o.protection.tls_cluster);
-     }},
-    {"tls-cluster-cert-file", "FILE", "between nodes (--tls-cert-file)",
-     take_path<&settings::cluster_cert_file>},
-    {"tls-cluster-key-file", "FILE", "between nodes (--tls-key-file)",
-     take_path<&settings::cluster_key_file>},
-    {"tls-cluster-ca-cert-file", "FILE", "between nodes (--tls-ca-cert-file)",
-     take_path<&settings::cluster_ca_file>},
-    {"tls-cluster-secret-file", "FILE",
-     "between nodes a shared secret, and no certificates: NAME:HEX",
-     take_path<&settings::cluster_secret_file>},
-    {"tls-expected-peer-name", "NAME", "in a member's certificate (node-{id}.CLUSTER-NAME)",
-     [](options& o, const std::string& t) { return take_text(t, o.protection.peer_name); }},
     {"reload-after", "SECONDS",
-     "certificates and users are read again so often, and at SIGHUP (60)",
+     "reload the certificates and the users file every SECONDS; SIGHUP reloads them at once "
+     "(default: 60)",
      [](options& o, const std::string& t) {
          return take_number(t, 1, 86'400, o.protection.reload_seconds);
      }},
+};
+
+constexpr option_row tls_table[] = {
+    {"tls-port", "N",
+     "port for TLS clients, on the host given in --client. If N is also the port in --client, only "
+     "TLS clients are accepted. 0 disables TLS for clients (default: 0)",
+     [](options& o, const std::string& t) {
+         return take_number(t, 0, 65535, o.protection.tls_port);
+     }},
+    {"tls-cert-file", "FILE", "this node's certificate and its chain, in PEM format",
+     take_path<&settings::cert_file>},
+    {"tls-key-file", "FILE",
+     "this node's private key, in PEM format, with file mode 0600. A passphrase is read from the "
+     "environment variable TLS_KEY_FILE_PASS",
+     take_path<&settings::key_file>},
+    {"tls-ca-cert-file", "FILE",
+     "CA certificates used to verify clients and other nodes, in PEM format",
+     take_path<&settings::ca_file>},
+    {"tls-auth-clients", "HOW",
+     "whether TLS clients must present a certificate: 'yes', 'no' or 'optional' (default: yes)",
+     [](options& o, const std::string& t) {
+         return take_word(t, "optional", o.protection.auth_clients);
+     }},
+    {"tls-client-peers", "LIST",
+     "address at which TLS clients reach each member (ID=HOST:PORT,...). A node with two client ports applies its own --tls-port to the default list (default: --client-peers)",
+     [](options& o, const std::string& t) { return take_addresses(t, o.protection.client_peers); }},
+    {"tls-cluster", "HOW",
+     "whether nodes use TLS with each other: 'yes', 'no' or 'both'. 'both' accepts TLS and plain "
+     "TCP, for migrating a running cluster (default: no)",
+     [](options& o, const std::string& t) {
+         return take_word(t, "both", o.protection.tls_cluster);
+     }},
+    {"tls-cluster-cert-file", "FILE",
+     "certificate for connections between nodes (default: --tls-cert-file)",
+     take_path<&settings::cluster_cert_file>},
+    {"tls-cluster-key-file", "FILE",
+     "private key for connections between nodes (default: --tls-key-file)",
+     take_path<&settings::cluster_key_file>},
+    {"tls-cluster-ca-cert-file", "FILE",
+     "CA certificates used to verify other nodes (default: --tls-ca-cert-file)",
+     take_path<&settings::cluster_ca_file>},
+    {"tls-cluster-secret-file", "FILE",
+     "authenticate nodes with a shared secret instead of certificates. FILE has one NAME:HEX line "
+     "per secret",
+     take_path<&settings::cluster_secret_file>},
+    {"tls-expected-peer-name", "NAME",
+     "DNS name that a member's certificate must contain; {id} stands for the member's id (default: "
+     "node-{id}.CLUSTER-NAME)",
+     [](options& o, const std::string& t) { return take_text(t, o.protection.peer_name); }},
 };
 
 bool is_label(std::string_view text) {
@@ -115,7 +139,8 @@ bool is_loopback(const std::string& text) {
 
 }  // namespace
 
-std::span<const option_row> protection_rows() { return rows; }
+std::span<const option_row> access_rows() { return access_table; }
+std::span<const option_row> tls_rows() { return tls_table; }
 
 std::string check_protection(options& values) {
     if (std::string why = settle_peer_name(values); !why.empty()) return why;

@@ -8,7 +8,8 @@ options& of(serving::options& common) { return static_cast<options&>(common); }
 
 constexpr serving::option_row option_rows[] = {
     {"inexact-functions", "allow|refuse",
-     "exp(), sin() and others whose last bit depends on the machine (allow)",
+     "whether SQL statements may call exp(), sin() and other functions whose results can differ "
+     "slightly between hosts (default: allow)",
      [](serving::options& o, const std::string& t) -> std::string {
          if (t != "allow" && t != "refuse") return "give allow or refuse, " + serving::not_this(t);
          of(o).refuse_inexact = t == "refuse";
@@ -23,7 +24,7 @@ std::string add_and_promote(const std::string& id, const std::string& address) {
 
 }  // namespace
 
-const serving::program program{"sqlited", "a replicated SQLite database behind HTTP and JSON",
+const serving::program program{"sqlited", "a replicated SQLite database with an HTTP and JSON API",
                                option_rows};
 
 parsed parse_options(int count, char** words) {
