@@ -28,7 +28,7 @@ option(RAFTKIT_BUILD_EXAMPLES "Build the example programs (hello, inspect, kvd)"
 option(RAFTKIT_EXAMPLES_TOGETHER "Compile each example program as one translation unit" OFF)
 option(RAFTKIT_BUILD_BENCHMARKS "Build the benches of raftkit" OFF)
 option(RAFTKIT_BUILD_FUZZERS "Build the fuzz targets of raftkit (clang 16)" OFF)
-option(RAFTKIT_INSTALL "Install the headers, the CMake package and the pkg-config file" ${PROJECT_IS_TOP_LEVEL})
+option(RAFTKIT_INSTALL "Install the headers, the CMake package, the pkg-config file and the manual" ${PROJECT_IS_TOP_LEVEL})
 option(RAFTKIT_WARNINGS_AS_ERRORS "Treat warnings in raftkit's own programs as errors" OFF)
 
 # ---- the library -------------------------------------------------------------------------------
@@ -130,6 +130,7 @@ Libs: -pthread
     install(TARGETS raftkit EXPORT raftkitTargets FILE_SET HEADERS FILE_SET adapters)
     install(FILES include/raftkit/impl.cpp include/raftkit/compiled.cmake
             DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/raftkit")
+    install(DIRECTORY include/raftkit/docs/ DESTINATION "${CMAKE_INSTALL_DOCDIR}")
     install(EXPORT raftkitTargets NAMESPACE raftkit:: DESTINATION "${package_directory}")
     install(FILES "${CMAKE_CURRENT_BINARY_DIR}/raftkitConfig.cmake"
                   "${CMAKE_CURRENT_BINARY_DIR}/raftkitConfigVersion.cmake"

@@ -41,7 +41,7 @@ TEST_CASE("the parts, the string and the comparable number of the version agree"
 TEST_CASE("CMake reads the version of config.hpp") { CHECK(version == RAFTKIT_CMAKE_VERSION); }
 
 TEST_CASE("the newest entry of the changelog is this version") {
-    CHECK(between(read("CHANGELOG.md"), "\n## [", "]") == version);
+    CHECK(between(read("CHANGELOG.md"), "\n## ", "\n") == version);
 }
 
 TEST_CASE("the Conan recipe reads config.hpp and names no version of its own") {

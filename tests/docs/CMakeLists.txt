@@ -9,7 +9,8 @@ endfunction()
 
 raftkit_docs_test(links "${CMAKE_CURRENT_SOURCE_DIR}/check.py" links)
 raftkit_docs_test(compile "${CMAKE_CURRENT_SOURCE_DIR}/check.py" compile)
-set_tests_properties(docs/compile PROPERTIES LABELS "docs;extended" COST 100)
+raftkit_docs_test(getting_started "${CMAKE_CURRENT_SOURCE_DIR}/getting_started.py")
+set_tests_properties(docs/compile docs/getting_started PROPERTIES LABELS "docs;extended" COST 100)
 
 file(GLOB scripts CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*_test.py")
 foreach(script IN LISTS scripts)

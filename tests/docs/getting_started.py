@@ -1,8 +1,5 @@
-"""Follows examples/first_program.md in an empty directory: its program, its commands, and the ways to break it.
-Only the ports are others.
-
-first_program.py PROJECT_DIRECTORY
-"""
+"""Follows getting-started.md in an empty directory: builds its program, kills the leader and restarts the cluster.
+Only the port numbers differ from the page."""
 
 import contextlib
 import os
@@ -16,6 +13,7 @@ import time
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
+from pages import MANUAL, ROOT, blocks_of  # noqa: E402
 from ports import Ports  # noqa: E402
 
 PORTS = Ports()
@@ -54,13 +52,13 @@ def follow(work, start, shell):
         sys.exit(f"the tickets don't rise: {taken()}")
 
 
-def main(project):
-    page = pathlib.Path(project, "examples/first_program.md").read_text(encoding="utf-8")
-    program, commands = (re.search(rf"^```{kind}\n(.*?)^```$", page, re.M | re.S).group(1) for kind in ("cpp", "sh"))
+def main():
+    blocks = blocks_of(MANUAL / "start/getting-started.md")
+    program, commands = (next(block.code for block in blocks if block.language == kind) for kind in ("cpp", "sh"))
     build, start = commands.splitlines()
     with tempfile.TemporaryDirectory() as name, open(f"{name}/said", "a") as said:
         work = pathlib.Path(name)
-        (work / "raftkit").symlink_to(os.path.abspath(project))
+        (work / "raftkit").symlink_to(ROOT)
         (work / "tickets.cpp").write_text(with_free_ports(program))
         subprocess.run(build, shell=True, cwd=work, check=True)
         with subprocess.Popen("bash", cwd=work, stdin=subprocess.PIPE, stdout=said, text=True,
@@ -74,4 +72,4 @@ def main(project):
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main()
