@@ -21,7 +21,8 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 template <class Reply, class Scheduler>
-class [[nodiscard("raftkit: the command is submitted by co_await")]] awaited_command
+class [[nodiscard(
+    "raftkit: the command is not submitted until you co_await this object")]] awaited_command
     : async_command {
 public:
     awaited_command(void* host, const host_calls& calls, std::string_view text, duration patience,

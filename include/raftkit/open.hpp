@@ -40,9 +40,10 @@ using open_store = std::conditional_t<stateless_machine<Machine>,
 
 template <class Policies>
 struct diagnose_open {
-    static_assert(runs_in_poll<decltype(Policies::apply_on)>,
-                  "raftkit: open() applies on the loop; for `apply_on` another thread make a node "
-                  "and a drive::loop");
+    static_assert(
+        runs_in_poll<decltype(Policies::apply_on)>,
+        "raftkit: open() applies commands on the event loop, so `apply_on` cannot name another "
+        "thread; use node<> with drive::loop instead; see docs/guides/threading.md");
     static constexpr bool said = true;
 };
 

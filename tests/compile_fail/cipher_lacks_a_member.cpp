@@ -1,9 +1,12 @@
-// expect: raftkit: a cipher is not copyable: each reader has its own; see concepts/codec.hpp
-// expect: raftkit: a cipher lacks `static constexpr u32 id`; see concepts/codec.hpp
-// expect: raftkit: a cipher lacks `static constexpr u32 overhead`; see concepts/codec.hpp
-// expect: raftkit: a cipher lacks `u64 key() const noexcept`; see concepts/codec.hpp
+// expect: raftkit: a cipher must be copyable, because each snapshot reader gets its own copy; see
+// expect: docs/reference/concepts.md
+// expect: raftkit: a cipher lacks `static constexpr u32 id`; see docs/reference/concepts.md
+// expect: raftkit: a cipher lacks `static constexpr u32 overhead`; see docs/reference/concepts.md
+// expect: raftkit: a cipher lacks `u64 key() const noexcept`; see docs/reference/concepts.md
 // expect: raftkit: a cipher lacks `bool seal(u64 key, byte_span bound, byte_span plain,
+// expect: mutable_byte_span sealed) noexcept`; see docs/reference/concepts.md
 // expect: raftkit: a cipher lacks `bool open(u64 key, byte_span bound, byte_span sealed,
+// expect: mutable_byte_span plain) noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,6 +1,9 @@
-// expect: raftkit: a cipher has `u64 key()`, but it is not const noexcept; see concepts/codec.hpp
-// expect: mutable_byte_span sealed)`, but it is not noexcept; see concepts/codec.hpp
-// expect: mutable_byte_span plain)`, but it is not noexcept; see concepts/codec.hpp
+// expect: raftkit: a cipher has `u64 key()`, but it is not const noexcept; see
+// expect: docs/reference/concepts.md
+// expect: raftkit: a cipher has `bool seal(u64 key, byte_span bound, byte_span plain,
+// expect: mutable_byte_span sealed)`, but it is not noexcept; see docs/reference/concepts.md
+// expect: raftkit: a cipher has `bool open(u64 key, byte_span bound, byte_span sealed,
+// expect: mutable_byte_span plain)`, but it is not noexcept; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

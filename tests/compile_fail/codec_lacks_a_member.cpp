@@ -1,8 +1,12 @@
-// expect: raftkit: a codec is not copyable: each reader has its own; see concepts/codec.hpp
-// expect: raftkit: a codec lacks `static constexpr u32 id`; see concepts/codec.hpp
-// expect: raftkit: a codec lacks `u32 room(u32 bytes) const noexcept`; see concepts/codec.hpp
+// expect: raftkit: a codec must be copyable, because each snapshot reader gets its own copy; see
+// expect: docs/reference/concepts.md
+// expect: raftkit: a codec lacks `static constexpr u32 id`; see docs/reference/concepts.md
+// expect: raftkit: a codec lacks `u32 room(u32 bytes) const noexcept`; see
+// expect: docs/reference/concepts.md
 // expect: raftkit: a codec lacks `result<u32> encode(const chunk_place&, byte_span plain,
+// expect: mutable_byte_span) noexcept`; see docs/reference/concepts.md
 // expect: raftkit: a codec lacks `result<u32> decode(const chunk_place&, byte_span coded,
+// expect: mutable_byte_span) noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,7 +1,11 @@
 // expect: raftkit: a codec has `u32 room(u32 bytes)`, but it is not const noexcept; see
-// expect: raftkit: a codec has `result<u32> encode(const chunk_place&, byte_span plain, mutable_
-// expect: raftkit: a codec has `result<u32> decode(const chunk_place&, byte_span coded, mutable_
-// expect: raftkit: a codec's optional `key` is not `u64 key() const noexcept`; see
+// expect: docs/reference/concepts.md
+// expect: raftkit: a codec has `result<u32> encode(const chunk_place&, byte_span plain,
+// expect: mutable_byte_span)`, but it is not noexcept; see docs/reference/concepts.md
+// expect: raftkit: a codec has `result<u32> decode(const chunk_place&, byte_span coded,
+// expect: mutable_byte_span)`, but it is not noexcept; see docs/reference/concepts.md
+// expect: raftkit: a codec's optional `key` must be declared as `u64 key() const noexcept`; see
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

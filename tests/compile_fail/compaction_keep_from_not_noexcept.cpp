@@ -1,5 +1,5 @@
 // expect: raftkit: a compaction policy has `index_t keep_from(const log_shape&)`, but it is not
-// expect: noexcept; see concepts/policies.hpp
+// expect: noexcept; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

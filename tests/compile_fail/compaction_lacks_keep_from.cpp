@@ -1,5 +1,5 @@
-// expect: raftkit: a compaction policy lacks `index_t keep_from(const log_shape&) noexcept`;
-// expect: see concepts/policies.hpp
+// expect: raftkit: a compaction policy lacks `index_t keep_from(const log_shape&) noexcept`; see
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

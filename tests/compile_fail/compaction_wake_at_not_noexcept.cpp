@@ -1,5 +1,5 @@
-// expect: raftkit: a compaction policy's optional `wake_at` is not `instant wake_at(const
-// expect: log_shape&) const noexcept`; see concepts/policies.hpp
+// expect: raftkit: a compaction policy's optional `wake_at` must be declared as `instant
+// expect: wake_at(const log_shape&) const noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
 // expect: raftkit: a corruption policy has `damage_verdict decide(const damage&)`, but it is not
-// expect: const noexcept; see concepts/policies.hpp
+// expect: const noexcept; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
-// expect: raftkit: a corruption policy lacks `damage_verdict decide(const damage&) const
-// expect: noexcept`; see concepts/policies.hpp
+// expect: raftkit: a corruption policy lacks `damage_verdict decide(const damage&) const noexcept`;
+// expect: see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
 // expect: raftkit: a corruption policy lacks `static constexpr bool repairs`; see
-// expect: concepts/policies.hpp
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,4 +1,6 @@
-// expect: raftkit: discard_snapshots is for tests: this node could neither send nor
+// expect: raftkit: discard_snapshots is only for tests, because the node could not send or install
+// expect: a snapshot, or restart from one; to use it in a test, add `static constexpr bool
+// expect: discards_snapshots = true` to the Policies
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/together.hpp>
 #include <raftkit/snapshot/store/discard.hpp>

@@ -1,4 +1,6 @@
-// expect: raftkit: exactly_once can't be around a machine that is durable by itself
+// expect: raftkit: exactly_once cannot wrap a durable state machine, or one whose images define
+// expect: `at`; store a once::table in the state machine's own transactions instead; see
+// expect: docs/guides/exactly-once.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/exactly_once.hpp>
 

@@ -1,5 +1,5 @@
-// expect: raftkit: an executor's optional `bind` is not `void bind(completion_port) noexcept`; see
-// expect: concepts/policies.hpp
+// expect: raftkit: an executor's optional `bind` must be declared as `void bind(completion_port)
+// expect: noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,4 +1,5 @@
-// expect: raftkit: an executor lacks `void run(operation& job) noexcept`; see concepts/policies.hpp
+// expect: raftkit: an executor lacks `void run(operation& job) noexcept`; see
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

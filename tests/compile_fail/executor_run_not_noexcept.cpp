@@ -1,5 +1,5 @@
 // expect: raftkit: an executor has `void run(operation& job)`, but it is not noexcept; see
-// expect: concepts/policies.hpp
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
-// expect: raftkit: an image's optional `at` is not `log_id at() const noexcept`; see
-// expect: concepts/state_machine.hpp
+// expect: raftkit: an image's optional `at` must be declared as `log_id at() const noexcept`; see
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
 // expect: raftkit: an image (the result of `capture`) lacks `result<image_step>
-// expect: next(std::span<std::byte>)`; see concepts/state_machine.hpp
+// expect: next(std::span<std::byte>)`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

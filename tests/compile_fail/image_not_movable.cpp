@@ -1,5 +1,5 @@
 // expect: raftkit: an image (the result of `capture`) is not movable; see
-// expect: concepts/state_machine.hpp
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
-// expect: raftkit: an image's optional `section` is not `section_meta section() const`; see
-// expect: concepts/state_machine.hpp
+// expect: raftkit: an image's optional `section` must be declared as `section_meta section()
+// expect: const`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

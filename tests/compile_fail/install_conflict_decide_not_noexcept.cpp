@@ -1,5 +1,5 @@
-// expect: raftkit: an install conflict policy has `clash_verdict decide(const install_clash&)`,
-// expect: but it is not const noexcept; see concepts/policies.hpp
+// expect: raftkit: an install conflict policy has `clash_verdict decide(const install_clash&)`, but
+// expect: it is not const noexcept; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
 // expect: raftkit: an install conflict policy lacks `clash_verdict decide(const install_clash&)
-// expect: const noexcept`; see concepts/policies.hpp
+// expect: const noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,6 +1,6 @@
-// expect: raftkit: StateMachine lacks `void apply(const command&, reply_sink&)` and `void
-// expect: apply(command_range, reply_sink&)`: one of them, it may return result<void>; see
-// expect: concepts/state_machine.hpp
+// expect: raftkit: StateMachine needs either `void apply(const command&, reply_sink&)` or `void
+// expect: apply(command_range, reply_sink&)`; the return type may also be result<void>; see
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,6 +1,6 @@
-// expect: raftkit: StateMachine's optional `capture_delta` is not `result<Image>
-// expect: capture_delta(const Image&)` with the Image of `capture`, or that lacks `section_meta
-// expect: section() const`; see concepts/state_machine.hpp
+// expect: raftkit: StateMachine's optional `capture_delta` must be declared as `result<Image>
+// expect: capture_delta(const Image&)`, where Image is the image type of `capture` and has
+// expect: `section_meta section() const`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,4 +1,4 @@
-// expect: raftkit: StateMachine lacks `result<Image> capture()`; see concepts/state_machine.hpp
+// expect: raftkit: StateMachine lacks `result<Image> capture()`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

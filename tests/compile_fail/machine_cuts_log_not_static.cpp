@@ -1,4 +1,6 @@
-// expect: raftkit: StateMachine's optional `cuts_log_at_durable_index` is a `static constexpr bool`
+// expect: raftkit: StateMachine's optional `cuts_log_at_durable_index` must be a `static constexpr
+// expect: bool`, and requires `log_id durable_index() const noexcept`; see
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

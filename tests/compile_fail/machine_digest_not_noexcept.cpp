@@ -1,5 +1,5 @@
-// expect: raftkit: StateMachine's optional `digest` is not `u64 digest() const noexcept`; see
-// expect: concepts/state_machine.hpp
+// expect: raftkit: StateMachine's optional `digest` must be declared as `u64 digest() const
+// expect: noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
-// expect: raftkit: StateMachine's optional `durable_index` is not `log_id durable_index() const
-// expect: noexcept`; see concepts/state_machine.hpp
+// expect: raftkit: StateMachine's optional `durable_index` must be declared as `log_id
+// expect: durable_index() const noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

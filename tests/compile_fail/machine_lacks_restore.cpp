@@ -1,5 +1,5 @@
 // expect: raftkit: StateMachine lacks `result<RestoreWriter> restore(const snapshot_meta&)`; see
-// expect: concepts/state_machine.hpp
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
-// expect: raftkit: StateMachine's optional `reads` comes as `static bool reads(u32) noexcept` and
-// expect: `static constexpr u32 schema`; see concepts/state_machine.hpp
+// expect: raftkit: a StateMachine that versions its snapshots must declare both `static bool
+// expect: reads(u32) noexcept` and `static constexpr u32 schema`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,4 +1,5 @@
-// expect: raftkit: metadata_snapshots keeps no state: its StateMachine is witness_machine
+// expect: raftkit: metadata_snapshots stores no state, so the StateMachine must be witness_machine;
+// expect: see docs/guides/membership.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/together.hpp>
 #include <raftkit/node/witness.hpp>

@@ -1,8 +1,13 @@
-// expect: raftkit: an object client is not copyable: each reader has its own; see
+// expect: raftkit: an object client must be copyable, because each snapshot reader gets its own
+// expect: copy; see docs/reference/concepts.md
 // expect: raftkit: an object client lacks `result<void> put(const std::string& name, byte_span)`;
+// expect: see docs/reference/concepts.md
 // expect: raftkit: an object client lacks `result<u64> get(const std::string& name, u64 offset,
+// expect: mutable_byte_span into)`; see docs/reference/concepts.md
 // expect: raftkit: an object client lacks `result<std::vector<std::string>> list(const std::string&
+// expect: prefix, const std::string& after)`; see docs/reference/concepts.md
 // expect: raftkit: an object client lacks `result<void> erase(const std::string& name)`; see
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

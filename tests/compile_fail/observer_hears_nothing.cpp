@@ -1,5 +1,5 @@
-// expect: raftkit: an Observer hears nothing: it lacks `void on(const Event&) noexcept` for every
-// expect: event; see concepts/observer.hpp
+// expect: raftkit: an observer handles no event; it needs `void on(const Event&) noexcept` for at
+// expect: least one event type; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
-// expect: raftkit: an Observer's hook is not `void on(const Event&) noexcept`; see
-// expect: concepts/observer.hpp
+// expect: raftkit: each event handler of an observer must be declared as `void on(const Event&)
+// expect: noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

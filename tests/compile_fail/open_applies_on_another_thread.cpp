@@ -1,4 +1,5 @@
-// expect: open() applies on the loop; for `apply_on` another thread make a node and a drive::loop
+// expect: raftkit: open() applies commands on the event loop, so `apply_on` cannot name another
+// expect: thread; use node<> with drive::loop instead; see docs/guides/threading.md
 #include <raftkit/open.hpp>
 
 struct words {

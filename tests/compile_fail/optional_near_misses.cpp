@@ -1,11 +1,30 @@
-// warning: raftkit: Storage has a function like the optional `instant tick(
-// warning: raftkit: Storage has a function like the optional `bool ready_for(
-// warning: raftkit: Transport has a function like the optional `void know(
-// warning: raftkit: Transport has a function like the optional `void flush(
-// warning: raftkit: SnapshotStore has a function like the optional `result<u64> free_bytes(
-// warning: raftkit: SnapshotStore::writer has a function like the optional `bool holds(
-// warning: raftkit: SnapshotStore::reader has a function like the optional `result<void> read_from
-// warning: raftkit: Policies has an executor under a name like `apply_on` or `work_on`
+// warning: raftkit: Storage has a function that resembles the optional `instant tick(instant now)
+// warning: noexcept`, but its name or signature differs, so the node never calls it. Correct the
+// warning: function, or make it private if it is unrelated; see docs/reference/concepts.md
+// warning: raftkit: Storage has a function that resembles the optional `bool ready_for(u64 bytes)
+// warning: const noexcept`, but its name or signature differs, so the node never calls it. Correct
+// warning: the function, or make it private if it is unrelated; see docs/reference/concepts.md
+// warning: raftkit: Transport has a function that resembles the optional `void know(node_id peer,
+// warning: u64 incarnation) noexcept`, but its name or signature differs, so the node never calls
+// warning: it. Correct the function, or make it private if it is unrelated; see
+// warning: docs/reference/concepts.md
+// warning: raftkit: Transport has a function that resembles the optional `void flush() noexcept`,
+// warning: but its name or signature differs, so the node never calls it. Correct the function, or
+// warning: make it private if it is unrelated; see docs/reference/concepts.md
+// warning: raftkit: SnapshotStore has a function that resembles the optional `result<u64>
+// warning: free_bytes()`, but its name or signature differs, so the node never calls it. Correct
+// warning: the function, or make it private if it is unrelated; see docs/reference/concepts.md
+// warning: raftkit: SnapshotStore::writer has a function that resembles the optional `bool
+// warning: holds(u32 section, u64 offset, u64 bytes) const noexcept`, but its name or signature
+// warning: differs, so the node never calls it. Correct the function, or make it private if it is
+// warning: unrelated; see docs/reference/concepts.md
+// warning: raftkit: SnapshotStore::reader has a function that resembles the optional `result<void>
+// warning: read_from_disk() noexcept`, but its name or signature differs, so the node never calls
+// warning: it. Correct the function, or make it private if it is unrelated; see
+// warning: docs/reference/concepts.md
+// warning: raftkit: Policies has an executor whose name looks like a misspelling of `apply_on` or
+// warning: `work_on`, so the node ignores it. Correct the name, or choose a clearly different name
+// warning: if the executor is for your own jobs; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 #include <raftkit/policy/defaults.hpp>

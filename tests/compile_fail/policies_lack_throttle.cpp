@@ -1,4 +1,4 @@
-// expect: raftkit: Policies lacks the member `throttle`; see concepts/policies.hpp
+// expect: raftkit: Policies lacks the member `throttle`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

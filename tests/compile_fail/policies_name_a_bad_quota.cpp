@@ -1,5 +1,5 @@
-// expect: raftkit: policies' optional `quota` has no `slot` with `take`, `came`, `waits` and
-// expect: `give`; see concepts/policies.hpp
+// expect: raftkit: the optional `quota` policy must have a type `slot` with the member functions
+// expect: `take`, `came`, `waits` and `give`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

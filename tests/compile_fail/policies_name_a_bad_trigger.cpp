@@ -1,5 +1,5 @@
 // expect: raftkit: a snapshot trigger lacks `trigger_verdict due(const growth&, instant now)
-// expect: noexcept`; see concepts/policies.hpp
+// expect: noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
 // expect: raftkit: a pollable Transport has `template <class Sink> void drain(Sink&)`, but it is
-// expect: not noexcept; see concepts/transport.hpp
+// expect: not noexcept; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
 // expect: raftkit: a pollable Transport lacks `result<void> attach(poller&)`; see
-// expect: concepts/transport.hpp
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,4 +1,6 @@
-// expect: raftkit: replace_state() needs a StateMachine that can hold a second state
+// expect: raftkit: replace_state() needs a state machine that can hold a second state in addition
+// expect: to its current one; for a state machine that is durable or restores in place, create a
+// expect: new cluster with bootstrap_from() instead
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/snapshot/replacement.hpp>
 

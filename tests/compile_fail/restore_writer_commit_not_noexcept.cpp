@@ -1,5 +1,5 @@
 // expect: raftkit: a restore writer (the result of `restore`) has `void commit()`, but it is not
-// expect: noexcept; see concepts/state_machine.hpp
+// expect: noexcept; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
 // expect: raftkit: a restore writer (the result of `restore`) lacks `void commit() noexcept`; see
-// expect: concepts/state_machine.hpp
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

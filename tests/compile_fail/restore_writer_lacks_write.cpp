@@ -1,5 +1,5 @@
 // expect: raftkit: a restore writer (the result of `restore`) lacks `result<void> write(const
-// expect: chunk&)`; see concepts/state_machine.hpp
+// expect: chunk&)`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
 // expect: raftkit: a retention policy has `bool keeps(const kept_snapshot&, instant now)`, but it
-// expect: is not const noexcept; see concepts/policies.hpp
+// expect: is not const noexcept; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
 // expect: raftkit: a retention policy lacks `bool keeps(const kept_snapshot&, instant now) const
-// expect: noexcept`; see concepts/policies.hpp
+// expect: noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

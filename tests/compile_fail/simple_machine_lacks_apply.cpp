@@ -1,4 +1,5 @@
-// expect: raftkit: Machine lacks `std::string apply(std::string_view)`; see node/simple_machine.hpp
+// expect: raftkit: the state machine lacks `std::string apply(std::string_view)`; see
+// expect: docs/guides/state-machines.md
 #include <raftkit/node/simple_machine.hpp>
 
 struct words {

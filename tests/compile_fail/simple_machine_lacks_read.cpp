@@ -1,5 +1,6 @@
-// expect: raftkit: Machine's `snapshot` is no std::string, and it lacks
-// expect: `static result<Copy> read(byte_source&)`
+// expect: raftkit: the state machine's `snapshot` returns a type Copy other than std::string, so
+// expect: the state machine needs `static result<Copy> read(byte_source&)`; see
+// expect: docs/guides/state-machines.md
 #include <raftkit/node/simple_machine.hpp>
 
 struct numbers {

@@ -1,5 +1,5 @@
-// expect: raftkit: Machine lacks `void restore(Copy&&)` with the Copy of `snapshot`;
-// expect: see node/simple_machine.hpp
+// expect: raftkit: the state machine lacks `void restore(Copy&&)`, where Copy is the return type of
+// expect: `snapshot`; see docs/guides/state-machines.md
 #include <raftkit/node/simple_machine.hpp>
 
 struct words {

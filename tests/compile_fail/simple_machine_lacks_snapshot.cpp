@@ -1,4 +1,5 @@
-// expect: raftkit: Machine lacks `std::string snapshot() const`; see node/simple_machine.hpp
+// expect: raftkit: the state machine lacks `std::string snapshot() const`; see
+// expect: docs/guides/state-machines.md
 #include <raftkit/node/simple_machine.hpp>
 
 struct words {

@@ -1,5 +1,6 @@
-// expect: raftkit: Machine's `snapshot` is no std::string, and it lacks
-// expect: `static result<void> write(const Copy&, byte_sink&)`
+// expect: raftkit: the state machine's `snapshot` returns a type Copy other than std::string, so
+// expect: the state machine needs `static result<void> write(const Copy&, byte_sink&)`; see
+// expect: docs/guides/state-machines.md
 #include <raftkit/node/simple_machine.hpp>
 
 struct numbers {

@@ -1,4 +1,5 @@
-// expect: raftkit: what Machine's `apply` returns is neither void, text, nor plain bytes; see
+// expect: raftkit: the state machine's `apply` must return void, a string, or a trivially copyable
+// expect: value that is not a pointer or a view; see docs/guides/state-machines.md
 #include <raftkit/node/simple_machine.hpp>
 
 struct words {

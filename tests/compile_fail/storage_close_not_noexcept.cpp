@@ -1,4 +1,5 @@
-// expect: raftkit: Storage has `void close()`, but it is not noexcept; see concepts/storage.hpp
+// expect: raftkit: Storage has `void close()`, but it is not noexcept; see
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
 // expect: raftkit: Storage has `void compact(const log_base&)`, but it is not noexcept; see
-// expect: concepts/storage.hpp
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

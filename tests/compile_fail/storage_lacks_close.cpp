@@ -1,4 +1,4 @@
-// expect: raftkit: Storage lacks `void close() noexcept`; see concepts/storage.hpp
+// expect: raftkit: Storage lacks `void close() noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

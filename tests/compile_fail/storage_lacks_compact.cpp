@@ -1,4 +1,5 @@
-// expect: raftkit: Storage lacks `void compact(const log_base&) noexcept`; see concepts/storage.hpp
+// expect: raftkit: Storage lacks `void compact(const log_base&) noexcept`; see
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

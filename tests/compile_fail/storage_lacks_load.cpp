@@ -1,4 +1,4 @@
-// expect: raftkit: Storage lacks `void load(load_request) noexcept`; see concepts/storage.hpp
+// expect: raftkit: Storage lacks `void load(load_request) noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

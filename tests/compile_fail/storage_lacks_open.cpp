@@ -1,5 +1,5 @@
 // expect: raftkit: Storage lacks `result<recovered_log> open(const identity&, completion_port)`;
-// expect: see concepts/storage.hpp
+// expect: see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
 // expect: raftkit: Storage lacks `persisted persist(const persist_batch&) noexcept`; see
-// expect: concepts/storage.hpp
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,11 +1,20 @@
-// expect: raftkit: Storage's optional `flush` is not
-// expect: raftkit: Storage's optional `flush_waits` is not
-// expect: raftkit: Storage's optional `tick` is not
-// expect: raftkit: Storage's optional `ready_for` is not
-// expect: raftkit: Storage's optional `prepare_failures` is not
-// expect: raftkit: Storage's optional `stored_identity` is not
-// expect: raftkit: Storage's optional `repair` is not
-// expect: raftkit: Storage's optional `scrub` is not
+// expect: raftkit: Storage's optional `flush` must be declared as `persisted flush() noexcept`; see
+// expect: docs/reference/concepts.md
+// expect: raftkit: Storage's optional `flush_waits` must be declared as `bool flush_waits() const
+// expect: noexcept`; see docs/reference/concepts.md
+// expect: raftkit: Storage's optional `tick` must be declared as `instant tick(instant now)
+// expect: noexcept`; see docs/reference/concepts.md
+// expect: raftkit: Storage's optional `ready_for` must be declared as `bool ready_for(u64 bytes)
+// expect: const noexcept`; see docs/reference/concepts.md
+// expect: raftkit: Storage's optional `prepare_failures` must be declared as `u64
+// expect: prepare_failures() const noexcept`; see docs/reference/concepts.md
+// expect: raftkit: Storage's optional `stored_identity` must be declared as `result<identity>
+// expect: stored_identity()`; see docs/reference/concepts.md
+// expect: raftkit: Storage's optional `repair` must be declared as `result<recovered_log>
+// expect: repair(const identity&, completion_port, const log_base* snapshot, index_t reaches)`; see
+// expect: docs/reference/concepts.md
+// expect: raftkit: Storage's optional `scrub` must be declared as `Scrubber scrub()` with
+// expect: `result<log_scrubbed> Scrubber::step()`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
 // expect: raftkit: Storage has `persisted persist(const persist_batch&)`, but it is not noexcept;
-// expect: see concepts/storage.hpp
+// expect: see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

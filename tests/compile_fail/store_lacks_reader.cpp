@@ -1,4 +1,4 @@
-// expect: raftkit: SnapshotStore lacks the type `reader`; see concepts/snapshot_store.hpp
+// expect: raftkit: SnapshotStore lacks the type `reader`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
 // expect: raftkit: SnapshotStore lacks `result<void> settle(snapshot_id)`; see
-// expect: concepts/snapshot_store.hpp
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

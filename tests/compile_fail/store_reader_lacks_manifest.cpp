@@ -1,5 +1,5 @@
 // expect: raftkit: SnapshotStore::reader lacks `const snapshot_manifest& manifest() const
-// expect: noexcept`; see concepts/snapshot_store.hpp
+// expect: noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

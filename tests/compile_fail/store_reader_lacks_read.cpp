@@ -1,5 +1,5 @@
 // expect: raftkit: SnapshotStore::reader lacks `result<chunk> read(u32 section, u64 offset, u32
-// expect: bytes_max)`; see concepts/snapshot_store.hpp
+// expect: bytes_max)`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

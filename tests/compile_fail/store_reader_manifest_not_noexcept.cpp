@@ -1,5 +1,5 @@
 // expect: raftkit: SnapshotStore::reader has `const snapshot_manifest& manifest()`, but it is not
-// expect: const noexcept; see concepts/snapshot_store.hpp
+// expect: const noexcept; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,4 +1,4 @@
-// expect: raftkit: SnapshotStore::reader is not movable; see concepts/snapshot_store.hpp
+// expect: raftkit: SnapshotStore::reader is not movable; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
 // expect: raftkit: SnapshotStore::writer lacks `result<void> begin_section(const section_meta&)`;
-// expect: see concepts/snapshot_store.hpp
+// expect: see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

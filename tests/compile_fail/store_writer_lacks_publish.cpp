@@ -1,5 +1,5 @@
 // expect: raftkit: SnapshotStore::writer lacks `result<snapshot_manifest> publish()`; see
-// expect: concepts/snapshot_store.hpp
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

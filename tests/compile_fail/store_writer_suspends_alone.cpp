@@ -1,5 +1,6 @@
-// expect: raftkit: SnapshotStore::writer's optional `suspend` comes with `result<void> suspend()`,
-// expect: `result<u64> recheck()` and `bool holds(u32, u64, u64) const noexcept`
+// expect: raftkit: a SnapshotStore::writer with the optional `suspend` must declare all of
+// expect: `result<void> suspend()`, `result<u64> recheck()` and `bool holds(u32, u64, u64) const
+// expect: noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,4 +1,5 @@
-// expect: raftkit: SnapshotStore::writer's optional `took` is not `void took(duration) noexcept`
+// expect: raftkit: SnapshotStore::writer's optional `took` must be declared as `void took(duration)
+// expect: noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

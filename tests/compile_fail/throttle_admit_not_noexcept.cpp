@@ -1,5 +1,5 @@
 // expect: raftkit: a throttle has `instant admit(const bulk_request&, instant now)`, but it is not
-// expect: noexcept; see concepts/policies.hpp
+// expect: noexcept; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

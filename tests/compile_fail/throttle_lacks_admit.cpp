@@ -1,5 +1,5 @@
-// expect: raftkit: a throttle lacks `instant admit(const bulk_request&, instant now) noexcept`;
-// expect: see concepts/policies.hpp
+// expect: raftkit: a throttle lacks `instant admit(const bulk_request&, instant now) noexcept`; see
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

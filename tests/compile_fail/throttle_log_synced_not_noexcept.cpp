@@ -1,5 +1,5 @@
-// expect: raftkit: a throttle's optional `log_synced` is not `void log_synced(duration took,
-// expect: instant now) noexcept`; see concepts/policies.hpp
+// expect: raftkit: a throttle's optional `log_synced` must be declared as `void log_synced(duration
+// expect: took, instant now) noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

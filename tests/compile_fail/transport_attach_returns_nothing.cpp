@@ -1,4 +1,5 @@
-// expect: raftkit: Transport's optional `attach` is not `result<void> attach(poller&)`
+// expect: raftkit: Transport's optional `attach` must be declared as `result<void>
+// expect: attach(poller&)`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

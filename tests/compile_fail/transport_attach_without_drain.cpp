@@ -1,5 +1,5 @@
 // expect: raftkit: a pollable Transport lacks `template <class Sink> void drain(Sink&) noexcept`;
-// expect: see concepts/transport.hpp
+// expect: see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

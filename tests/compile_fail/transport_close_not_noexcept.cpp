@@ -1,4 +1,5 @@
-// expect: raftkit: Transport has `void close()`, but it is not noexcept; see concepts/transport.hpp
+// expect: raftkit: Transport has `void close()`, but it is not noexcept; see
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

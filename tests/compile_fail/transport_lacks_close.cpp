@@ -1,4 +1,4 @@
-// expect: raftkit: Transport lacks `void close() noexcept`; see concepts/transport.hpp
+// expect: raftkit: Transport lacks `void close() noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

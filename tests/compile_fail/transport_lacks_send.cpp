@@ -1,5 +1,5 @@
 // expect: raftkit: Transport lacks `void send(const envelope&) noexcept`; see
-// expect: concepts/transport.hpp
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
 // expect: raftkit: Transport has `void send(const envelope&)`, but it is not noexcept; see
-// expect: concepts/transport.hpp
+// expect: docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
-// expect: raftkit: a snapshot trigger has `trigger_verdict due(const growth&, instant now)`, but
-// expect: it is not noexcept; see concepts/policies.hpp
+// expect: raftkit: a snapshot trigger has `trigger_verdict due(const growth&, instant now)`, but it
+// expect: is not noexcept; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

@@ -1,5 +1,5 @@
-// expect: raftkit: a snapshot trigger's optional `wake_at` is not `instant wake_at(const growth&)
-// expect: const noexcept`; see concepts/policies.hpp
+// expect: raftkit: a snapshot trigger's optional `wake_at` must be declared as `instant
+// expect: wake_at(const growth&) const noexcept`; see docs/reference/concepts.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 

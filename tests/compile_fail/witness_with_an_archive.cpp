@@ -1,4 +1,5 @@
-// expect: raftkit: a witness has no state for an archive
+// expect: raftkit: a witness has no state to archive; move the `archive` policy to a member that is
+// expect: not a witness; see docs/guides/membership.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/together.hpp>
 #include <raftkit/node/witness.hpp>

@@ -1,4 +1,5 @@
-// expect: raftkit: witness_machine has no state to save: its SnapshotStore is
+// expect: raftkit: witness_machine has no state to save, so the SnapshotStore must be
+// expect: metadata_snapshots<...>; see docs/guides/membership.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/concepts/together.hpp>
 #include <raftkit/node/witness.hpp>

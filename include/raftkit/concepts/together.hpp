@@ -17,9 +17,9 @@ namespace detail {
 template <class Machine>
 struct diagnose_replacement {
     static_assert(holds_two_states<Machine>,
-                  "raftkit: replace_state() needs a StateMachine that can hold a second state "
-                  "beside its own; one that is durable or restored in place gets it in a new "
-                  "cluster, by bootstrap_from()");
+                  "raftkit: replace_state() needs a state machine that can hold a second state in "
+                  "addition to its current one; for a state machine that is durable or restores in "
+                  "place, create a new cluster with bootstrap_from() instead");
     static constexpr bool said = true;
 };
 
@@ -27,26 +27,25 @@ template <class StateMachine, class SnapshotStore, class Policies>
 struct diagnose_together {
     // A state that is missing must never look like an empty one: to a machine, a peer or an
     // archive.
-    static_assert(
-        stateless_machine<StateMachine> || !metadata_store<SnapshotStore>,
-        "raftkit: metadata_snapshots keeps no state: its StateMachine is witness_machine; "
-        "see node/witness.hpp");
+    static_assert(stateless_machine<StateMachine> || !metadata_store<SnapshotStore>,
+                  "raftkit: metadata_snapshots stores no state, so the StateMachine must be "
+                  "witness_machine; see docs/guides/membership.md");
     static_assert(!stateless_machine<StateMachine> || metadata_store<SnapshotStore>,
-                  "raftkit: witness_machine has no state to save: its SnapshotStore is "
-                  "metadata_snapshots<...>; see node/witness.hpp");
+                  "raftkit: witness_machine has no state to save, so the SnapshotStore must be "
+                  "metadata_snapshots<...>; see docs/guides/membership.md");
     static_assert(
         !stateless_machine<StateMachine> || !requires(Policies& p) { p.archive; },
-        "raftkit: a witness has no state for an archive: another member's Policies have the "
-        "member `archive`; see node/witness.hpp");
+        "raftkit: a witness has no state to archive; move the `archive` policy to a member that is "
+        "not a witness; see docs/guides/membership.md");
     static_assert(!log_cutting_machine<StateMachine> || keeping_store<SnapshotStore>,
                   "raftkit: a StateMachine with `cuts_log_at_durable_index` needs a SnapshotStore "
-                  "that keeps snapshots, for peers that fall behind the log; see "
-                  "concepts/state_machine.md");
+                  "that keeps snapshots, because a follower may need entries that were compacted; "
+                  "see docs/guides/state-machines.md");
     static_assert(
         !discarding_store<SnapshotStore> || requires { requires Policies::discards_snapshots; },
-        "raftkit: discard_snapshots is for tests: this node could neither send nor "
-        "install a snapshot, nor start again behind one; a test that wants that says "
-        "`static constexpr bool discards_snapshots = true` in its Policies");
+        "raftkit: discard_snapshots is only for tests, because the node could not send or install "
+        "a snapshot, or restart from one; to use it in a test, add `static constexpr bool "
+        "discards_snapshots = true` to the Policies");
     static constexpr bool said = true;
 };
 

@@ -43,14 +43,16 @@ class exactly_once : public detail::schema_of<Machine> {
     static constexpr bool converts_replies = conversions::form::converted;
     static_assert(detail::diagnose_state_machine<inner>::said);
     static_assert(!durable_machine<Machine> && !positioned_image<image_of<inner>>,
-                  "raftkit: exactly_once can't be around a machine that is durable by itself, or "
-                  "whose images have `at`: keep a once::table in its own transactions; see "
-                  "session/README.md");
+                  "raftkit: exactly_once cannot wrap a durable state machine, or one whose images "
+                  "define `at`; store a once::table in the state machine's own transactions "
+                  "instead; see docs/guides/exactly-once.md");
     static_assert(!stateless_machine<Machine>,
-                  "raftkit: a witness needs no exactly_once: it is a member of any cluster");
+                  "raftkit: do not wrap witness_machine in exactly_once; a witness can join a "
+                  "cluster that uses exactly_once without the wrapper");
     static_assert(Bounds.window.ns > 0 && Bounds.window <= minutes(365 * 24 * 60) &&
                       Bounds.replies_a_session > 0,
-                  "raftkit: once::bounds needs a window of up to a year, and a reply a session");
+                  "raftkit: in once::bounds, `window` must be positive and at most one year, and "
+                  "`replies_a_session` must be at least 1");
 
 public:
     using machine_type = Machine;

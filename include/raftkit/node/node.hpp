@@ -112,7 +112,8 @@ public:
     template <class Reader>
     void replace_state(Reader& snapshot, operation& asked) noexcept {
         static_assert(snapshot_reader<Reader>,
-                      "raftkit: replace_state() takes what SnapshotStore::open() gives");
+                      "raftkit: the first argument of replace_state() must be a snapshot reader, "
+                      "as returned by SnapshotStore::open()");
         static_assert(detail::diagnose_replacement<StateMachine>::said);
         made_of_.replace_state(snapshot, asked);
     }

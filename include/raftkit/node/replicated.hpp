@@ -240,7 +240,8 @@ template <class Done>
 void replicated<Machine>::execute(std::string_view command, detail::any_duration patience,
                                   Done done) {
     static_assert(std::invocable<Done&, result<reply>>,
-                  "raftkit: the callback of execute() takes a result of what `apply` returns");
+                  "raftkit: the callback of execute() must accept a result<R>, where R is the "
+                  "reply type of the state machine's `apply`");
     detail::async_command& asked =
         new_command(command, [f = std::move(done)](error how, byte_span bytes) mutable {
             f(detail::decode_reply<reply>(how, bytes));

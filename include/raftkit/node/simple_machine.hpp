@@ -198,7 +198,7 @@ concept result_like = std::same_as<T, result<std::remove_cvref_t<Value>>>;
 
 // What is amiss with a machine on plain values, sentence by sentence: see concepts/diagnose.hpp.
 #define RAFTKIT_SAY_SIMPLE(fact, sentence) \
-    static_assert(fact, "raftkit: " sentence "; see node/simple_machine.hpp")
+    static_assert(fact, "raftkit: " sentence "; see docs/guides/state-machines.md")
 template <class M>
 struct diagnose_simple_machine {
     static constexpr bool applies = applies_text<M> || applies_entry<M>;
@@ -216,18 +216,21 @@ struct diagnose_simple_machine {
     static constexpr bool reads = requires(const M& m, byte_source& from) {
         { M::read(from) } -> result_like<decltype(m.snapshot())>;
     };
-    RAFTKIT_SAY_SIMPLE(applies, "Machine lacks `std::string apply(std::string_view)`");
+    RAFTKIT_SAY_SIMPLE(applies, "the state machine lacks `std::string apply(std::string_view)`");
     RAFTKIT_SAY_SIMPLE(!applies || replies,
-                       "what Machine's `apply` returns is neither void, text, nor plain bytes");
-    RAFTKIT_SAY_SIMPLE(copies, "Machine lacks `std::string snapshot() const`");
+                       "the state machine's `apply` must return void, a string, or a trivially "
+                       "copyable value that is not a pointer or a view");
+    RAFTKIT_SAY_SIMPLE(copies, "the state machine lacks `std::string snapshot() const`");
     RAFTKIT_SAY_SIMPLE(!copies || restores,
-                       "Machine lacks `void restore(Copy&&)` with the Copy of `snapshot`");
-    RAFTKIT_SAY_SIMPLE(!copies || plain || writes,
-                       "Machine's `snapshot` is no std::string, and it lacks "
-                       "`static result<void> write(const Copy&, byte_sink&)`");
+                       "the state machine lacks `void restore(Copy&&)`, where Copy is the return "
+                       "type of `snapshot`");
+    RAFTKIT_SAY_SIMPLE(
+        !copies || plain || writes,
+        "the state machine's `snapshot` returns a type Copy other than std::string, so the state "
+        "machine needs `static result<void> write(const Copy&, byte_sink&)`");
     RAFTKIT_SAY_SIMPLE(!copies || plain || reads,
-                       "Machine's `snapshot` is no std::string, and it lacks "
-                       "`static result<Copy> read(byte_source&)`");
+                       "the state machine's `snapshot` returns a type Copy other than std::string, "
+                       "so the state machine needs `static result<Copy> read(byte_source&)`");
     static constexpr bool said = true;
 };
 #undef RAFTKIT_SAY_SIMPLE
@@ -250,8 +253,10 @@ struct no_machine {
 
 template <class Machine>
 class simple_adapter : public detail::schema_of<Machine> {
-    static_assert(!state_machine<Machine>,
-                  "raftkit: Machine is a state_machine and a simple_machine: keep one of the two");
+    static_assert(
+        !state_machine<Machine>,
+        "raftkit: the state machine implements both the full interface (state_machine) and the "
+        "simple interface (simple_machine); implement only one; see docs/guides/state-machines.md");
     static_assert(detail::diagnose_machine_extras<Machine>::said);
 
 public:

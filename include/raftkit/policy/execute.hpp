@@ -43,7 +43,8 @@ struct diagnose_loop {
     static_assert(
         !std::is_same_v<std::remove_cvref_t<decltype((std::declval<Policies&>().work_on))>,
                         inline_executor>,
-        "raftkit: drive::loop needs a work_on of another thread: snapshots would stop the loop");
+        "raftkit: with drive::loop, `work_on` must not be inline_executor, because snapshot work "
+        "would block the event loop; see docs/guides/threading.md");
     static constexpr bool said = true;
 };
 

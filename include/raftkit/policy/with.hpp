@@ -43,15 +43,16 @@ template <unsigned Given = 0, class Base, class Policy, class... More>
 auto override_policies(Base base, Policy policy, More... more) {
     constexpr unsigned kind = policy_kinds<Policy>();
     constexpr bool ambiguous = (kind & (kind - 1)) != 0;
-    static_assert(kind != 0,
-                  "raftkit: an argument of with() is no policy: compare its member's name, "
-                  "signature and noexcept with concepts/policies.hpp");
+    static_assert(
+        kind != 0,
+        "raftkit: an argument of with() satisfies no policy concept; check the name, signature and "
+        "noexcept of its member function against docs/reference/concepts.md");
     static_assert(!ambiguous,
-                  "raftkit: an argument of with() is a policy of two kinds: name it as a member of "
-                  "a struct that derives from default_policies");
+                  "raftkit: an argument of with() satisfies more than one policy concept; declare "
+                  "it as a named member of a struct that derives from default_policies instead");
     static_assert((kind & Given) == 0,
-                  "raftkit: with() has two policies of one kind: combine them, as by "
-                  "trigger::any_of or tee");
+                  "raftkit: with() was given two policies of the same kind; combine them into one, "
+                  "for example with trigger::any_of or tee");
     if constexpr (kind == 0 || ambiguous) {
         return base;  // no second error after the sentence
     } else {

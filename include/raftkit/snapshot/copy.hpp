@@ -28,9 +28,12 @@ inline snapshot_manifest to_import(snapshot_manifest made) {
 // are not what the manifest says).
 template <class Reader, class Writer, class GoesOn>
 result<snapshot_manifest> copy_snapshot(Reader& from, Writer into, GoesOn&& goes_on) noexcept {
-    static_assert(snapshot_reader<Reader>, "copy_snapshot: from what SnapshotStore::open() gives");
+    static_assert(snapshot_reader<Reader>,
+                  "raftkit: the source of copy_snapshot() must be a snapshot reader, as returned "
+                  "by SnapshotStore::open()");
     static_assert(snapshot_writer<Writer>,
-                  "copy_snapshot: into what SnapshotStore::create() gives");
+                  "raftkit: the destination of copy_snapshot() must be a snapshot writer, as "
+                  "returned by SnapshotStore::create()");
     const snapshot_manifest& whole = from.manifest();
     if (const error why = check_manifest(whole)) return why;
     if (whole.sections.empty())

@@ -125,9 +125,10 @@ struct misspelt_executor {
         RAFTKIT_RUNS(work_on_) || RAFTKIT_RUNS(work_executor);
 #undef RAFTKIT_RUNS
     [[deprecated(
-        "raftkit: Policies has an executor under a name like `apply_on` or `work_on`, which no "
-        "node reads. Correct it, or choose another name if it is for jobs of your own; see "
-        "concepts/replacing.md")]] static constexpr void
+        "raftkit: Policies has an executor whose name looks like a misspelling of `apply_on` or "
+        "`work_on`, so the node ignores it. Correct the name, or choose a clearly different name "
+        "if the executor is for your own jobs; see "
+        "docs/reference/concepts.md")]] static constexpr void
     ignored() noexcept {}
 };
 

@@ -23,16 +23,17 @@
         static constexpr bool resembled = RAFTKIT_HAS_FUNCTION(name) || RAFTKIT_HAS_FUNCTION(a) || \
                                           RAFTKIT_HAS_FUNCTION(b) || RAFTKIT_HAS_FUNCTION(c);      \
         [[deprecated(                                                                              \
-            "raftkit: " who " has a function like the optional `" declaration                      \
-            "`, but its name or signature differs, so no node calls it. Correct it, or make it "   \
-            "private if it is something else; see concepts/replacing.md")]] static constexpr void  \
+            "raftkit: " who " has a function that resembles the optional `" declaration            \
+            "`, but its name or signature differs, so the node never calls it. Correct the "       \
+            "function, or make it private if it is unrelated; see "                                \
+            "docs/reference/concepts.md")]] static constexpr void                                  \
         ignored() noexcept {}                                                                      \
     }
 
 // For a member that a node calls, but whose result it can't use.
-#define RAFTKIT_SAY_OPTIONAL(fact, who, name, declaration)                            \
-    static_assert(fact, "raftkit: " who "'s optional `" name "` is not `" declaration \
-                        "`; see concepts/replacing.md")
+#define RAFTKIT_SAY_OPTIONAL(fact, who, name, declaration)                                         \
+    static_assert(fact, "raftkit: " who "'s optional `" name "` must be declared as `" declaration \
+                        "`; see docs/reference/concepts.md")
 
 RAFTKIT_NAMESPACE_BEGIN
 

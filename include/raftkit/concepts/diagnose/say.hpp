@@ -9,11 +9,11 @@
 
 // Two sentences about one member: it is missing (or returns something else), or only its qualifiers
 // are.
-#define RAFTKIT_SAY(fact, sentence, header) \
-    static_assert(fact, "raftkit: " sentence "; see concepts/" header ".hpp")
-#define RAFTKIT_SAY_BOTH(lax_fact, fact, who, signature, qualifiers, header)    \
-    RAFTKIT_SAY(lax_fact, who " lacks `" signature " " qualifiers "`", header); \
-    RAFTKIT_SAY(!lax_fact || fact, who " has `" signature "`, but it is not " qualifiers, header)
+#define RAFTKIT_SAY(fact, sentence) \
+    static_assert(fact, "raftkit: " sentence "; see docs/reference/concepts.md")
+#define RAFTKIT_SAY_BOTH(lax_fact, fact, who, signature, qualifiers)    \
+    RAFTKIT_SAY(lax_fact, who " lacks `" signature " " qualifiers "`"); \
+    RAFTKIT_SAY(!lax_fact || fact, who " has `" signature "`, but it is not " qualifiers)
 
 RAFTKIT_NAMESPACE_BEGIN
 

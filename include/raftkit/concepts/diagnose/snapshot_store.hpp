@@ -69,34 +69,31 @@ using all = optional_members<digests, read_from_disk>;
 
 template <class W>
 struct diagnose_snapshot_writer {
-    RAFTKIT_SAY(std::movable<W>, "SnapshotStore::writer is not movable", "snapshot_store");
+    RAFTKIT_SAY(std::movable<W>, "SnapshotStore::writer is not movable");
     RAFTKIT_SAY(need::writer_section<W>,
-                "SnapshotStore::writer lacks `result<void> begin_section(const section_meta&)`",
-                "snapshot_store");
+                "SnapshotStore::writer lacks `result<void> begin_section(const section_meta&)`");
     RAFTKIT_SAY(need::writer_chunk<W>,
-                "SnapshotStore::writer lacks `result<void> write(const chunk&)`", "snapshot_store");
+                "SnapshotStore::writer lacks `result<void> write(const chunk&)`");
     RAFTKIT_SAY(need::writer_publishes<W>,
-                "SnapshotStore::writer lacks `result<snapshot_manifest> publish()`",
-                "snapshot_store");
-    RAFTKIT_SAY(!lax::suspends<W> || !snapshot_writer<W> || resumable_writer<W>,
-                "SnapshotStore::writer's optional `suspend` comes with `result<void> suspend()`, "
-                "`result<u64> recheck()` and `bool holds(u32, u64, u64) const noexcept`",
-                "snapshot_store");
+                "SnapshotStore::writer lacks `result<snapshot_manifest> publish()`");
+    RAFTKIT_SAY(
+        !lax::suspends<W> || !snapshot_writer<W> || resumable_writer<W>,
+        "a SnapshotStore::writer with the optional `suspend` must declare all of `result<void> "
+        "suspend()`, `result<u64> recheck()` and `bool holds(u32, u64, u64) const noexcept`");
     RAFTKIT_SAY(!lax::is_timed<W> || !snapshot_writer<W> || timed_writer<W>,
-                "SnapshotStore::writer's optional `took` is not `void took(duration) noexcept`",
-                "snapshot_store");
+                "SnapshotStore::writer's optional `took` must be declared as `void took(duration) "
+                "noexcept`");
     static_assert(said_of_near_misses<W>(optional_in_writer::all{}));
     static constexpr bool said = true;
 };
 template <class R>
 struct diagnose_snapshot_reader {
-    RAFTKIT_SAY(std::movable<R>, "SnapshotStore::reader is not movable", "snapshot_store");
+    RAFTKIT_SAY(std::movable<R>, "SnapshotStore::reader is not movable");
     RAFTKIT_SAY_BOTH(lax::manifest<R>, need::reader_manifest<R>, "SnapshotStore::reader",
-                     "const snapshot_manifest& manifest()", "const noexcept", "snapshot_store");
+                     "const snapshot_manifest& manifest()", "const noexcept");
     RAFTKIT_SAY(need::reader_chunk<R>,
                 "SnapshotStore::reader lacks "
-                "`result<chunk> read(u32 section, u64 offset, u32 bytes_max)`",
-                "snapshot_store");
+                "`result<chunk> read(u32 section, u64 offset, u32 bytes_max)`");
     static_assert(said_of_near_misses<R>(optional_in_reader::all{}));
     static constexpr bool said = true;
 };
@@ -117,22 +114,17 @@ constexpr bool said_of_reader() noexcept {
 template <class S>
 struct diagnose_snapshot_store {
     RAFTKIT_SAY(need::store_recover<S>,
-                "SnapshotStore lacks `result<store_report> recover(const identity&)`",
-                "snapshot_store");
-    RAFTKIT_SAY(names_writer<S>, "SnapshotStore lacks the type `writer`", "snapshot_store");
-    RAFTKIT_SAY(names_reader<S>, "SnapshotStore lacks the type `reader`", "snapshot_store");
+                "SnapshotStore lacks `result<store_report> recover(const identity&)`");
+    RAFTKIT_SAY(names_writer<S>, "SnapshotStore lacks the type `writer`");
+    RAFTKIT_SAY(names_reader<S>, "SnapshotStore lacks the type `reader`");
     RAFTKIT_SAY(!names_writer<S> || need::store_create<S>,
-                "SnapshotStore lacks `result<writer> create(const snapshot_manifest&)`",
-                "snapshot_store");
+                "SnapshotStore lacks `result<writer> create(const snapshot_manifest&)`");
     RAFTKIT_SAY(!names_reader<S> || need::store_opens<S>,
-                "SnapshotStore lacks `result<reader> open(snapshot_id)`", "snapshot_store");
+                "SnapshotStore lacks `result<reader> open(snapshot_id)`");
     RAFTKIT_SAY(need::store_lists<S>,
-                "SnapshotStore lacks `result<std::vector<snapshot_manifest>> list()`",
-                "snapshot_store");
-    RAFTKIT_SAY(need::store_removes<S>, "SnapshotStore lacks `result<void> remove(snapshot_id)`",
-                "snapshot_store");
-    RAFTKIT_SAY(need::store_settles<S>, "SnapshotStore lacks `result<void> settle(snapshot_id)`",
-                "snapshot_store");
+                "SnapshotStore lacks `result<std::vector<snapshot_manifest>> list()`");
+    RAFTKIT_SAY(need::store_removes<S>, "SnapshotStore lacks `result<void> remove(snapshot_id)`");
+    RAFTKIT_SAY(need::store_settles<S>, "SnapshotStore lacks `result<void> settle(snapshot_id)`");
     static_assert(said_of_writer<S>() && said_of_reader<S>());
     static_assert(said_of_near_misses<S>(optional_in_store::all{}));
     static constexpr bool said = true;
@@ -141,9 +133,8 @@ struct diagnose_snapshot_store {
 template <class S>
 struct diagnose_owned_store {
     RAFTKIT_SAY(std::is_move_constructible_v<S>,
-                "SnapshotStore is not movable, but a node takes it by value: keep what cannot move "
-                "behind a std::unique_ptr",
-                "snapshot_store");
+                "SnapshotStore is not movable, but a node takes it by value; hold its immovable "
+                "members in a std::unique_ptr");
     static constexpr bool said = true;
 };
 

@@ -38,30 +38,24 @@ concept section = requires(I& i) { i.section(); };
 
 template <class I>
 struct diagnose_image {
-    RAFTKIT_SAY(std::movable<I>, "an image (the result of `capture`) is not movable",
-                "state_machine");
+    RAFTKIT_SAY(std::movable<I>, "an image (the result of `capture`) is not movable");
     RAFTKIT_SAY(need::image_fills<I>,
                 "an image (the result of `capture`) lacks "
-                "`result<image_step> next(std::span<std::byte>)`",
-                "state_machine");
+                "`result<image_step> next(std::span<std::byte>)`");
     RAFTKIT_SAY(!lax::section<I> || sectioned_image<I>,
-                "an image's optional `section` is not `section_meta section() const`",
-                "state_machine");
+                "an image's optional `section` must be declared as `section_meta section() const`");
     RAFTKIT_SAY(!lax::at<I> || positioned_image<I>,
-                "an image's optional `at` is not `log_id at() const noexcept`", "state_machine");
+                "an image's optional `at` must be declared as `log_id at() const noexcept`");
     static constexpr bool said = true;
 };
 template <class R>
 struct diagnose_restore_writer {
-    RAFTKIT_SAY(std::movable<R>, "a restore writer (the result of `restore`) is not movable",
-                "state_machine");
+    RAFTKIT_SAY(std::movable<R>, "a restore writer (the result of `restore`) is not movable");
     RAFTKIT_SAY(need::restore_write<R>,
                 "a restore writer (the result of `restore`) lacks "
-                "`result<void> write(const chunk&)`",
-                "state_machine");
+                "`result<void> write(const chunk&)`");
     RAFTKIT_SAY_BOTH(lax::commit<R>, need::restore_commit<R>,
-                     "a restore writer (the result of `restore`)", "void commit()", "noexcept",
-                     "state_machine");
+                     "a restore writer (the result of `restore`)", "void commit()", "noexcept");
     static constexpr bool said = true;
 };
 template <class M>
@@ -79,43 +73,36 @@ constexpr bool said_of_restore_writer() noexcept {
 // What machines on plain values may have, too.
 template <class M>
 struct diagnose_machine_extras {
-    RAFTKIT_SAY(!lax::digest<M> || digesting_machine<M>,
-                "StateMachine's optional `digest` is not `u64 digest() const noexcept`",
-                "state_machine");
+    RAFTKIT_SAY(
+        !lax::digest<M> || digesting_machine<M>,
+        "StateMachine's optional `digest` must be declared as `u64 digest() const noexcept`");
     RAFTKIT_SAY(!lax::reads<M> || versioned_machine<M>,
-                "StateMachine's optional `reads` comes as `static bool reads(u32) noexcept` and "
-                "`static constexpr u32 schema`",
-                "state_machine");
+                "a StateMachine that versions its snapshots must declare both `static bool "
+                "reads(u32) noexcept` and `static constexpr u32 schema`");
     static constexpr bool said = true;
 };
 
 template <class M>
 struct diagnose_state_machine {
     RAFTKIT_SAY((need::machine_apply_each<M> || need::machine_apply_range<M>),
-                "StateMachine lacks `void apply(const command&, reply_sink&)` and "
-                "`void apply(command_range, reply_sink&)`: one of them, it may return result<void>",
-                "state_machine");
-    RAFTKIT_SAY(need::machine_captures<M>, "StateMachine lacks `result<Image> capture()`",
-                "state_machine");
+                "StateMachine needs either `void apply(const command&, reply_sink&)` or `void "
+                "apply(command_range, reply_sink&)`; the return type may also be result<void>");
+    RAFTKIT_SAY(need::machine_captures<M>, "StateMachine lacks `result<Image> capture()`");
     RAFTKIT_SAY(need::machine_restores<M>,
-                "StateMachine lacks `result<RestoreWriter> restore(const snapshot_meta&)`",
-                "state_machine");
+                "StateMachine lacks `result<RestoreWriter> restore(const snapshot_meta&)`");
     static_assert(said_of_image<M>() && said_of_restore_writer<M>());
     static_assert(diagnose_machine_extras<M>::said);
     RAFTKIT_SAY(!lax::durable_index<M> || durable_machine<M>,
-                "StateMachine's optional `durable_index` is not "
-                "`log_id durable_index() const noexcept`",
-                "state_machine");
+                "StateMachine's optional `durable_index` must be declared as `log_id "
+                "durable_index() const noexcept`");
     RAFTKIT_SAY(!lax::cuts_log<M> || lax::cuts_no_log<M> ||
                     (log_cutting_machine<M> && lax::durable_index<M>),
-                "StateMachine's optional `cuts_log_at_durable_index` is a `static constexpr bool` "
-                "and needs `log_id durable_index() const noexcept`",
-                "state_machine");
+                "StateMachine's optional `cuts_log_at_durable_index` must be a `static constexpr "
+                "bool`, and requires `log_id durable_index() const noexcept`");
     RAFTKIT_SAY(!lax::capture_delta<M> || incremental_machine<M>,
-                "StateMachine's optional `capture_delta` is not "
-                "`result<Image> capture_delta(const Image&)` with the Image of `capture`, or that "
-                "lacks `section_meta section() const`",
-                "state_machine");
+                "StateMachine's optional `capture_delta` must be declared as `result<Image> "
+                "capture_delta(const Image&)`, where Image is the image type of `capture` and has "
+                "`section_meta section() const`");
     static constexpr bool said = true;
 };
 

@@ -103,20 +103,17 @@ struct diagnose_optional_in_storage {
 template <class S>
 struct diagnose_storage {
     RAFTKIT_SAY(need::storage_open<S>,
-                "Storage lacks `result<recovered_log> open(const identity&, completion_port)`",
-                "storage");
+                "Storage lacks `result<recovered_log> open(const identity&, completion_port)`");
     RAFTKIT_SAY_BOTH(lax::persist<S>, need::storage_persist<S>, "Storage",
-                     "persisted persist(const persist_batch&)", "noexcept", "storage");
+                     "persisted persist(const persist_batch&)", "noexcept");
     RAFTKIT_SAY_BOTH(lax::load<S>, need::storage_load<S>, "Storage", "void load(load_request)",
-                     "noexcept", "storage");
+                     "noexcept");
     RAFTKIT_SAY_BOTH(lax::compact<S>, need::storage_compact<S>, "Storage",
-                     "void compact(const log_base&)", "noexcept", "storage");
-    RAFTKIT_SAY_BOTH(lax::close<S>, need::storage_close<S>, "Storage", "void close()", "noexcept",
-                     "storage");
+                     "void compact(const log_base&)", "noexcept");
+    RAFTKIT_SAY_BOTH(lax::close<S>, need::storage_close<S>, "Storage", "void close()", "noexcept");
     RAFTKIT_SAY(std::is_move_constructible_v<S>,
-                "Storage is not movable, but a node takes it by value: keep what cannot move "
-                "behind a std::unique_ptr",
-                "storage");
+                "Storage is not movable, but a node takes it by value; hold its immovable members "
+                "in a std::unique_ptr");
     static_assert(diagnose_optional_in_storage<S>::said);
     static constexpr bool said = true;
 };

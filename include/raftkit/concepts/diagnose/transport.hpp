@@ -63,7 +63,7 @@ using all = optional_members<attach, drain, flush, expect_frames, know, distrust
 template <class T>
 struct diagnose_drain {
     RAFTKIT_SAY_BOTH(lax::drain<T>, need::transport_drain<T>, "a pollable Transport",
-                     "template <class Sink> void drain(Sink&)", "noexcept", "transport");
+                     "template <class Sink> void drain(Sink&)", "noexcept");
     RAFTKIT_SAY_OPTIONAL(!lax::attach<T> || need::transport_attach<T>, "Transport", "attach",
                          "result<void> attach(poller&)");
     static constexpr bool said = true;
@@ -77,20 +77,18 @@ constexpr bool said_of_drain() noexcept {
 template <class T>
 struct diagnose_transport {
     RAFTKIT_SAY(need::transport_open<T>,
-                "Transport lacks `result<void> open(const identity&, completion_port)`",
-                "transport");
+                "Transport lacks `result<void> open(const identity&, completion_port)`");
     RAFTKIT_SAY_BOTH(lax::send<T>, need::transport_send<T>, "Transport",
-                     "void send(const envelope&)", "noexcept", "transport");
+                     "void send(const envelope&)", "noexcept");
     RAFTKIT_SAY_BOTH(lax::send_bulk<T>, need::transport_bulk<T>, "Transport",
-                     "void send(const bulk_envelope&)", "noexcept", "transport");
+                     "void send(const bulk_envelope&)", "noexcept");
     RAFTKIT_SAY_BOTH(lax::members<T>, need::transport_members<T>, "Transport",
-                     "void members(const configuration&)", "noexcept", "transport");
+                     "void members(const configuration&)", "noexcept");
     RAFTKIT_SAY_BOTH(lax::close<T>, need::transport_close<T>, "Transport", "void close()",
-                     "noexcept", "transport");
+                     "noexcept");
     RAFTKIT_SAY(std::is_move_constructible_v<T>,
-                "Transport is not movable, but a node takes it by value: keep what cannot move "
-                "behind a std::unique_ptr",
-                "transport");
+                "Transport is not movable, but a node takes it by value; hold its immovable "
+                "members in a std::unique_ptr");
     static_assert(said_of_drain<T>());
     static_assert(said_of_near_misses<T>(optional_in_transport::all{}));
     static constexpr bool said = true;
@@ -99,7 +97,7 @@ template <class T>
 struct diagnose_pollable_transport {
     static_assert(diagnose_transport<T>::said);
     RAFTKIT_SAY(need::transport_attach<T>,
-                "a pollable Transport lacks `result<void> attach(poller&)`", "transport");
+                "a pollable Transport lacks `result<void> attach(poller&)`");
     static constexpr bool said = true;
 };
 

@@ -178,8 +178,8 @@ struct diagnose_parts {
     static_assert(
         are_compiled<Storage, Transport, SnapshotStore> ||
             requires { sizeof(diagnose_typed_parts<Storage, Transport, SnapshotStore>); },
-        "raftkit: with RAFTKIT_COMPILED a node with a Storage, Transport or SnapshotStore of your "
-        "own needs #include <raftkit/node/typed.hpp>");
+        "raftkit: in precompiled mode (RAFTKIT_COMPILED), a node with a custom Storage, Transport "
+        "or SnapshotStore needs #include <raftkit/node/typed.hpp>");
     static constexpr bool said = true;
 };
 

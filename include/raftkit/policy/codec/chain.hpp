@@ -17,11 +17,12 @@ namespace codec {
 template <chunk_codec... Codecs>
 class chain {
     static constexpr std::size_t count = sizeof...(Codecs);
-    static_assert(count >= 1 && count <= 4, "raftkit: codec::chain has one to four codecs");
+    static_assert(count >= 1 && count <= 4, "raftkit: codec::chain needs one to four codecs");
     static_assert(((Codecs::id >= 1 && Codecs::id <= 255) && ...),
-                  "raftkit: codec::chain takes codecs with ids from 1 to 255, no chains");
+                  "raftkit: each codec in a codec::chain must have an id from 1 to 255, so chains "
+                  "cannot be nested");
     static constexpr std::size_t keyed = (std::size_t{0} + ... + keyed_codec<Codecs>);
-    static_assert(keyed <= 1, "raftkit: codec::chain remembers one key, not those of two codecs");
+    static_assert(keyed <= 1, "raftkit: at most one codec in a codec::chain may use a key");
 
 public:
     static constexpr u32 id = [] {

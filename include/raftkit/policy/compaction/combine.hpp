@@ -29,7 +29,8 @@ constexpr bool keeps_for_ever(const Policy& policy) noexcept {
 // Keeps what any part wants to keep.
 template <compaction_policy... Parts>
 struct min_of {
-    static_assert(sizeof...(Parts) > 0, "raftkit: min_of without parts keeps nothing");
+    static_assert(sizeof...(Parts) > 0,
+                  "raftkit: compaction::min_of needs at least one compaction policy");
     static constexpr bool for_ever = (keeps_for_ever<Parts>() || ...);
     std::tuple<Parts...> parts{};
 

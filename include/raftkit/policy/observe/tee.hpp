@@ -9,7 +9,9 @@ RAFTKIT_NAMESPACE_BEGIN
 
 template <event_observer... Observers>
 struct tee {
-    static_assert(sizeof...(Observers) > 0, "raftkit: tee without observers: use null_observer");
+    static_assert(
+        sizeof...(Observers) > 0,
+        "raftkit: tee needs at least one observer; use null_observer to ignore all events");
     std::tuple<Observers...> observers{};
 
     template <class Event>

@@ -15,7 +15,9 @@ namespace trigger {
 // Due as soon as one part is.
 template <snapshot_trigger... Parts>
 struct any_of {
-    static_assert(sizeof...(Parts) > 0, "raftkit: any_of without parts is never due: use `manual`");
+    static_assert(sizeof...(Parts) > 0,
+                  "raftkit: trigger::any_of needs at least one trigger; use trigger::manual for a "
+                  "trigger that never fires");
     std::tuple<Parts...> parts{};
 
     result<void> validate() const noexcept {
@@ -39,7 +41,7 @@ struct any_of {
 // Due while every part is; the first part names the cause.
 template <snapshot_trigger... Parts>
 struct all_of {
-    static_assert(sizeof...(Parts) > 0, "raftkit: all_of without parts is always due");
+    static_assert(sizeof...(Parts) > 0, "raftkit: trigger::all_of needs at least one trigger");
     std::tuple<Parts...> parts{};
 
     result<void> validate() const noexcept {

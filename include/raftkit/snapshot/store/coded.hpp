@@ -63,7 +63,9 @@ template <class Store, class Codec, class... Older>
 class coded : public store_decorator<Store> {
     static_assert(detail::diagnose_codec<Codec>::said &&
                   (detail::diagnose_codec<Older>::said && ...));
-    static_assert(((Codec::id != Older::id) && ...), "raftkit: coded: two codecs have one id");
+    static_assert(((Codec::id != Older::id) && ...),
+                  "raftkit: the current codec of a `coded` store must not have the same id as one "
+                  "of its older codecs");
     using base = store_decorator<Store>;
     using codecs = coded_snapshot::codec_set<Codec, Older...>;
     static constexpr bool plain = Codec::id == 0;

@@ -58,7 +58,9 @@ private:
 template <class Store>
 class metered : public store_decorator<Store, store_meter> {
 public:
-    [[deprecated("the node's policy `observer` counts it: raftkit::counters")]]  // works as before
+    [[deprecated(
+        "use raftkit::counters as the node's `observer` policy instead; see "
+        "docs/guides/observability.md")]]  // works as before
     explicit metered(Store inner, store_clock clock = {})
         : store_decorator<Store, store_meter>(std::move(inner), clock) {}
 

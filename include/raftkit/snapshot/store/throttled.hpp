@@ -46,7 +46,8 @@ private:
 template <class Store, class Throttle>
 class throttled : public store_decorator<Store, paced_calls<Throttle>> {
 public:
-    [[deprecated("the node's policy `throttle` does the same")]]  // works as before
+    [[deprecated(
+        "use the node's `throttle` policy instead; see docs/guides/snapshots.md")]]  // works as before
     throttled(Store inner, Throttle rule, store_clock clock = {})
         : store_decorator<Store, paced_calls<Throttle>>(std::move(inner), std::move(rule), clock) {}
 };

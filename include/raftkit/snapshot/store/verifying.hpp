@@ -62,7 +62,8 @@ public:
         }
     };
 
-    [[deprecated("the node's option snapshot_verify_published does the same")]]  // works as before
+    [[deprecated(
+        "use the node option snapshot_verify_published instead; see docs/reference/options.md")]]  // works as before
     explicit verifying(Store inner)
         : store_decorator<Store>(std::move(inner)) {}
 
