@@ -1,36 +1,36 @@
-# Alerts for nodes that show raftkit's metrics. `promtool check rules alerts.yml` reads it, and
-# tests/prometheus tries each rule on series that must alert and on series that must not.
+# Prometheus alert rules for raftkit nodes. Validate this file with `promtool check rules alerts.yml`.
+# tests/prometheus checks each rule against series that must fire it and series that must not.
 groups:
   - name: raftkit
     rules:
-      # No majority, or nobody who can reach one: writes wait. A learner goes on naming a leader that is
-      # gone, so roles count. Give each cluster a job of its own.
+      # Writes cannot commit without a leader. The rule uses roles and not raftkit_leader_id, because a learner
+      # keeps reporting a leader that is gone. Scrape each cluster with a separate job.
       - alert: RaftNoLeader
         expr: max by (job, group) (raftkit_role) < 3
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "group {{ $labels.group }} has had no leader for half a minute"
+          summary: "Group {{ $labels.group }} has had no leader for 30 seconds"
 
-      # The machine or the log is broken, and the node serves nobody.
+      # The state machine or the log has failed, and the node serves no requests.
       - alert: RaftNodeFailed
         expr: raftkit_phase == 5
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "node {{ $labels.node }} of group {{ $labels.group }} has failed; its log says why"
+          summary: "Node {{ $labels.node }} of group {{ $labels.group }} has failed. Its log output gives the cause"
 
-      # Not "no save for five minutes": saves are an hour apart, or a hundred thousand entries. One that
-      # failed is forgotten after 15 minutes, if none of those that follow fails.
+      # Snapshots can be an hour or 100,000 entries apart, so the absence of a snapshot is not an error.
+      # A single failure leaves the 15-minute window before the alert fires.
       - alert: RaftSnapshotSavesFail
         expr: sum by (group, node) (increase(raftkit_snapshot_saves_total{result="error"}[15m])) > 0
         for: 20m
         labels: {severity: critical}
         annotations:
-          summary: "saves fail on node {{ $labels.node }} of group {{ $labels.group }}, and its log grows"
+          summary: "Node {{ $labels.node }} of group {{ $labels.group }} keeps failing to take snapshots, so its log cannot be compacted"
 
-      # Three times trigger::interval, by default one hour, while there is something to save. Leave it
-      # out where saves begin by entries alone, as those of kvd do.
+      # The threshold is three times the default trigger::interval of one hour, and applies only if there are new
+      # entries. Remove this rule if only the number of entries triggers snapshots, as in kvd.
       - alert: RaftSnapshotTooOld
         expr: >
           time() - raftkit_snapshot_last_success_timestamp_seconds > 3 * 3600
@@ -38,7 +38,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "node {{ $labels.node }} of group {{ $labels.group }} saved last {{ $value | humanizeDuration }} ago"
+          summary: "Node {{ $labels.node }} of group {{ $labels.group }} took its last snapshot {{ $value | humanizeDuration }} ago"
 
       - alert: RaftSnapshotLoadSlow
         expr: >
@@ -47,31 +47,31 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "loading a snapshot takes node {{ $labels.node }} {{ $value | humanizeDuration }}"
+          summary: "Node {{ $labels.node }} takes {{ $value | humanizeDuration }} to restore a snapshot (95th percentile)"
 
-      # The rest of the cluster still has what is damaged here: see to it while that is so.
+      # Repair the node while the other members still have intact copies of the data.
       - alert: RaftDamageFound
         expr: raftkit_damage_found_total > 0
         labels: {severity: critical}
         annotations:
-          summary: "node {{ $labels.node }} of group {{ $labels.group }} found damage in its {{ $labels.part }}"
+          summary: "Node {{ $labels.node }} of group {{ $labels.group }} found corruption on its disk (part: {{ $labels.part }})"
 
-      # Somebody's state is wrong, and it may be the leader's: status() of each member shows its digest.
+      # Either state may be the wrong one. Compare the digests in every member's status().
       - alert: RaftStatesDiffer
         expr: increase(raftkit_divergences_total[1h]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "node {{ $labels.node }} of group {{ $labels.group }} has another state than its leader had"
+          summary: "The state of node {{ $labels.node }} of group {{ $labels.group }} differs from the leader's state"
 
-      # The log waits for it, up to snapshot_hold_bytes_max; then the past has a gap.
+      # The node retains unarchived entries up to snapshot_hold_bytes_max. Beyond that limit, the archive gets a gap.
       - alert: RaftArchiveFails
         expr: increase(raftkit_archive_errors_total[10m]) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "node {{ $labels.node }} of group {{ $labels.group }} can't hand its log to its archive"
+          summary: "Node {{ $labels.node }} of group {{ $labels.group }} cannot write to its log archive"
 
-      # The next snapshot needs as much room as the last one, and the log grows meanwhile.
+      # The next snapshot needs as much space as the last one, and the log grows while it is written.
       - alert: RaftDiskNearlyFull
         expr: >
           raftkit_disk_free_bytes < ignoring (form)
@@ -79,74 +79,74 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "node {{ $labels.node }} of group {{ $labels.group }} has {{ $value | humanize1024 }}B left"
+          summary: "Node {{ $labels.node }} of group {{ $labels.group }} has only {{ $value | humanize1024 }}B of free disk space"
 
-      # One command, or one that others wait for, that takes so long lets elections begin. The node's log
-      # names its index.
+      # A batch that takes this long delays other commands and can cause an election. The node's log output
+      # names the entries in the batch.
       - alert: RaftApplySlow
         expr: >
           sum by (group, node) (increase(raftkit_apply_duration_seconds_count[15m]))
           - sum by (group, node) (increase(raftkit_apply_duration_seconds_bucket{le="1"}[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "a command took the state machine of node {{ $labels.node }} of group {{ $labels.group }} more than a second"
+          summary: "The state machine of node {{ $labels.node }} of group {{ $labels.group }} took more than a second to apply a batch of commands"
 
-      # What the leader can't mend alone: an emptied node that it may not take back (2, 3), or a voter
-      # that is gone while nobody stands by (7).
+      # Autopilot needs help: it may not add a wiped node back (2, 3), or a voter has failed and there is no
+      # standby learner (7).
       - alert: RaftMemberNeedsOperator
         expr: raftkit_care_waits_for == 2 or raftkit_care_waits_for == 3 or raftkit_care_waits_for == 7
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "group {{ $labels.group }} lacks a voter; the status page of node {{ $labels.node }} says what to do"
+          summary: "Group {{ $labels.group }} is missing a voter that autopilot cannot restore. The status page of node {{ $labels.node }} says what to do"
 
-      # A new or emptied voter that never catches up: it does not run, or its address is wrong. Raise
-      # the time if a snapshot of your state takes longer to arrive.
+      # A new or wiped voter does not catch up, usually because it is not running or its address is wrong.
+      # Increase `for` if a snapshot of your state takes longer than 30 minutes to transfer.
       - alert: RaftVoterStaysAway
         expr: max by (group) (raftkit_voters_away) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "group {{ $labels.group }} still waits for a voter to come; its leader's status page says which"
+          summary: "Group {{ $labels.group }} has had a pending voter for 30 minutes. The leader's status page names the node"
 
-      # A file's value is the earliest expiry in its chain, which may be that of an intermediate CA.
-      # Of files alone: a peer's is the one that it connected with, perhaps long before a renewal.
+      # The value for a file is the earliest expiry in its chain, which may be that of an intermediate CA.
+      # The rule ignores peers' certificates, because a connection can be older than the peer's last renewal.
       - alert: RaftCertificateEndsSoon
         expr: raftkit_certificate_not_after_seconds{file!=""} - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.file }} of node {{ $labels.node }} ends within 14 days: renew it"
+          summary: "A certificate in {{ $labels.file }} on node {{ $labels.node }} expires within 14 days. Renew it"
 
       - alert: RaftCertificateEnds
         expr: raftkit_certificate_not_after_seconds{file!=""} - time() < 3 * 86400
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.file }} of node {{ $labels.node }} ends within 3 days, and nobody can connect then"
+          summary: "A certificate in {{ $labels.file }} on node {{ $labels.node }} expires within 3 days. New TLS connections will then fail"
 
-      # The files before are still in force, until the next start.
+      # The previously loaded files remain in use until the node restarts.
       - alert: RaftReloadFails
         expr: raftkit_tls_reload_failed == 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "node {{ $labels.node }} refuses its new certificates or users; its status page says why"
+          summary: "Node {{ $labels.node }} could not reload its certificates or its users file. Its status page gives the cause"
 
       - alert: RaftUsersDiffer
         expr: max by (job, group) (raftkit_users_digest) != min by (job, group) (raftkit_users_digest)
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "the nodes of group {{ $labels.group }} have different users files: copy one to all"
+          summary: "The nodes of group {{ $labels.group }} have different users files. Copy the correct file to every node"
 
       - alert: RaftPortOpenToAll
         expr: raftkit_port_open_to_all == 1
         labels: {severity: warning}
         annotations:
-          summary: "whoever reaches node {{ $labels.node }} can change the state; its status page says which port"
+          summary: "Node {{ $labels.node }} accepts unauthenticated changes from the network. Its status page names the port"
 
       - alert: RaftPeersStayPlain
         expr: raftkit_tls_cluster_both == 1
         for: 7d
         labels: {severity: warning}
         annotations:
-          summary: "node {{ $labels.node }} has taken plain TCP from peers for a week: give it --tls-cluster yes"
+          summary: "Node {{ $labels.node }} has allowed unencrypted peer connections for a week. Restart it with --tls-cluster yes"

@@ -19,7 +19,7 @@ tests:
         alertname: RaftSnapshotSavesFail
         exp_alerts:
           - exp_labels: {severity: critical, group: "1", node: "2"}
-            exp_annotations: {summary: "saves fail on node 2 of group 1, and its log grows"}
+            exp_annotations: {summary: "Node 2 of group 1 keeps failing to take snapshots, so its log cannot be compacted"}
       - eval_time: 2h
         alertname: RaftSnapshotSavesFail
         exp_alerts: []
@@ -42,7 +42,7 @@ tests:
         alertname: RaftSnapshotTooOld
         exp_alerts:
           - exp_labels: {severity: warning, group: "1", node: "1"}
-            exp_annotations: {summary: "node 1 of group 1 saved last 3h 19m 59s ago"}
+            exp_annotations: {summary: "Node 1 of group 1 took its last snapshot 3h 19m 59s ago"}
 
   # Node 1 loads in 100 ms, node 2 in more than a second.
   - name: slow loads alert
@@ -59,7 +59,7 @@ tests:
         alertname: RaftSnapshotLoadSlow
         exp_alerts:
           - exp_labels: {severity: warning, group: "1", node: "2"}
-            exp_annotations: {summary: "loading a snapshot takes node 2 975ms"}
+            exp_annotations: {summary: "Node 2 takes 975ms to restore a snapshot (95th percentile)"}
 
   # Group 1 is between two leaders for ten seconds, group 2 has lost its majority: node 2 campaigns.
   # A node that is cut off in group 3 does so as well, while the others have a leader. Another cluster
@@ -78,7 +78,7 @@ tests:
         alertname: RaftNoLeader
         exp_alerts:
           - exp_labels: {severity: critical, job: a, group: "2"}
-            exp_annotations: {summary: "group 2 has had no leader for half a minute"}
+            exp_annotations: {summary: "Group 2 has had no leader for 30 seconds"}
 
   - name: damage and a failed node alert
     interval: 1m
@@ -95,12 +95,12 @@ tests:
         alertname: RaftDamageFound
         exp_alerts:
           - exp_labels: {severity: critical, group: "1", node: "1", part: snapshot}
-            exp_annotations: {summary: "node 1 of group 1 found damage in its snapshot"}
+            exp_annotations: {summary: "Node 1 of group 1 found corruption on its disk (part: snapshot)"}
       - eval_time: 10m
         alertname: RaftNodeFailed
         exp_alerts:
           - exp_labels: {severity: critical, group: "1", node: "2"}
-            exp_annotations: {summary: "node 2 of group 1 has failed; its log says why"}
+            exp_annotations: {summary: "Node 2 of group 1 has failed. Its log output gives the cause"}
 
   - name: a member whose state is not its leader's alerts
     interval: 1m
@@ -115,7 +115,7 @@ tests:
         alertname: RaftStatesDiffer
         exp_alerts:
           - exp_labels: {severity: critical, group: "1", node: "2"}
-            exp_annotations: {summary: "node 2 of group 1 has another state than its leader had"}
+            exp_annotations: {summary: "The state of node 2 of group 1 differs from the leader's state"}
 
   # 1 GiB of snapshot and 2 GB free; the other node has 100 GB. Two clusters have a node 2.
   - name: a disk without room for the next snapshot alerts
@@ -135,7 +135,7 @@ tests:
         alertname: RaftDiskNearlyFull
         exp_alerts:
           - exp_labels: {severity: warning, group: "1", node: "1"}
-            exp_annotations: {summary: "node 1 of group 1 has 2GiB left"}
+            exp_annotations: {summary: "Node 1 of group 1 has only 2GiB of free disk space"}
 
   - name: an archive that stays out of reach alerts, one error does not
     interval: 1m
@@ -147,7 +147,7 @@ tests:
         alertname: RaftArchiveFails
         exp_alerts:
           - exp_labels: {severity: warning, group: "1", node: "1"}
-            exp_annotations: {summary: "node 1 of group 1 can't hand its log to its archive"}
+            exp_annotations: {summary: "Node 1 of group 1 cannot write to its log archive"}
 
   - name: a command of more than a second alerts, many short ones do not
     interval: 1m
@@ -164,7 +164,7 @@ tests:
         alertname: RaftApplySlow
         exp_alerts:
           - exp_labels: {severity: warning, group: "1", node: "1"}
-            exp_annotations: {summary: "a command took the state machine of node 1 of group 1 more than a second"}
+            exp_annotations: {summary: "The state machine of node 1 of group 1 took more than a second to apply a batch of commands"}
 
   # The leader of group 1 waits for a learner that catches up, that of group 2 for one that stands by.
   - name: care that waits for a person alerts, care that goes on does not
@@ -177,7 +177,7 @@ tests:
         alertname: RaftMemberNeedsOperator
         exp_alerts:
           - exp_labels: {severity: warning, group: "2", node: "1"}
-            exp_annotations: {summary: "group 2 lacks a voter; the status page of node 1 says what to do"}
+            exp_annotations: {summary: "Group 2 is missing a voter that autopilot cannot restore. The status page of node 1 says what to do"}
 
   # The voter of group 1 has caught up after ten minutes, that of group 2 never does.
   - name: a voter that stays away alerts once for its group, one that comes does not
@@ -194,7 +194,7 @@ tests:
         alertname: RaftVoterStaysAway
         exp_alerts:
           - exp_labels: {severity: warning, group: "2"}
-            exp_annotations: {summary: "group 2 still waits for a voter to come; its leader's status page says which"}
+            exp_annotations: {summary: "Group 2 has had a pending voter for 30 minutes. The leader's status page names the node"}
 
   # The file ends at 14 days and 10 minutes, and the CA at 3 days and 20; a peer's old one counts not.
   - name: the end of a certificate alerts twice
@@ -208,7 +208,7 @@ tests:
         alertname: RaftCertificateEndsSoon
         exp_alerts:
           - exp_labels: {severity: warning, group: "1", node: "1", file: node.pem}
-            exp_annotations: {summary: "node.pem of node 1 ends within 14 days: renew it"}
+            exp_annotations: {summary: "A certificate in node.pem on node 1 expires within 14 days. Renew it"}
       - {eval_time: 30m, alertname: RaftCertificateEnds, exp_alerts: []}
   - interval: 1m
     input_series:
@@ -219,7 +219,7 @@ tests:
         alertname: RaftCertificateEnds
         exp_alerts:
           - exp_labels: {severity: critical, group: "1", node: "1", file: ca.pem}
-            exp_annotations: {summary: "ca.pem of node 1 ends within 3 days, and nobody can connect then"}
+            exp_annotations: {summary: "A certificate in ca.pem on node 1 expires within 3 days. New TLS connections will then fail"}
 
   # Node 2 is a few minutes late with the same files; later it keeps other users.
   - name: what lasts of refused files, other users and open ports alerts
@@ -236,18 +236,18 @@ tests:
         alertname: RaftReloadFails
         exp_alerts:
           - exp_labels: {severity: warning, group: "1", node: "1"}
-            exp_annotations: {summary: "node 1 refuses its new certificates or users; its status page says why"}
+            exp_annotations: {summary: "Node 1 could not reload its certificates or its users file. Its status page gives the cause"}
       - {eval_time: 20m, alertname: RaftUsersDiffer, exp_alerts: []}
       - eval_time: 50m
         alertname: RaftUsersDiffer
         exp_alerts:
           - exp_labels: {severity: warning, group: "1"}
-            exp_annotations: {summary: "the nodes of group 1 have different users files: copy one to all"}
+            exp_annotations: {summary: "The nodes of group 1 have different users files. Copy the correct file to every node"}
       - eval_time: 5m
         alertname: RaftPortOpenToAll
         exp_alerts:
           - exp_labels: {severity: warning, group: "1", node: "2"}
-            exp_annotations: {summary: "whoever reaches node 2 can change the state; its status page says which port"}
+            exp_annotations: {summary: "Node 2 accepts unauthenticated changes from the network. Its status page names the port"}
 
   - name: a move to TLS may take a week
     interval: 4m
@@ -259,4 +259,4 @@ tests:
         alertname: RaftPeersStayPlain
         exp_alerts:
           - exp_labels: {severity: warning, group: "1", node: "1"}
-            exp_annotations: {summary: "node 1 has taken plain TCP from peers for a week: give it --tls-cluster yes"}
+            exp_annotations: {summary: "Node 1 has allowed unencrypted peer connections for a week. Restart it with --tls-cluster yes"}

@@ -37,25 +37,27 @@ constexpr machine_call call_at(index_t state, const char* name, const char* advi
 namespace advice {
 
 inline constexpr const char* apply =
-    "The entry is committed, so every member ends here, at every start. Run a program on all "
-    "members whose apply leaves the state as it was at this command and replies that it failed. "
-    "Don't leave the entry out on one member: its state would differ from then on.";
+    "The entry is committed, so every node will stop at this entry, and again after each restart. "
+    "Deploy a version on all members whose apply leaves the state unchanged for this command and "
+    "replies with an error. Do not skip the entry on only one member, because its state would then "
+    "diverge.";
 inline constexpr const char* members =
-    "The entry is committed, so every member ends here, at every start. Run a program on all "
-    "members that takes every membership.";
+    "The entry is committed, so every node will stop at this entry, and again after each restart. "
+    "Deploy a version on all members whose on_membership accepts every configuration.";
 inline constexpr const char* replacement =
-    "It is part of a state that replace_state() brings to all members. Run a program on all of "
-    "them "
-    "that can restore it.";
+    "The entry is part of a state that replace_state() is replicating. Deploy a version on all "
+    "members that can restore that state.";
 inline constexpr const char* save =
-    "Return an error instead: the save is tried again later, and the node goes on.";
+    "Return an error instead of throwing. The node then keeps running and retries the snapshot "
+    "later.";
 inline constexpr const char* restore =
-    "Return an error instead: the node goes on with another snapshot if there is one.";
-inline constexpr const char* commit = "Make ready before what can fail: this must not.";
+    "Return an error instead of throwing. The node then tries another snapshot, if it has one.";
+inline constexpr const char* commit =
+    "This step must not throw. Do any work that can fail in the state machine's read function.";
 inline constexpr const char* memory =
-    "If memory was short, give this process more and start it again. Otherwise: ";
+    "If the process ran out of memory, give it more and restart it. Otherwise: ";
 inline constexpr const char* machine =
-    "If this computer is to blame, repair it and start it again. Otherwise: ";
+    "If the cause is local to this host, fix it and restart the node. Otherwise: ";
 
 }  // namespace advice
 

@@ -35,12 +35,10 @@ TEST_CASE("each line has its time, the program and the node, and names cause and
     tell(log, apply_batch{{18}, {40}, milliseconds(999)});
     tell(log, stopped{});
     CHECK(said(errors) ==
-          "words[7] role=leader term=3 leader=7\n"
-          "words[7] snapshot failed index=9 why=no_space: the disk has 12 bytes left, too few for "
-          "a snapshot. Nothing is lost: make room there, or lower snapshot_free_min\n"
-          "words[7] apply took 4.0 s (index 17), and later commands waited for it: split such "
-          "a command\n"
-          "words[7] stopped\n");
+          "words[7] role=leader term=3 leader=7\nwords[7] snapshot failed index=9 why=no_space: "
+          "the disk has 12 bytes left, too few for a snapshot. Nothing is lost: make room there, "
+          "or lower snapshot_free_min\nwords[7] apply took 4.0 s (index 17), which delayed later "
+          "commands: split slow commands into smaller ones\nwords[7] stopped\n");
 }
 
 TEST_CASE(
@@ -58,9 +56,8 @@ TEST_CASE(
     tell(log, prepare_failed{5});
     log.line("%s", "all members\nhave joined");
     CHECK(said(errors) ==
-          "words[1] can't make the log's next file, tried=5: make room on its disk. log = false "
-          "turns these lines off\n"
-          "words[1] all members?have joined\n");
+          "words[1] cannot create the next log file, failed_attempts=5: free some space on the "
+          "log's disk. log = false turns these lines off\nwords[1] all members?have joined\n");
     log.shows = log_lines::level::nothing;
     tell(log, prepare_failed{});
     log.line("never");
@@ -85,13 +82,13 @@ TEST_CASE(
     tell(log, snapshot_shipped{{4}, id, 50, seconds(20), install_status::already_have});
     tell(log, snapshot_shipped{{4}, id, 50, seconds(20)});
     CHECK(said(errors) ==
-          "words[1] snapshot under way use=receive index=51 from=2 bytes=30 of=50 seconds=20\n"
-          "words[1] snapshot under way use=send index=51 to=4 bytes=30 of=50 seconds=20\n"
-          "words[1] snapshot failed index=51 from=2 bytes=30 of=50 why=no_space: there is no space "
-          "left. Nothing that was acknowledged is lost: make room on the disk\n"
-          "words[1] snapshot not installed index=51 to=4 bytes=50 why=cancelled: the log of node 4 "
-          "says more. Perhaps its disk is full\n"
-          "words[1] snapshot shipped index=51 to=4\n");
+          "words[1] snapshot in progress use=receive index=51 from=2 bytes=30 of=50 "
+          "seconds=20\nwords[1] snapshot in progress use=send index=51 to=4 bytes=30 of=50 "
+          "seconds=20\nwords[1] snapshot failed index=51 from=2 bytes=30 of=50 why=no_space: there "
+          "is no space left. Nothing that was acknowledged is lost: make room on the "
+          "disk\nwords[1] snapshot not installed index=51 to=4 bytes=50 why=cancelled: node 4 did "
+          "not install the snapshot. Check its log output for the cause, such as a full "
+          "disk\nwords[1] snapshot sent index=51 to=4\n");
 }
 
 TEST_CASE("damage has an offset only where there is one") {
@@ -104,8 +101,8 @@ TEST_CASE("damage has an offset only where there is one") {
     tell(log, damage_found{missing, damage_verdict::refuse});
     tell(log, damage_found{torn, damage_verdict::refuse});
     CHECK(said(errors) ==
-          "words[1] damage file=a: the log is missing\n"
-          "words[1] damage file=a offset=4096: a damaged frame\n");
+          "words[1] corruption found file=a: the log is missing\nwords[1] corruption found file=a "
+          "offset=4096: a damaged frame\n");
 }
 
 TEST_CASE("what comes again and again is written once, then says how often") {
@@ -117,7 +114,7 @@ TEST_CASE("what comes again and again is written once, then says how often") {
     CHECK(said(errors) == "words[1] peer=2 lost\nwords[1] peer=3 connected\n");
     clock.advance(milliseconds(1050));
     tell(log, disk_measured{});
-    CHECK(said(errors) == "words[1] peer=2 connected (49 times since)\n");
+    CHECK(said(errors) == "words[1] peer=2 connected (repeated 49 times)\n");
     tell(log, disk_measured{});
     CHECK(said(errors) == "");
 }
@@ -156,8 +153,8 @@ TEST_CASE("a program gets the lines of problems although the log is off, without
     tell(log, prepare_failed{1});
     log.line("advice");
     CHECK(kept ==
-          "words[1] can't make the log's next file, tried=1: make room on its disk|"
-          "words[1] advice|");
+          "words[1] cannot create the next log file, failed_attempts=1: free some space on the "
+          "log's disk|words[1] advice|");
     CHECK(said(errors) == "");
 }
 
@@ -177,9 +174,9 @@ TEST_CASE("a program gets the lines of problems as well, as they are written") {
     clock.advance(milliseconds(1050));
     tell(log, disk_measured{});
     CHECK(kept ==
-          "words[1] can't make the log's next file, tried=1: make room on its disk|words[1] a?line|"
-          "words[1] can't make the log's next file, tried=3: make room on its disk (2 times "
-          "since)|");
+          "words[1] cannot create the next log file, failed_attempts=1: free some space on the "
+          "log's disk|words[1] a?line|words[1] cannot create the next log file, failed_attempts=3: "
+          "free some space on the log's disk (repeated 2 times)|");
     CHECK(said(errors).find("phase=") != std::string::npos);
 }
 
@@ -191,7 +188,7 @@ TEST_CASE("a log that nobody reads stops nobody, and says what it left out") {
     CHECK(full.size() > 10'000);
     tell(log, compacted{{1}});
     const std::string next = said(errors);
-    CHECK(next.starts_with("words[1] log compacted first=1 (log lines left out="));
+    CHECK(next.starts_with("words[1] log compacted first=1 (dropped log lines="));
     errors.close();
     tell(log, compacted{{2}});  // a pipe without a reader, too
 }
@@ -204,7 +201,7 @@ TEST_CASE("a snapshot that has waited long for its turn is a problem, and the li
         tell(log,
              snapshot_progress{bulk_use::send, {{{51}, {2}}, 7}, {6}, 0, 50, seconds(waited), why});
     CHECK(said(errors) ==
-          "words[1] snapshot waits for its turn index=51 to=6 seconds=10: this node is already "
+          "words[1] snapshot transfer is queued index=51 to=6 seconds=10: this node is already "
           "sending as many snapshots as it may (snapshot_sends_max is 4). This one starts when "
           "another ends\n");
 }

@@ -39,7 +39,7 @@ RAFTKIT_INLINE logged_policies add_log(node_id self, bool log, default_policies&
     logged_policies made{std::move(rules)};
     made.observer.id = self;
     made.observer.shows = log ? level::problems : level::nothing;
-    made.observer.turned_off = "open_options::log = false turns these lines off";
+    made.observer.turned_off = "Set open_options::log = false to turn off this log";
     return made;
 }
 

@@ -38,17 +38,17 @@ constexpr duration next_pause(duration last, duration quiet) noexcept {
 }  // namespace log_text
 
 RAFTKIT_INLINE void log_lines::on(const role_changed& now) noexcept {
-    if (now.why) say(level::problems, 0, "gave up the lead: %s", to_string(now.why).c_str());
+    if (now.why) say(level::problems, 0, "stepped down as leader: %s", to_string(now.why).c_str());
     say(level::all, 0, "role=%s term=%llu leader=%llu", name_of(now.role),
         log_text::n(now.term.value), log_text::n(now.leader.value));
 }
 RAFTKIT_INLINE void log_lines::on(const prepare_failed& now) noexcept {
     say(level::problems, log_text::key_of('p'),
-        "can't make the log's next file, tried=%llu: make room on its disk",
+        "cannot create the next log file, failed_attempts=%llu: free some space on the log's disk",
         log_text::n(now.count));
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_begun& now) noexcept {
-    say(level::all, 0, "snapshot begun index=%llu cause=%s", log_text::n(now.at.index.value),
+    say(level::all, 0, "snapshot started index=%llu cause=%s", log_text::n(now.at.index.value),
         now.cause);
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_published& now) noexcept {
@@ -65,11 +65,11 @@ RAFTKIT_INLINE void log_lines::on(const snapshot_progress& now) noexcept {
     }
     if (now.waits) {
         return say(level::problems, log_text::key_of('q', now.peer.value, now.waits.where),
-                   "snapshot waits for its turn index=%llu%s seconds=%.0f: %s",
+                   "snapshot transfer is queued index=%llu%s seconds=%.0f: %s",
                    log_text::n(now.id.at.index.value), with, log_text::in_seconds(now.took),
                    to_string(now.waits).c_str());
     }
-    say(level::all, 0, "snapshot under way use=%s index=%llu%s bytes=%llu of=%llu seconds=%.0f",
+    say(level::all, 0, "snapshot in progress use=%s index=%llu%s bytes=%llu of=%llu seconds=%.0f",
         name_of(now.use), log_text::n(now.id.at.index.value), with, log_text::n(now.bytes),
         log_text::n(now.bytes_total), log_text::in_seconds(now.took));
 }
@@ -91,13 +91,13 @@ RAFTKIT_INLINE void log_lines::on(const snapshot_shipped& now) noexcept {
     const unsigned long long index = log_text::n(now.id.at.index.value);
     const unsigned long long to = log_text::n(now.to.value);
     if (now.status == install_status::installed)
-        return say(level::all, 0, "snapshot shipped index=%llu to=%llu", index, to);
+        return say(level::all, 0, "snapshot sent index=%llu to=%llu", index, to);
     const bool needless =
         now.status == install_status::already_have || now.status == install_status::stale;
     if (needless) return;
     say(level::problems, log_text::key_of('h', now.to.value),
-        "snapshot not installed index=%llu to=%llu bytes=%llu why=%s: the log of node %llu says "
-        "more. Perhaps its disk is full",
+        "snapshot not installed index=%llu to=%llu bytes=%llu why=%s: node %llu did not install "
+        "the snapshot. Check its log output for the cause, such as a full disk",
         index, to, log_text::n(now.bytes), name_of(now.status), to);
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_restored& now) noexcept {
@@ -129,31 +129,34 @@ RAFTKIT_INLINE void log_lines::on(const phase_changed& now) noexcept {
 RAFTKIT_INLINE void log_lines::on(const log_archived& now) noexcept {
     if (!now.status) return;
     say(level::problems, log_text::key_of('a', 0, now.status.where),
-        "the log is not archived, and it is tried again: %s", to_string(now.status).c_str());
+        "log archiving failed and will be retried: %s", to_string(now.status).c_str());
 }
 RAFTKIT_INLINE void log_lines::on(const damage_found& now) noexcept {
     if (first_damage != nullptr && first_damage->file.empty()) *first_damage = now.what;
     char offset[32] = "";  // 0 is also what damage without an offset has
     if (now.what.offset != 0)
         std::snprintf(offset, sizeof offset, " offset=%llu", log_text::n(now.what.offset));
-    say(level::problems, 0, "damage file=%s%s: %s%s", now.what.file.c_str(), offset,
+    say(level::problems, 0, "corruption found file=%s%s: %s%s", now.what.file.c_str(), offset,
         raftkit::detail::damage_words(now.what.where).c_str(),
-        now.verdict == damage_verdict::repair ? ". What is missing comes from the other members"
-                                              : "");
+        now.verdict == damage_verdict::repair
+            ? ". The node will fetch the lost data from the other members"
+            : "");
 }
 RAFTKIT_INLINE void log_lines::on(const divergence_found& now) noexcept {
     say(level::problems, log_text::key_of('d', now.leader.value),
-        "state differs index=%llu digest=%llx leader=%llu has=%llx: one of the two computed a "
-        "command otherwise, and it may be the leader. Keep both directories, and compare the "
-        "digests of all members. Remove the member that differs from the majority, and once that "
-        "has succeeded, add it again with a new directory",
+        "state diverged index=%llu digest=%llx leader=%llu leader_digest=%llx: this node and the "
+        "leader computed different states from the same log, and either may be wrong. Keep both "
+        "data directories and compare the digests of all members. Remove the member that differs "
+        "from the majority. Once the removal has succeeded, add that member again with a new data "
+        "directory",
         log_text::n(now.at.value), log_text::n(now.mine), log_text::n(now.leader.value),
         log_text::n(now.theirs));
 }
 RAFTKIT_INLINE void log_lines::on(const core::level_changed& now) noexcept {
     say(level::all, 0,
-        "level=%u commands=%u%s%s: programs that know less can't be members any more", now.level,
-        now.commands, (now.traits & core::trait_keyed) != 0 ? " keyed=yes" : "",
+        "level=%u commands=%u%s%s: every member must run software that supports this feature level "
+        "and command version",
+        now.level, now.commands, (now.traits & core::trait_keyed) != 0 ? " keyed=yes" : "",
         (now.traits & core::trait_portable_replies) != 0 ? " portable_replies=yes" : "");
 }
 RAFTKIT_INLINE void log_lines::on(const core::member_cared& now) noexcept {
@@ -161,22 +164,25 @@ RAFTKIT_INLINE void log_lines::on(const core::member_cared& now) noexcept {
     switch (now.step) {
         case core::care_step::removed:
             return say(level::problems, 0,
-                       "node %llu answers with an emptied directory and asks to return: it is "
-                       "removed now, then added as a learner and promoted. Look at its disk",
+                       "node %llu has a wiped data directory and has asked to rejoin. Autopilot is "
+                       "removing the member, and will add it back as a learner and promote it. "
+                       "Check why its data was lost",
                        who);
         case core::care_step::added:
-            return say(level::all, 0, "node %llu is added as a learner", who);
+            return say(level::all, 0, "autopilot is adding node %llu as a learner", who);
         case core::care_step::promoted:
-            return say(level::all, 0, "node %llu has caught up, and is promoted", who);
+            return say(level::all, 0,
+                       "node %llu has caught up, and autopilot is promoting it to voter", who);
         case core::care_step::replaced:
             return say(level::problems, 0,
-                       "node %llu has been silent for too long, and node %llu takes its place. Add "
-                       "another learner that stands by",
+                       "node %llu has not responded for too long, and autopilot is replacing it "
+                       "with standby learner %llu. Add another standby learner",
                        log_text::n(now.instead_of.value), who);
         case core::care_step::asks_to_return:
             return say(level::problems, 0,
-                       "the members knew this node with another directory: it asks to be taken "
-                       "back. If its old one is only not mounted, stop it now");
+                       "the cluster knew this node with a different data directory, so the node "
+                       "asks to be taken back. If the original data directory still exists but is "
+                       "not mounted, stop this node now");
     }
 }
 RAFTKIT_INLINE void log_lines::on(const stopped& now) noexcept {
@@ -192,7 +198,8 @@ RAFTKIT_INLINE void log_lines::on(const disk_measured&) noexcept {
 }
 RAFTKIT_INLINE void log_lines::slow_disk(const log_persisted& now) noexcept {
     say(level::problems, log_text::key_of('w'),
-        "the disk took %.1f s to store the log, and commands waited for it: look at this disk",
+        "the disk took %.1f s to write and sync the log, which delayed commands: check the disk's "
+        "health and load",
         log_text::in_seconds(now.write + now.sync));
 }
 RAFTKIT_INLINE void log_lines::slow_apply(const apply_batch& now) noexcept {
@@ -201,7 +208,8 @@ RAFTKIT_INLINE void log_lines::slow_apply(const apply_batch& now) noexcept {
                   now.first == now.last ? "index %llu" : "indexes %llu to %llu",
                   log_text::n(now.first.value), log_text::n(now.last.value));
     say(level::problems, log_text::key_of('y'),
-        "apply took %.1f s (%s), and later commands waited for it: split such a command",
+        "apply took %.1f s (%s), which delayed later commands: split slow commands into smaller "
+        "ones",
         log_text::in_seconds(now.took), which);
 }
 
@@ -262,9 +270,9 @@ RAFTKIT_INLINE void log_lines::write_late(instant now) noexcept {
 
 RAFTKIT_INLINE void log_lines::write(const char* text, u64 times, bool problem) noexcept {
     char all[text_max + 300], since[48] = "", left_out[48] = "";
-    if (times > 1) std::snprintf(since, sizeof since, " (%llu times since)", log_text::n(times));
+    if (times > 1) std::snprintf(since, sizeof since, " (repeated %llu times)", log_text::n(times));
     if (left_out_ != 0)
-        std::snprintf(left_out, sizeof left_out, " (log lines left out=%llu)",
+        std::snprintf(left_out, sizeof left_out, " (dropped log lines=%llu)",
                       log_text::n(left_out_));
     std::size_t length = 0;
     const auto add = [&](int size) {
