@@ -24,7 +24,7 @@ shown() { printf '$ %s\n' "$*"; "$@"; }
 give_up() {
     say "demo: $*" >&2
     for id in 1 2 3; do
-        [[ -s $work/$id.log ]] && printf -- '--- node %s, its last lines\n%s\n' "$id" "$(tail -n 8 "$work/$id.log")" >&2
+        [[ -s $work/$id.log ]] && printf -- '--- last log lines of node %s\n%s\n' "$id" "$(tail -n 8 "$work/$id.log")" >&2
     done
     exit 1
 }
@@ -51,7 +51,7 @@ install() {
     command -v redis-cli >/dev/null && command -v redis-benchmark >/dev/null || missing+=(redis-tools)
     ((${#missing[@]})) || return 0
     if ((EUID != 0)) && ! command -v sudo >/dev/null; then
-        say "Not root and no sudo. As root: apt-get install ${missing[*]}"
+        say "Installing packages needs root or sudo. Run this as root: apt-get install ${missing[*]}"
         return 1
     fi
     say "installing ${missing[*]}"
@@ -70,7 +70,7 @@ build() {
         directory=${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/release
     fi
     command -v ninja >/dev/null && export CMAKE_GENERATOR=Ninja
-    say "building kvd and kvload in $directory: a minute or two the first time"
+    say "building kvd and kvload in $directory (the first build takes a minute or two)"
     if ! { cmake --preset release -B "$directory" &&
         cmake --build "$directory" --parallel "$(nproc)" --target kvd kvload; } >"$work/build.log" 2>&1; then
         tail -n 40 "$work/build.log"
@@ -118,7 +118,7 @@ find_leader() {
     for ((tries = 0; tries < 300; ++tries)); do
         for id in 1 2 3; do
             [[ -n ${pids[$id]} ]] || continue
-            kill -0 "${pids[$id]}" 2>/dev/null || give_up "node $id ended by itself"
+            kill -0 "${pids[$id]}" 2>/dev/null || give_up "node $id exited unexpectedly"
             seen=$(field "$id" leader_id)
             if [[ $seen == [123] && -n ${pids[$seen]} && $(field "$seen" role) == leader ]]; then
                 leader=$seen
@@ -152,7 +152,7 @@ begin_load() { # prefix, seconds
     load_pid=$!
 }
 end_load() {
-    wait "$load_pid" || give_up "the load failed"
+    wait "$load_pid" || give_up "kvload failed"
     load_pid=''
 }
 
@@ -171,22 +171,22 @@ install || exit 1
 build || exit 1
 began=$SECONDS
 
-free_ports 6 || give_up "no six free ports between 20000 and 32000"
+free_ports 6 || give_up "could not find six free ports between 20000 and 32000"
 client=('' "${ports[@]:3:3}")
 cluster="1=127.0.0.1:${ports[0]},2=127.0.0.1:${ports[1]},3=127.0.0.1:${ports[2]}"
 clients="1=127.0.0.1:${client[1]},2=127.0.0.1:${client[2]},3=127.0.0.1:${client[3]}"
 nodes="127.0.0.1:${client[1]},127.0.0.1:${client[2]},127.0.0.1:${client[3]}"
 
-act "Three nodes"
+act "Start three nodes"
 for id in 1 2 3; do start "$id"; done
 find_leader
 follower=$(other "$leader")
-say "node $leader leads; clients on ports ${client[1]}, ${client[2]}, ${client[3]}"
+say "node $leader is the leader; the client ports are ${client[1]}, ${client[2]}, ${client[3]}"
 shown redis-cli -p "${client[$follower]}" SET planet mars
 shown redis-cli -c -p "${client[$follower]}" SET planet mars
 shown redis-cli -c -p "${client[$follower]}" GET planet
 
-act "The rate: every write is on the disks of two nodes before it is answered"
+act "Measure throughput (each write is on two nodes' disks before it is acknowledged)"
 for pipeline in 1 16; do
     # Its progress comes on one line with carriage returns; only the last of them is the result.
     shown timeout 60 redis-benchmark -p "${client[$leader]}" -t set -d 128 -n $((pipeline * 4000)) \
@@ -194,33 +194,33 @@ for pipeline in 1 16; do
         give_up "redis-benchmark failed"
 done
 
-act "The leader is killed (SIGKILL) under load"
+act "Kill the leader (SIGKILL) under load"
 begin_load killed 8
 sleep 2
 find_leader
 killed=$leader
-aside "kill -9 of node $killed, the leader"
+aside "killing the leader, node $killed"
 end_node "$killed" KILL
 find_leader
-aside "node $leader leads now"
+aside "node $leader is the new leader"
 end_load
 read_back
 start "$killed"
 wait_caught_up "$killed"
-say "node $killed is back, and has caught up"
+say "node $killed has restarted and caught up"
 
-act "A snapshot, taken under load"
+act "Take a snapshot under load"
 begin_load snapshot 4
 sleep 1
 find_leader
 aside "on node $leader, the leader:"
 shown redis-cli -p "${client[$leader]}" SNAPSHOT
 end_load
-say "entries in the log: from $(field "$leader" first_log_index) on; snapshot at $(field "$leader" snapshot_index)"
+say "the log starts at index $(field "$leader" first_log_index); the snapshot is at index $(field "$leader" snapshot_index)"
 (($(field "$leader" snapshot_index) > 0)) || give_up "there is no snapshot"
 read_back
 
-act "A follower is away until the log that it needs is gone"
+act "Stop a follower until the leader has compacted the entries that it needs"
 find_leader
 away=$(other "$leader")
 last=$(field "$away" last_log_index)
@@ -235,7 +235,7 @@ for ((round = 1; round <= 10; ++round)); do
     ((first > last + 1)) && break
 done
 ((first > last + 1)) || give_up "the leader's log still begins at entry $first"
-say "the leader's log begins at entry $first now: node $away needs a snapshot"
+say "the leader's log begins at entry $first, so node $away needs a snapshot"
 start "$away"
 wait_caught_up "$away"
 installed=$(field "$away" snapshots_installed)
@@ -243,7 +243,7 @@ say "node $away has caught up; snapshots installed: $installed"
 ((installed > 0)) || give_up "node $away caught up without a snapshot"
 read_back
 
-act "All nodes are killed at once, and started again"
+act "Kill all nodes at once (SIGKILL) and restart them"
 begin_load all 3
 sleep 2
 for id in 1 2 3; do kill -KILL "${pids[$id]}"; done
@@ -253,15 +253,15 @@ find_leader
 end_load
 read_back
 
-act "And once more, each by SIGTERM"
+act "Stop all nodes cleanly (SIGTERM) and restart them"
 for id in 1 2 3; do kill -TERM "${pids[$id]}"; done
 for id in 1 2 3; do
-    wait "${pids[$id]}" || give_up "node $id ended with exit code $?"
+    wait "${pids[$id]}" || give_up "node $id exited with code $?"
     start "$id"
 done
 find_leader
 read_back
 
 say
-say "Nothing that was acknowledged was lost: $(wc -l <"$work/acknowledged") keys, $((SECONDS - began)) seconds."
-say "Next: examples/kvd/README.md, examples/hello.cpp, and tests/run.sh for the tests."
+say "No acknowledged write was lost: $(wc -l <"$work/acknowledged") keys, $((SECONDS - began)) seconds."
+say "Next, read the manual: include/raftkit/docs/README.md"

@@ -41,8 +41,10 @@ std::string session::moved(raftkit::node_id leader, unsigned slot) const {
 
 std::string unknown_address(const server& here, raftkit::node_id leader) {
     const std::string id = std::to_string(leader.value);
-    return "node " + id + " leads, and this node was not told where clients reach it: add " + id +
-           "=HOST:PORT to its --client-peers, or to the list of CONFIG SET client-peers" +
+    return "node " + id +
+           " is the leader, but this node does not know the leader's client address: add " + id +
+           "=HOST:PORT to this node's --client-peers, or set the list with CONFIG SET "
+           "client-peers" +
            serving::cluster_note(here.values(), leader, here.peer_address(leader));
 }
 

@@ -117,9 +117,9 @@ std::string syntax_error(const command_row& row, words args) {
     if (name == "set") {
         set_options options;
         if (parse(args, options)) return "";
-        return asks_for_expiry(args)
-                   ? "ERR syntax error: keys do not expire here, SET takes NX, XX and GET"
-                   : syntax;
+        return asks_for_expiry(args) ? "ERR syntax error: kvd does not support key expiry; SET "
+                                       "accepts only NX, XX and GET"
+                                     : syntax;
     }
     if (name == "mset" && args.size() % 2 == 0) return wrong_arity(name);
     if ((name == "incrby" || name == "decrby") && !parse_integer(args[2], number))

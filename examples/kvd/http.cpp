@@ -18,8 +18,9 @@ constexpr std::size_t headers_max = 64 * 1024;
 std::string plain_answer(const server& of, std::string_view path) {
     if (path == "/readyz") return serving::ready_text(of.readiness());
     if (path != "/metrics") {
-        return http_text("404 Not Found", "text/plain",
-                         "try /overview for people, or /metrics for Prometheus\n");
+        return http_text(
+            "404 Not Found", "text/plain",
+            "not found; the status page is at /overview, and the metrics are at /metrics\n");
     }
     return http_text("200 OK", "text/plain; version=0.0.4", of.metrics());
 }

@@ -50,21 +50,21 @@ void change_members(session& self, words args) {
     if (!host.leading()) return self.answer().error(self.moved(host.status().leader, 0));
     std::int64_t number = 0;
     if (!parse_integer(args[2], number) || number <= 0)
-        return self.answer().error("ERR give the id of a member, from 1 on");
+        return self.answer().error("ERR the member id must be a positive integer");
     const bool adds = same_text(args[1], "add");
     const bool force = !adds && args.size() == 4 && same_text(args[3], "force");
     if (!adds && !force && args.size() > 3) {
-        return self.answer().error("ERR after the id only FORCE may stand, not '" +
+        return self.answer().error("ERR only FORCE may follow the id, not '" +
                                    std::string(args[3]) + "'");
     }
     const bool voter = adds && args.size() == 5 && same_text(args[4], "voter");
     if (adds && !voter && args.size() > 4) {
-        return self.answer().error("ERR after the address only VOTER may stand, not '" +
+        return self.answer().error("ERR only VOTER may follow the address, not '" +
                                    std::string(args.back().substr(0, 128)) + "'");
     }
     if (voter && host.status().level == 1) {
         return self.answer().error(
-            "ERR VOTER needs level 2: send RAFT LEVEL 2 first, or leave it out and send RAFT "
+            "ERR VOTER needs feature level 2: send RAFT LEVEL 2 first, or omit VOTER and send RAFT "
             "PROMOTE when the node has caught up");
     }
     const raftkit::node_id id{static_cast<raftkit::u64>(number)};
@@ -87,7 +87,7 @@ void replace_member(session& self, words args) {
     std::int64_t gone = 0, fresh = 0;
     if (!parse_integer(args[2], gone) || !parse_integer(args[3], fresh) || gone <= 0 || fresh <= 0)
         return self.answer().error(
-            "ERR give the ids of the old member and of the new one, from 1 on");
+            "ERR the ids of the old and the new member must be positive integers");
     const raftkit::node_id id{static_cast<raftkit::u64>(fresh)};
     const std::string address(args.size() == 5 ? args[4] : "");
     const std::string why = serving::check_replacement(*host.membership(), id, address);
@@ -100,10 +100,9 @@ void set_config(session& self, std::string_view name, const std::string& value) 
     const bool tls = same_text(name, "tls-client-peers");
     if (!tls && !same_text(name, "client-peers")) {
         return self.answer().error(
-            "ERR CONFIG SET takes client-peers alone, and tls-client-peers, not '" +
+            "ERR CONFIG SET supports only client-peers and tls-client-peers, not '" +
             std::string(name.substr(0, 128)) +
-            "': a node gets its other settings when it starts, and kvd "
-            "--help lists them");
+            "': the other settings are start-up options (see kvd --help)");
     }
     const std::string why = self.host().change_client_peers(value, tls);
     if (!why.empty()) return self.answer().error("ERR " + lower(name) + ": " + why);
@@ -317,13 +316,13 @@ void do_level(session& self, words args, const raftkit::node_status& agreed) {
     std::int64_t wanted = 0;
     constexpr raftkit::u32 newest = raftkit::core::level_newest;
     if (!parse_integer(args[2], wanted) || wanted < 1 || wanted > newest)
-        return self.answer().error("ERR RAFT LEVEL: this program knows the levels 1 to " +
+        return self.answer().error("ERR RAFT LEVEL: this version supports feature levels 1 to " +
                                    std::to_string(newest));
     if (wanted == now && (now == 1 || agreed.keyed)) return self.answer().status("OK");
     if (wanted >= now) return self.begin_raise();
-    self.answer().error(
-        "ERR RAFT LEVEL: the cluster is at level " + std::to_string(now) +
-        ", and a level never falls. Begin a new cluster with what inspect export --level 1 writes");
+    self.answer().error("ERR RAFT LEVEL: the cluster is at feature level " + std::to_string(now) +
+                        ", and the level cannot be lowered. To downgrade, start a new cluster from "
+                        "the output of inspect export --level 1");
 }
 
 }  // namespace
@@ -359,7 +358,7 @@ void do_raft(session& self, words args) {
     std::int64_t to = 0;  // RAFT TRANSFER
     if (args.size() > 3) return self.answer().error(wrong_arity("raft|transfer"));
     if (args.size() == 3 && (!parse_integer(args[2], to) || to <= 0)) {
-        return self.answer().error("ERR RAFT TRANSFER: give the id of a member");
+        return self.answer().error("ERR RAFT TRANSFER: the member id must be a positive integer");
     }
     self.begin_transfer({static_cast<raftkit::u64>(to)});
 }

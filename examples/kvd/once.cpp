@@ -26,15 +26,15 @@ std::string once_error_text(const once_request& asked, raftkit::error why) {
     const auto cause = static_cast<errc>(why.detail);
     if (why.code == errc::stale_session && !asked.refusal.empty()) return asked.refusal;
     if (why.code == errc::stale_session) {
-        return "NEVER not executed, and it never will be: it was settled, or its session is over. "
-               "Send it in a new session if you still want it";
+        return "NEVER the request was not executed and never will be, because SETTLE cancelled it "
+               "or its session expired. To execute the command, send it in a new session";
     }
     if (why.code == errc::reply_lost) return "EXECUTED " + to_string(why);
     if (why.code == errc::outcome_unknown && cause == errc::stale_session)
         return "FORGOTTEN " + to_string(why);
     if (why.code == errc::busy && !asked.of->host->status().keyed) {
-        return "ERR ONCE needs level 2: when every member runs this version, send RAFT LEVEL 2. "
-               "The first release can't be a member afterwards";
+        return "ERR ONCE needs feature level 2: when every member runs this version, send RAFT "
+               "LEVEL 2. Nodes of version 0.1 cannot be members afterwards";
     }
     if (why.code == errc::busy) return "TRYAGAIN " + to_string(why);
     return {};
@@ -74,8 +74,8 @@ std::string unfit_for_once(words command) {
     if (row == nullptr) return unknown_command(command);
     if (!arity_fits(*row, command.size())) return wrong_arity(row->name);
     if ((row->flags & write_flag) != 0) return syntax_error(*row, command);
-    return "ERR ONCE takes a command that writes, EXEC or SETTLE: send '" + lower(command[0]) +
-           "' without it";
+    return "ERR ONCE accepts only a write command, EXEC or SETTLE: send '" + lower(command[0]) +
+           "' without ONCE";
 }
 
 }  // namespace
@@ -84,12 +84,14 @@ void do_once(session& self, words args) {
     if (same_text(args[1], "help")) {
         const char* const lines[] = {
             "ONCE BEGIN",
-            "    The name of a new session, good for ten minutes in which something is written.",
+            "    Return a new session. It expires after ten minutes, not counting time without "
+            "writes.",
             "ONCE <session> <number> [DONE <number>] <command> [<arg> ...]",
-            "    Execute a write, or EXEC, at most once. The same line again gets the same reply.",
-            "    DONE: up to which number you have all answers.",
+            "    Execute a write command, or EXEC, at most once. A retry returns the same reply.",
+            "    DONE confirms that you have received all replies up to that number.",
             "ONCE <session> <number> SETTLE",
-            "    The reply of that request; or NEVER, and then it never will be executed."};
+            "    Return the request's reply if it was executed. Otherwise cancel it and return "
+            "NEVER."};
         reply_writer reply = self.answer();
         reply.array(std::size(lines));
         for (const char* each : lines) reply.status(each);
@@ -97,7 +99,7 @@ void do_once(session& self, words args) {
     }
     if (!same_text(args[1], "begin"))
         return self.answer().error(
-            "ERR ONCE takes BEGIN, or a session and a number. Try ONCE HELP.");
+            "ERR ONCE expects BEGIN, or a session and a request number. Try ONCE HELP.");
     if (!self.host().serving()) return self.answer().error(loading);
     self.begin_once_session();
 }
@@ -134,7 +136,7 @@ session::flow session::dispatch_once(words args) {
     const bool settles = exec ? !transaction_ : alone && same_text(line.command[0], "settle");
     if (transaction_ && !exec) {
         transaction_failed_ = true;
-        fail(why.empty() ? "ERR inside a transaction ONCE takes EXEC alone" : why);
+        fail(why.empty() ? "ERR inside a transaction, ONCE accepts only EXEC" : why);
         return flow::on;
     }
     if (why.empty() && !exec && !settles) why = unfit_for_once(line.command);

@@ -32,10 +32,12 @@ std::string read_session(std::string_view name, u64 cluster, once_key& into) {
                        read_hexadecimal(name.substr(9, 10), parts[0]) &&
                        read_hexadecimal(name.substr(20, 16), parts[1]) &&
                        read_hexadecimal(name.substr(36), parts[2]);
-    if (!sound) return "ERR " + quoted(name) + " is no session: use what ONCE BEGIN answers";
+    if (!sound)
+        return "ERR " + quoted(name) +
+               " is not a valid session: use the value that ONCE BEGIN returns";
     if (of_cluster != short_id(cluster)) {
-        return "ERR that session is of another cluster, or from before a restore: nobody here "
-               "knows what became of its requests. Send ONCE BEGIN";
+        return "ERR the session belongs to another cluster or predates a restore, so the outcome "
+               "of its requests is unknown. Start a new session with ONCE BEGIN";
     }
     std::memcpy(into.session.data(), parts.data(), into.session.size());
     return {};
@@ -75,10 +77,10 @@ std::string read_once_line(words args, u64 cluster, once_line& into) {
     if (std::string why = read_session(args[1], cluster, into.key); !why.empty()) return why;
     std::int64_t number = 0, done = 0;
     if (!parse_integer(args[2], number) || number < 1)
-        return "ERR give the request a number from 1 on, not " + quoted(args[2]);
+        return "ERR the request number must be a positive integer, not " + quoted(args[2]);
     if (has_done && (!parse_integer(args[4], done) || done < 0 || done >= number)) {
-        return "ERR after DONE stands the number up to which you have all answers, which is below "
-               "this request's, not " +
+        return "ERR DONE must be followed by a number that is at least 0 and below the request "
+               "number, not " +
                quoted(args[4]);
     }
     into.key.number = static_cast<u64>(number);

@@ -24,7 +24,7 @@ constexpr serving::option_row rows[] = {
      "redirect)",
      [](serving::options& o, const std::string& t) -> std::string {
          if (t != "redirect" && t != "stale" && t != "linearizable")
-             return "give redirect, stale or linearizable, " + serving::not_this(t);
+             return "expected redirect, stale or linearizable, " + serving::not_this(t);
          of(o).follower = t == "redirect" ? follower_reads::redirect
                           : t == "stale"  ? follower_reads::stale
                                           : follower_reads::linearizable;

@@ -18,7 +18,7 @@ std::string error_text(const request& of, raftkit::error why) {
     const bool lost = raftkit::outcome_of(why.code) != raftkit::outcome::not_done;
     if (of.use == request::what_for::logged_read && lost) {  // to repeat it does no harm
         const bool late = static_cast<errc>(why.detail) == errc::timed_out;
-        return late ? "CLUSTERDOWN timed out" : "CLUSTERDOWN the answer is lost, ask again";
+        return late ? "CLUSTERDOWN timed out" : "CLUSTERDOWN the reply was lost, try again";
     }
     switch (raftkit::outcome_of(why.code)) {
         case raftkit::outcome::unknown: {
@@ -34,14 +34,14 @@ std::string error_text(const request& of, raftkit::error why) {
         case errc::leader_changed: return of.owner->moved(of.host->status().leader, of.slot);
         case errc::no_space:
             return write ? "ERR no space for the log" : "ERR no space on the device";
-        case errc::too_large: return "ERR the request is larger than a log entry may be";
+        case errc::too_large: return "ERR the request exceeds the maximum size of a log entry";
         case errc::not_started: return loading;
         case errc::timed_out: return "CLUSTERDOWN timed out";
         case errc::stopped: return "CLUSTERDOWN the node is stopping";
         case errc::busy:
             if (write && static_cast<errc>(why.detail) == errc::no_space)
                 return "ERR no space for the log";
-            return write ? "CLUSTERDOWN the leader is busy or handing over, try again"
+            return write ? "CLUSTERDOWN the leader is busy or transferring leadership, try again"
                          : "ERR " + to_string(why);
         default: return "ERR " + to_string(why);
     }

@@ -96,7 +96,7 @@ void check_quorum(session& self, const std::vector<shown_member>& all) {
                                     "Quorum and failover authorization can be reached");
     }
     self.answer().error("NOQUORUM " + usable + "Not enough of them to elect a leader: " +
-                        "bring members back that RAFT MEMBERS shows as silent");
+                        "restart the members that RAFT MEMBERS shows as silent");
 }
 
 }  // namespace
@@ -118,10 +118,10 @@ void do_sentinel(session& self, words args) {
     if (args[2] != self.host().values().cluster_name || (asks_leader && leader == nullptr)) {
         if (asks_address) return self.answer().null_array();
         const std::string& name = self.host().values().cluster_name;
-        return self.answer().error("ERR No such master with that name: " +
-                                   (args[2] == name
-                                        ? "no leader is known"
-                                        : "here it is '" + name + "' (--cluster-name)"));
+        return self.answer().error(
+            "ERR No such master with that name: " +
+            (args[2] == name ? "no leader is known"
+                             : "the name of this cluster is '" + name + "' (--cluster-name)"));
     }
     if (asks("ckquorum")) return check_quorum(self, all);
     if (asks_leader) {

@@ -58,20 +58,21 @@ std::string server::way_back_of(raftkit::node_id lost) const {
     const std::string id = std::to_string(lost.value);
     const std::string cluster = serving::cluster_id_text(status().cluster);
     return "to bring node " + id + " back without its data, send the leader RAFT REMOVE " + id +
-           ". Only once that has succeeded, start node " + id + " with a new --data and --join " +
-           cluster + ", then send " + options_.add_and_promote(id, host_->peer_address(lost)) +
-           ". Without a leader, keep every directory and start the missing members";
+           ". Only after the removal has succeeded, start node " + id +
+           " with a new --data and --join " + cluster + ", then send " +
+           options_.add_and_promote(id, host_->peer_address(lost)) +
+           ". If there is no leader, keep every data directory and start the missing members";
 }
 std::string server::way_on_of(raftkit::node_id small) const {
     return "node " + std::to_string(small.value) +
-           " can't take all that clients write here: start it with this version, or with "
-           "--value-bytes-max " +
+           " cannot receive the largest values that this node accepts: upgrade it to this version, "
+           "or restart it with --value-bytes-max " +
            std::to_string(options_.value_bytes_max);
 }
 std::string server::removal_text() const {
     const std::string id = std::to_string(options_.id.value);
     return "node " + id + " was removed from the cluster, whose members are " + member_ids() +
-           ": stop it, or take it back with RAFT ADD " + id + " " +
+           ": stop this node, or add it again by sending RAFT ADD " + id + " " +
            host_->peer_address(options_.id) + " to the leader, and RAFT PROMOTE " + id +
            " when it has caught up";
 }

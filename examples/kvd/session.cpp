@@ -95,7 +95,7 @@ void session::process() {
                 break;
             }
             if (step == request_parser::step::too_large) {
-                fail("ERR the request is too large: values of up to " +
+                fail("ERR the request is too large: values are limited to " +
                      std::to_string(server_->values().value_bytes_max) +
                      " bytes (--value-bytes-max)");
                 transaction_failed_ = true;

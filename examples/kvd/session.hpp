@@ -77,7 +77,7 @@ public:
     ~session();
     static constexpr const char* when_full = "-ERR max number of clients reached\r\n";
     static constexpr const char* when_plain =
-        "-ERR this port speaks TLS: connect with it (redis-cli --tls, rediss://)\r\n";
+        "-ERR this port requires TLS (redis-cli --tls, rediss://)\r\n";
 
     // For the server: the socket is ready; a request finished; the turn ends.
     void on_ready(raftkit::u32 events);

@@ -27,7 +27,7 @@ void subscriptions::change(std::span<const std::string_view> args, reply_writer&
     if (named.empty()) answer(nullptr);
     for (const std::string& each : named) {
         if (begins && count() >= subscriptions_max) {
-            reply.error("ERR a connection may have " + std::to_string(subscriptions_max) +
+            reply.error("ERR a connection can have at most " + std::to_string(subscriptions_max) +
                         " subscriptions");
             continue;
         }

@@ -32,7 +32,7 @@ void session::queue_in_transaction(const command_row* row, words args) {
     if (transaction_bytes_ > server_->values().value_bytes_max + (1u << 20)) {
         transaction_failed_ = true;
         transaction_commands_ = {};
-        return fail("ERR the transaction is larger than a log entry may be");
+        return fail("ERR the transaction exceeds the maximum size of a log entry");
     }
     transaction_commands_.push_back(queue_of(*row, args));
     answer().status("QUEUED");

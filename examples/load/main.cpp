@@ -77,10 +77,10 @@ bool counter_is_right(const kvload::options& of, long long before, const counts&
     if (!after || of.counter.empty()) return after.has_value();
     const u64 rose = static_cast<u64>(*after) - static_cast<u64>(before);
     const bool right = rose >= all.done && rose <= all.done + all.unknown;
-    std::printf("%s rose by %lld: %s\n", of.counter.c_str(), static_cast<long long>(rose),
+    std::printf("%s increased by %lld: %s\n", of.counter.c_str(), static_cast<long long>(rose),
                 !right             ? "WRONG"
                 : all.unknown == 0 ? "exact"
-                                   : "within what is unknown");
+                                   : "consistent with the unknown outcomes");
     return right;
 }
 
@@ -125,11 +125,11 @@ int write_keys(const kvload::options& of) {
     const raftkit::duration gap = in_threads(of.clients, "acknowledged", all, work);
     const u64 took = static_cast<u64>((monotonic_now() - begun).ns / 1'000'000);
     std::printf(
-        "%llu keys acknowledged (%llu a second), %llu of unknown fate, %llu refused, "
-        "%llu tries repeated, longest pause %lld ms\n",
+        "%llu keys acknowledged (%llu per second), %llu with unknown outcome, %llu rejected, %llu "
+        "retries, longest pause %lld ms\n",
         number(all.done), number(all.done * 1000 / std::max<u64>(took, 1)), number(all.unknown),
         number(all.refused), number(all.tried_again), static_cast<long long>(gap.ns / 1'000'000));
-    if (!all.why.empty()) std::printf("the first failure: %s\n", all.why.c_str());
+    if (!all.why.empty()) std::printf("first failure: %s\n", all.why.c_str());
     if (!book.close() || book_failed) {
         std::fprintf(stderr, "kvload: can't write %s\n", of.acknowledged.c_str());
         return 1;
@@ -141,7 +141,7 @@ int write_keys(const kvload::options& of) {
 int read_back(const kvload::options& of) {
     std::vector<kvload::acknowledged> expected;
     if (!kvload::read_ledger(of.verify, expected)) {
-        std::fprintf(stderr, "kvload: %s can't be read, or is no file of `key value` lines\n",
+        std::fprintf(stderr, "kvload: %s can't be read, or does not consist of `key value` lines\n",
                      of.verify.c_str());
         return 2;
     }
@@ -164,14 +164,14 @@ int read_back(const kvload::options& of) {
                 all.remember(expected[k].key + " is missing");
             } else if (got.text != expected[k].value) {
                 ++all.wrong;
-                all.remember(expected[k].key + " has another value");
+                all.remember(expected[k].key + " has the wrong value");
             }
         }
     });
     const u64 left = expected.size() - std::min<u64>(all.done, expected.size());
     std::printf("%llu acknowledged keys: %llu missing, %llu wrong, %llu not read\n",
                 number(expected.size()), number(all.missing), number(all.wrong), number(left));
-    if (!all.why.empty()) std::printf("the first: %s\n", all.why.c_str());
+    if (!all.why.empty()) std::printf("first failure: %s\n", all.why.c_str());
     return all.missing + all.wrong + left == 0 ? 0 : 1;
 }
 

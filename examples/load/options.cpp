@@ -24,7 +24,7 @@ std::string take_number(const std::string& text, u64 low, u64 high, u64& into) {
     const auto [end, why] = std::from_chars(text.data(), text.data() + text.size(), into);
     const bool whole = why == std::errc{} && end == text.data() + text.size();
     if (whole && into >= low && into <= high) return {};
-    return "give a whole number from " + std::to_string(low) + " to " + std::to_string(high) +
+    return "expected a whole number from " + std::to_string(low) + " to " + std::to_string(high) +
            ", not '" + text + "'";
 }
 
@@ -33,7 +33,7 @@ std::string take_nodes(const std::string& text, std::vector<std::string>& into) 
         const std::size_t comma = std::min(text.find(',', at), text.size());
         into.push_back(text.substr(at, comma - at));
         if (!raftkit::detail::may_be_address(into.back())) {
-            return "give a list like 127.0.0.1:6101,127.0.0.1:6102, not '" + into.back() + "'";
+            return "expected a list like 127.0.0.1:6101,127.0.0.1:6102, not '" + into.back() + "'";
         }
         at = comma + 1;
     }
@@ -43,7 +43,7 @@ std::string take_nodes(const std::string& text, std::vector<std::string>& into) 
 // Keys stand in a file of `key value` lines and in a command, so they hold no spaces.
 std::string take_prefix(const std::string& text, std::string& into) {
     for (const char c : text) {
-        if (c <= ' ' || c > '~') return "only printable characters without spaces";
+        if (c <= ' ' || c > '~') return "must consist of printable characters without spaces";
     }
     into = text;
     return text.empty() ? "must not be empty" : "";
@@ -77,7 +77,7 @@ constexpr row write_rows[] = {
      "no)",
      [](options& o, const std::string& t) -> std::string {
          o.once = t == "yes";
-         return o.once || t == "no" ? "" : "give yes or no, not '" + t + "'";
+         return o.once || t == "no" ? "" : "expected yes or no, not '" + t + "'";
      }},
 };
 
@@ -124,11 +124,12 @@ std::string parse_options(int count, char** words, options& into) {
             return name + ": " + why;
         }
     }
-    if (into.nodes.empty()) return "--nodes is missing: name the nodes' client addresses";
+    if (into.nodes.empty()) return "--nodes is missing: give the nodes' client addresses";
     if (!into.counter.empty() && (!into.verify.empty() || !into.acknowledged.empty()))
-        return "--incr checks its key by itself: leave --acknowledged and --verify out";
+        return "--incr cannot be combined with --acknowledged or --verify; it verifies its key by "
+               "itself";
     if (into.verify.empty() && into.seconds == 0 && into.keys == 0) {
-        return "say how long: --seconds or --keys, or what to read back: --verify";
+        return "one of --seconds, --keys and --verify is required; see --help";
     }
     return {};
 }

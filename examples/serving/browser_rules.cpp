@@ -92,20 +92,20 @@ refusal refusal_of(const sender& by, bool asks_for_status, const std::vector<std
     if (!is_browser(by)) return {};
     const std::string host = host_of_authority(by.host);
     if (by.hosts != 1 || host.empty())
-        return {400, "a browser names one host, and this request none or several: send one Host"};
+        return {400, "a request from a browser must have exactly one Host header"};
     const char* const advice =
-        ": what a browser sends from another site is not carried out (ask with curl or from a "
-        "program; a proxy in between must pass the Host header on)";
+        ": cross-site browser requests are rejected (use curl or another client; a proxy must "
+        "forward the Host header unchanged)";
     if (by.has_origin && host_of_origin(by.origin) != host)
-        return {403, "a page of '" + by.origin + "' asks '" + by.host + "'" + advice};
+        return {403,
+                "a web page from '" + by.origin + "' sent a request to '" + by.host + "'" + advice};
     if (by.site == "cross-site" && !asks_for_status)
-        return {403, "a page of another site asks '" + by.host + "'" + advice};
+        return {403, "a web page from another site sent a request to '" + by.host + "'" + advice};
     if (is_known(host, names)) return {};
-    return {421,
-            "a browser asks for '" + by.host +
-                "', which is not known as a name of this server: ask for its IP address, or if it "
-                "is a name of it, add " +
-                host + " to --allowed-hosts and start the server again"};
+    return {421, "the browser requested the host '" + by.host +
+                     "', which is not a known name of this server: use the server's IP address or, "
+                     "if the name is correct, add " +
+                     host + " to --allowed-hosts and restart the server"};
 }
 
 std::string known_name(std::string_view text) {

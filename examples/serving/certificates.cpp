@@ -93,7 +93,7 @@ std::string certificates::load() {
     const protection_options& of = state_->of->protection;
     const bool named = of.tls_cluster != "no" && of.cluster_secret_file.empty();
     if (named && !tls::is_name_pattern(of.peer_name)) {
-        return "--tls-expected-peer-name: give a DNS name with {id} in it, such as "
+        return "--tls-expected-peer-name: give a DNS name that contains {id}, such as "
                "node-{id}.orders, " +
                not_this(of.peer_name);
     }
@@ -104,10 +104,10 @@ std::string certificates::load() {
         why = next;
         const auto stays = each.in_force();
         if (stays != nullptr && stays->leaf() != nullptr) {
-            why = "the old certificate stays until " +
+            why = "keeping the old certificate, which expires at " +
                   tls::time_text(stays->endings().front().not_after) + ": " + why;
         } else if (stays != nullptr) {
-            why = "the old secrets stay: " + why;
+            why = "keeping the old secrets: " + why;
         }
     }
     return why;
@@ -137,9 +137,10 @@ std::vector<certificates::concern> certificates::concerns() const {
     if (!host.empty() && host != "0.0.0.0" && host != "::" && !tls::covers(shown->leaf(), host)) {
         const bool numeric =
             host.find_first_not_of("0123456789.") == host.npos || host.find(':') != host.npos;
-        all.push_back({"clients are sent to " + host + ", which is not in " +
-                       shown->source().cert_file + ": they will refuse it (add " +
-                       (numeric ? "IP:" : "DNS:") + host + ")"});
+        all.push_back({"clients are redirected to " + host +
+                       ", which is not a name in the certificate " + shown->source().cert_file +
+                       ", so they will reject the certificate (add " + (numeric ? "IP:" : "DNS:") +
+                       host + ")"});
     }
     return all;
 }

@@ -39,7 +39,7 @@ inline std::string first_start_note(const options& of, const raftkit::node_statu
 inline std::string cluster_note(const options& of, raftkit::node_id member,
                                 const std::string& peer_address) {
     if (of.cluster.contains(member)) return {};
-    return ". --client-peers takes only ids that are in --cluster: add " +
+    return ". --client-peers accepts only ids that are in --cluster: add " +
            std::to_string(member.value) + "=" +
            (peer_address.empty() ? "HOST:PEER_PORT" : peer_address) + " to --cluster, too";
 }

@@ -70,7 +70,8 @@ void take_quoted(letter_span value, config_line& into) {
         return;
     }
     into.why =
-        "the quote has no end, or more than a # comment follows it: " + shown(text_of(value));
+        "the closing quote is missing, or is followed by something other than a # comment: " +
+        shown(text_of(value));
 }
 
 // All of it up to a comment, with quotes and no-break spaces.
@@ -93,14 +94,15 @@ void take_value(letter_span written, config_line& into) {
         value = trimmed(without_comment(written));
         for (std::size_t at = 1; at < value.size(); ++at) {
             if (value[at - 1].is_space() && begins_comment(value.subspan(at)))
-                into.why = "comments behind a value begin with #; if '" +
+                into.why = "a comment after a value must begin with #; if '" +
                            shown(text_of(value.subspan(at))) +
-                           "' is a part of the value, put the value in quotes";
+                           "' is part of the value, put the value in quotes";
         }
         const std::string_view last = value.empty() ? "" : value.back().bytes;
         if (last == "," || last == ";")
-            into.why = "leave out the '" + std::string(last) +
-                       "' at the end, or put the value in quotes if it is a part of it";
+            into.why = "remove the '" + std::string(last) +
+                       "' at the end of the line, or put the value in quotes if that character "
+                       "belongs to it";
         // A dash stays as it is: it may be a part of a name.
         for (const letter& each : value) {
             if (each.kind == letter_kind::invisible) continue;
@@ -135,7 +137,7 @@ std::string take_line(std::string_view text, int number, std::vector<config_line
     if (line.empty() || begins_comment(line)) return {};
     if (const std::string cell = without_cell_quotes(text_of(line)); !cell.empty())
         return take_line(cell, number, into);
-    if (line[0].bytes == "[") return "there are no sections here: leave this line out";
+    if (line[0].bytes == "[") return "sections are not supported: remove this line";
     const auto equals = std::find_if(line.begin(), line.end(),
                                      [](const letter& each) { return each.bytes == "="; });
     const auto at = static_cast<std::size_t>(equals - line.begin());
@@ -145,7 +147,7 @@ std::string take_line(std::string_view text, int number, std::vector<config_line
     constexpr const char* letters_of_names = "abcdefghijklmnopqrstuvwxyz0123456789-";
     if (at == line.size() || made.name.empty() ||
         made.name.find_first_not_of(letters_of_names) != std::string::npos) {
-        return "write it as name = value, not '" + shown(text_of(line)) + "'";
+        return "expected name = value, not '" + shown(text_of(line)) + "'";
     }
     const auto after_equals = static_cast<std::size_t>(&*equals - all.data()) + 1;
     take_value(letter_span(all).subspan(after_equals), made);
@@ -175,14 +177,14 @@ config_file read_config(const std::string& path) {
     }
     text.resize(static_cast<std::size_t>(file.gcount()));
     if (text.size() > file_bytes_max) {
-        made.why = path + ": it has more than " + std::to_string(file_bytes_max >> 10) +
+        made.why = path + ": the file is larger than " + std::to_string(file_bytes_max >> 10) +
                    " KiB: is it a configuration file?";
         return made;
     }
     if (is_utf16(text)) {
         made.why = path +
-                   ":1: this is UTF-16: save the file as UTF-8 (Notepad: Save as, Encoding; "
-                   "PowerShell: Out-File -Encoding utf8)";
+                   ":1: the file is encoded as UTF-16: save the file as UTF-8 (Notepad: Save as, "
+                   "Encoding; PowerShell: Out-File -Encoding utf8)";
         return made;
     }
     const std::string_view all = text;
@@ -193,7 +195,7 @@ config_file read_config(const std::string& path) {
         const std::string where = path + ":" + std::to_string(++number) + ": ";
         // A path would end there for the system, and go on in every message.
         const std::string why = line.find('\0') != std::string_view::npos
-                                    ? "there is a zero byte in it: is this a text file?"
+                                    ? "the line contains a zero byte: is this a text file?"
                                     : take_line(line, number, made.lines);
         if (!why.empty()) made.why = where + why;
         at = end + (all.substr(end, 2) == "\r\n" ? 2 : 1);

@@ -31,15 +31,15 @@ inline std::string why_no_data_directory(const std::string& data) {
         // Any other folder that exists there was made or mounted on purpose.
         const bool its_own = inner.filename() == "snap" || inner.filename() == "sqlite";
         if (!has_node(outer) || (!its_own && fs::exists(inner, unreadable))) continue;
-        return "this is inside the data directory of a node. Give --data " + outer.string() +
-               " to start that node, or a directory outside it for a new one" +
-               (its_own ? "" : " (or make the directory first, if it is meant to be there)");
+        return "this path is inside the data directory of a node. Give --data " + outer.string() +
+               " to start that node, or choose a directory outside it for a new node" +
+               (its_own ? "" : " (if this location is intended, create the directory first)");
     }
 
     for (fs::directory_iterator each(place, unreadable), end; each != end;
          each.increment(unreadable)) {
         if (layout::published_id(each->path().filename().string()))
-            return "this is a store of snapshots" + restore + "one of the snap-* directories in it";
+            return "this is a snapshot store" + restore + "one of the snap-* directories in it";
     }
     return {};
 }

@@ -67,9 +67,9 @@ void handshakes::step(caller& who) {
 
 void handshakes::refuse(caller& who) {
     if (const std::string_view first = who.tls->not_tls(); !first.empty() && first[0] != 22) {
-        who.tls->fail(
-            {raftkit::tls::fault::plain,
-             "it speaks plain TCP at the --tls-port: have it use TLS (redis-cli --tls, https://)"});
+        who.tls->fail({raftkit::tls::fault::plain,
+                       "the client used plain TCP on the --tls-port: configure the client for TLS "
+                       "(redis-cli --tls, https://)"});
         // A close with input unread would take the words back.
         std::array<std::byte, 16384> unwanted{};
         (void)raftkit::receive_some(who.socket, unwanted);

@@ -42,10 +42,11 @@ int say_damaged(const char* program, const std::string& file, raftkit::u64 offse
                 const char* what) {
     const std::string place = damage_place(file, offset, what);
     say("%s: data directory damaged: %s: %s. Keep the directory, and check the disk. Start the "
-        "other members and remove this one on their leader; only once that has succeeded, add it "
-        "again with a new --data and --join. If half of the voters or more are lost for good, use "
-        "inspect recover on the survivor with the newest log, or else restore a backup with "
-        "--begin-with; either may lack the latest writes\n",
+        "other members, and ask their leader to remove this node. Only after the removal has "
+        "succeeded, start this node with a new --data and --join, and add it again. If half or "
+        "more of the voters are permanently lost, run inspect recover on the survivor with the "
+        "newest log, or restore a backup with --begin-with. Both methods can lose the latest "
+        "writes\n",
         program, place.c_str(), raftkit::detail::damage_words(what).c_str());
     return 3;
 }
@@ -67,13 +68,16 @@ int say_not_opened(const char* program, const options& of, const error& why) {
         return say_damaged(program, of.data, raftkit::detail::number_in(why), why.where);
     const char* advice = "";
     if (of.join != 0 && std::string_view(why.where).ends_with("belongs to another cluster"))
-        advice = ". --join needs a new directory: leave it out where a node has started before";
+        advice =
+            ". --join needs a new data directory: omit --join to restart the node that already "
+            "uses this directory";
     say("%s: --data %s: %s%s\n", program, of.data.c_str(), text.c_str(), advice);
     return why.code == errc::no_space ? 1 : 3;
 }
 
 int say_not_begun(const char* program, const std::string& begin_with, const error& why) {
-    say("%s: can't begin with %s: %s\n", program, begin_with.c_str(), to_string(why).c_str());
+    say("%s: cannot bootstrap from --begin-with %s: %s\n", program, begin_with.c_str(),
+        to_string(why).c_str());
     return 3;
 }
 

@@ -115,8 +115,8 @@ public:
         if (status().phase == raftkit::node_phase::recovering)
             return "this node is still opening its data directory; try again in a moment";
         if (!status().awaits_founding) {
-            return "this node is not waiting to found a cluster: it runs without --found "
-                   "on-request, or knows that its cluster exists already";
+            return "this node is not waiting to bootstrap a cluster: it runs without --found "
+                   "on-request, or its cluster already exists";
         }
         raftkit::node_options told = numbers_;
         told.founds_cluster = true;
@@ -295,8 +295,8 @@ int host<Node, Server, Session>::open() {
     }
     if (const auto done = snapshots_.open(node, loop, options_->data, options_->request); !done) {
         lines().line(
-            "%s/%s: can't listen (%s: %s): inspect export won't get more than the newest "
-            "snapshot",
+            "%s/%s: can't listen (%s: %s): inspect export will get only the newest snapshot, "
+            "without later writes",
             options_->data.c_str(), data_socket_name, done.why().where,
             std::strerror(done.why().os));
     }
@@ -516,10 +516,11 @@ void host<Node, Server, Session>::tell_refused(int os) {
     if (refusals_told_ != raftkit::instant{} && now < refusals_told_ + raftkit::minutes(1)) return;
     refusals_told_ = now;
     lines().line(
-        "clients refused=%llu connected=%zu: %s; the limit of open files is %d, raise it if "
-        "they are yours (ulimit -n, LimitNOFILE=)",
+        "clients refused=%llu connected=%zu: %s; the open-file limit is %d. If this many clients "
+        "are expected, raise the limit (ulimit -n, LimitNOFILE=)",
         static_cast<unsigned long long>(std::exchange(refused_, 0)), sessions_.size(),
-        os != 0 ? std::strerror(os) : "the node keeps the other descriptors for its files",
+        os != 0 ? std::strerror(os)
+                : "the remaining file descriptors are reserved for the node's own use",
         limit_.limit());
 }
 
@@ -538,7 +539,7 @@ template <class Node, class Server, class Session>
 void host<Node, Server, Session>::tell_ignored() {
     const auto last = static_cast<unsigned long long>(status().last.value);
     if (!options_->begin_with.empty() && last != 0) {
-        lines().line("--begin-with ignored: %s has a state up to index %llu",
+        lines().line("--begin-with ignored: %s already holds data up to index %llu",
                      options_->data.c_str(), last);
     }
     std::string named, members;
@@ -550,9 +551,9 @@ void host<Node, Server, Session>::tell_ignored() {
         members += (members.empty() ? "" : ",") + std::to_string(each.id.value);
     if (named == members) return;
     lines().line(
-        "--cluster names nodes=%s, the members are nodes=%s: the list chooses them at the "
-        "first start alone, later it only says where they are. A new member is started with "
-        "--join %s and added on the leader",
+        "--cluster lists nodes=%s, but the members are nodes=%s. --cluster defines the membership "
+        "only at the first start; later it only supplies addresses. To add a member, start it with "
+        "--join %s and ask the leader to add it",
         named.c_str(), members.c_str(), cluster_id_text(status().cluster).c_str());
 }
 
@@ -613,9 +614,9 @@ void host<Node, Server, Session>::evict(raftkit::instant now) {
     if (count == 0) return;
     connections_evicted += count;
     lines().line(
-        "clients disconnected=%llu, the largest held %llu bytes: they did not read their replies, "
-        "and all clients together had more in their buffers than --max-client-memory %llu. Let "
-        "them ask for less at a time, or raise it",
+        "clients disconnected=%llu, the largest held %llu bytes: these clients did not read their "
+        "replies, and the client buffers exceeded --max-client-memory %llu. Make the clients "
+        "request less at a time, or raise the limit",
         static_cast<unsigned long long>(count), static_cast<unsigned long long>(largest),
         static_cast<unsigned long long>(options_->client_memory));
 }
@@ -643,14 +644,16 @@ void host<Node, Server, Session>::turn_end() {
         const raftkit::node_id lost = view().take_lost_member(options_->id);
         if (lost == now.self && now.role == raftkit::role_kind::leader && now.peer_count == 0) {
             lines().line(
-                "this node leads a cluster of one, but another node knows it by another data "
-                "directory: it may have lost its data and founded a second cluster. Stop it, keep "
-                "every directory, and check which nodes have the data");
+                "this node leads a single-node cluster, but another node remembers it with a "
+                "different data directory. This node may have lost its data and bootstrapped a "
+                "second cluster. Stop this node, keep every data directory, and check which nodes "
+                "have the data");
         } else if (lost == now.self && now.role == raftkit::role_kind::leader) {
             lines().line(
-                "this node leads, so its data is good: do not empty it. The member that refuses it "
-                "has not yet seen that it was replaced. Transfer the lead to another member until "
-                "that one has caught up");
+                "this node is the leader, so its data is valid: do not wipe it. The member that "
+                "rejects this node has not yet learned that this node's data directory was "
+                "replaced. Transfer leadership to a third member until the rejecting member has "
+                "caught up");
         } else if (lost && !options_->heal) {
             lines().line("%s", server_->way_back_of(lost).c_str());
         }

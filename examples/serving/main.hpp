@@ -26,8 +26,8 @@ int main_of(const program& of, const parsed& asked, const Options& values) {
     static std::atomic<Server*> running{nullptr};
     std::set_new_handler([] {
         std::fprintf(stderr,
-                     "%s %s: stopped: out of memory. Give it more (MemoryMax=, ulimit -v) or lower "
-                     "--max-client-memory, and start it again\n",
+                     "%s %s: stopped: out of memory. Raise the memory limit (MemoryMax=, ulimit "
+                     "-v) or lower --max-client-memory, then restart the server\n",
                      raftkit::detail::utc_text(raftkit::unix_ms()).data(), name);
         std::_Exit(1);
     });

@@ -41,11 +41,11 @@ inline std::string edit_members(raftkit::configuration& list, member_change how,
     const bool away = raftkit::core::find_away(list, id) != nullptr;
     if (adds == (known != list.members.end()) && !(away && how == member_change::remove)) {
         return "node " + std::to_string(id.value) +
-               (adds ? " is a member already" : " is no member") + ": the members are " +
+               (adds ? " is a member already" : " is not a member") + ": the members are " +
                member_ids(list);
     }
     if (adds) {
-        if (!is_peer_address(address)) return "give its peer address as HOST:PORT";
+        if (!is_peer_address(address)) return "give the new member's peer address as HOST:PORT";
         list.members.push_back({id, member_role::learner, member_role::none, 0, address});
         if (how == member_change::add_voter && !away)
             list.away.push_back({id, member_role::voter, member_role::none, 0, address});
@@ -67,11 +67,11 @@ inline std::string check_replacement(const raftkit::configuration& list, raftkit
 // Whoever removes a living member while another one is dead means the dead one, as a rule.
 // `status` and `force`: how this server is asked for them.
 inline std::string no_majority_text(raftkit::u64 missing, const char* status, const char* force) {
-    return "refused: " + std::to_string(missing) +
-           " more of the voters that would be left must answer first, or nothing could be written "
-           "and no member be changed any more. " +
-           status + " names the silent members: bring one back, or remove that one. With " + force +
-           " the command is carried out all the same, and writes stop until those voters answer";
+    return "refused: the change would leave no quorum, which would block all writes and membership "
+           "changes. " +
+           std::to_string(missing) + " more of the remaining voters must be reachable first. " +
+           status + " shows which members are silent; restart or remove one of those. With " +
+           force + ", the change is made anyway, and writes stop until enough voters are reachable";
 }
 
 }  // namespace serving

@@ -74,9 +74,9 @@ std::string metrics_port::answer(std::string_view request) const {
     if (asked == "GET /metrics")
         return http_text("200 OK", "text/plain; version=0.0.4", metrics_());
     if (asked == "GET /readyz") return ready_text(ready_());
-    return http_text(
-        "404 Not Found", "text/plain",
-        "this port has GET /metrics and GET /readyz; the rest is where clients connect\n");
+    return http_text("404 Not Found", "text/plain",
+                     "this port serves only GET /metrics and GET /readyz; use the client port for "
+                     "other requests\n");
 }
 
 // It stays in the list until the turn ends: it may be on the stack.

@@ -38,7 +38,7 @@ std::string read_password(secret& into) {
     ::tcsetattr(0, TCSAFLUSH, &silent);
     std::fputs("Password: ", stderr);
     into = read_line();
-    std::fputs("Once more: ", stderr);
+    std::fputs("Repeat the password: ", stderr);
     const secret again = read_line();
     ::tcsetattr(0, TCSAFLUSH, &terminal_before);
     return into == again ? "" : "the two passwords differ: try again";
@@ -46,7 +46,8 @@ std::string read_password(secret& into) {
 
 std::string draw_token(secret& into) {
     std::array<unsigned char, 24> drawn{};
-    if (::getentropy(drawn.data(), drawn.size()) != 0) return "the system gives no random bytes";
+    if (::getentropy(drawn.data(), drawn.size()) != 0)
+        return "the operating system could not supply random bytes";
     into = secret::with_room(2 * drawn.size());
     constexpr std::string_view digits = "0123456789abcdef";
     for (const unsigned char each : drawn) {
@@ -62,7 +63,7 @@ int print_new_user(const char* program, const std::string& asked, bool token) {
     const std::size_t colon = asked.find(':');
     user made;
     secret password;
-    std::string why = colon == asked.npos ? "give NAME:ROLE, such as app:write"
+    std::string why = colon == asked.npos ? "expected NAME:ROLE, such as app:write"
                                           : read_name_and_role(asked.substr(0, colon),
                                                                asked.substr(colon + 1), made);
     if (why.empty()) why = token ? draw_token(password) : read_password(password);
@@ -70,7 +71,7 @@ int print_new_user(const char* program, const std::string& asked, bool token) {
     if (why.empty())
         made.hash = hash_of(password, new_setting(token ? hash_cost::quick : hash_cost::slow));
     if (why.empty() && made.hash.empty())
-        why = "a password is text of at most 511 bytes, in UTF-8 and not in UTF-16";
+        why = "the password must be UTF-8 text (not UTF-16) of at most 511 bytes";
     if (!why.empty()) {
         std::fprintf(stderr, "%s: --new-%s: %s\n", program, token ? "token" : "user", why.c_str());
         return 2;

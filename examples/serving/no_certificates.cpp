@@ -17,9 +17,9 @@ peer_transport certificates::transport(const raftkit::tcp_options& numbers) cons
     return peer_transport(numbers);
 }
 std::string certificates::load() {
-    return state_->asked_for
-               ? "--tls-*: built without OpenSSL (apt install libssl-dev), then build it again"
-               : "";
+    return state_->asked_for ? "--tls-*: this program was built without OpenSSL; install OpenSSL "
+                               "(apt install libssl-dev) and rebuild the program"
+                             : "";
 }
 raftkit::u64 certificates::generation() const { return 0; }
 std::vector<certificates::concern> certificates::concerns() const { return {}; }

@@ -28,7 +28,7 @@ bool parse_number(const std::string& text, u64& value) {
 std::string check_address(const std::string& text) {
     if (raftkit::detail::may_be_address(text) && text.size() <= raftkit::address_bytes_max)
         return {};
-    return "give an address as HOST:PORT, " + not_this(text);
+    return "expected an address as HOST:PORT, " + not_this(text);
 }
 
 }  // namespace
@@ -41,14 +41,14 @@ std::string without_blanks_around(const std::string& text) {
 
 std::string not_this(const std::string& text) {
     const std::string looks = misleading(text);
-    return "not '" + shown(text) + "'" + (looks.empty() ? "" : ", which has " + looks);
+    return "not '" + shown(text) + "'" + (looks.empty() ? "" : ", which contains " + looks);
 }
 
 std::string take_number(const std::string& text, u64 low, u64 high, u64& into) {
     u64 value = 0;
     if (!parse_number(text, value) || value < low || value > high) {
         const bool open = high == no_limit;
-        return "give a whole number of at least " + std::to_string(low) +
+        return "expected a whole number of at least " + std::to_string(low) +
                (open ? "" : " and at most " + std::to_string(high)) + ", " + not_this(text);
     }
     into = value;
@@ -65,18 +65,19 @@ std::string take_addresses(const std::string& text, std::map<raftkit::node_id, s
         u64 id = 0;
         if (!parse_number(without_blanks_around(one.substr(0, equals)), id) || id == 0 ||
             id == no_limit || equals == one.size()) {
-            return "give a list like 1=127.0.0.1:7101,2=127.0.0.1:7102, ids from 1 on, " +
+            return "expected a list like 1=127.0.0.1:7101,2=127.0.0.1:7102 with ids of 1 or "
+                   "more, " +
                    not_this(one);
         }
         const std::string address = without_blanks_around(one.substr(equals + 1));
         if (std::string why = check_address(address); !why.empty()) return why;
         if (!into.emplace(raftkit::node_id{id}, address).second) {
-            return "id " + std::to_string(id) + " is there twice";
+            return "id " + std::to_string(id) + " appears twice";
         }
         at = comma + 1;
     }
     if (into.size() > raftkit::peers_max)
-        return "at most " + std::to_string(raftkit::peers_max) + " members";
+        return "a cluster can have at most " + std::to_string(raftkit::peers_max) + " members";
     return {};
 }
 
@@ -92,7 +93,7 @@ std::string take_address(const std::string& text, std::string& into) {
 }
 
 std::string take_yes_or_no(const std::string& text, bool& into) {
-    if (text != "yes" && text != "no") return "give yes or no, " + not_this(text);
+    if (text != "yes" && text != "no") return "expected yes or no, " + not_this(text);
     into = text == "yes";
     return {};
 }
@@ -113,7 +114,7 @@ std::string take_milliseconds(const std::string& text, u64 low, raftkit::duratio
 std::string take_range(options& into, const std::string& given) {
     const std::string text = plain(given);  // a dash that a word processor made longer
     const std::size_t dash = text.find('-');
-    if (dash == std::string::npos) return "give MIN-MAX in milliseconds, " + not_this(text);
+    if (dash == std::string::npos) return "expected MIN-MAX in milliseconds, " + not_this(text);
     raftkit::duration low, high;
     const std::string first = without_blanks_around(text.substr(0, dash));
     const std::string last = without_blanks_around(text.substr(dash + 1));
@@ -148,18 +149,19 @@ std::string left_by_shell(const std::string& path) {
 std::string take_directory(const std::string& text, std::string& into) {
     if (text.empty()) return "must not be empty: give a value, or leave the option out";
     if (!is_directory(text)) {
-        const std::string end = " (or make the directory first, if that is its name)";
+        const std::string end = " (if that really is the name, create the directory first)";
         if (const std::string left = left_by_shell(text); !left.empty())
-            return "no shell replaced the " + left + " in '" + shown(text) +
-                   "': write the whole path" + end;
+            return "the " + left + " in '" + shown(text) +
+                   "' was not expanded by a shell: write the full path" + end;
         const std::vector<letter> all = letters_of(text);
         for (const letter& each : {all.front(), all.back()}) {
             if (each.is_space() && each.bytes.size() > 1)
-                return "at one end of '" + shown(text) + "' is " + misleading(each.bytes) + end;
+                return "the path '" + shown(text) + "' begins or ends with " +
+                       misleading(each.bytes) + end;
         }
         if (all[0].is_quote())
-            return "the quotes in " + shown(text) + " would be a part of the name: leave them out" +
-                   end;
+            return "the quotes in " + shown(text) +
+                   " would become part of the directory name: leave them out" + end;
     }
     into = text;
     return {};
@@ -172,8 +174,8 @@ std::string take_names(const std::string& text, std::vector<std::string>& into) 
         const std::string one = without_blanks_around(text.substr(at, comma - at));
         into.push_back(known_name(one));
         if (into.back().empty()) {
-            return "give names without port, like db.example.com, or .example.com for all below "
-                   "it, " +
+            return "expected host names without a port, such as db.example.com, or .example.com to "
+                   "include all subdomains, " +
                    not_this(one);
         }
         at = comma + 1;
@@ -185,12 +187,13 @@ std::string take_cluster(const std::string& text, u64& into) {
     const char* const end = text.data() + text.size();
     const auto [read, why] = std::from_chars(text.data(), end, into, 16);
     if (why == std::errc{} && read == end && into != 0) return {};
-    return "give the cluster id that a member's status page (/overview) shows, " + not_this(text);
+    return "expected the cluster id that a member's status page (/overview) shows, " +
+           not_this(text);
 }
 
 std::string take_level(const std::string& text, log_level& into) {
     if (text != "all" && text != "problems" && text != "nothing")
-        return "give all, problems or nothing, " + not_this(text);
+        return "expected all, problems or nothing, " + not_this(text);
     into = text == "all"        ? log_level::all
            : text == "problems" ? log_level::problems
                                 : log_level::nothing;
@@ -201,7 +204,8 @@ constexpr option_row required_rows[] = {
     {"id", "N", "id of this node; must be one of the ids in --cluster",
      [](options& o, const std::string& t) { return take_number(t, 1, no_limit - 1, o.id.value); }},
     {"cluster", "LIST",
-     "peer address of every member (ID=HOST:PORT,...). The list defines the membership only at the first start; later it only supplies addresses",
+     "peer address of every member (ID=HOST:PORT,...). The list defines the membership only at the "
+     "first start; later it only supplies addresses",
      [](options& o, const std::string& t) { return take_addresses(t, o.cluster); }},
     {"client", "ADDR", "HOST:PORT on which this node accepts clients",
      [](options& o, const std::string& t) { return take_address(t, o.client); }},
@@ -211,7 +215,8 @@ constexpr option_row required_rows[] = {
 
 constexpr option_row address_rows[] = {
     {"client-peers", "LIST",
-     "address at which clients reach each member (ID=HOST:PORT,...). The node uses the list to redirect clients to the leader",
+     "address at which clients reach each member (ID=HOST:PORT,...). The node uses the list to "
+     "redirect clients to the leader",
      [](options& o, const std::string& t) { return take_addresses(t, o.client_peers); }},
     {"listen", "ADDR",
      "HOST:PORT on which this node accepts connections from other nodes (default: this node's "
@@ -225,8 +230,8 @@ constexpr option_row address_rows[] = {
 
 constexpr option_row first_start_rows[] = {
     {"join", "ID",
-     "do not bootstrap a cluster; wait to be added to the existing cluster with this cluster id, "
-     "which the status page of each member shows",
+     "do not bootstrap a cluster; wait to be added to the existing cluster whose cluster id is ID. "
+     "Each member's status page shows the cluster id",
      [](options& o, const std::string& t) { return take_cluster(t, o.join); }},
     {"begin-with", "DIR",
      "bootstrap a new cluster from the snapshot in DIR. Give every member the same snapshot. "
@@ -238,7 +243,7 @@ constexpr option_row first_start_rows[] = {
      [](options& o, const std::string& t) {
          o.founds_on_request = t == "on-request";
          if (o.founds_on_request || t == "automatic") return std::string();
-         return "give automatic or on-request, " + not_this(t);
+         return "expected automatic or on-request, " + not_this(t);
      }},
 };
 
@@ -376,8 +381,8 @@ std::string take(const option_row& row, options& into, const std::string& value)
     });
     if (control && !is_directory(value) && row.name != std::string_view("requirepass")) {
         const std::string what = misleading(value);
-        return "there is " + (what.empty() ? "a control character: leave it out" : what) +
-               ", in '" + shown(value) + "'";
+        return "the value '" + shown(value) + "' contains " +
+               (what.empty() ? "a control character: remove it" : what);
     }
     return row.take(into, value);
 }
@@ -399,19 +404,17 @@ std::string take_older_directory(const config_line& line, options& into, bool& t
     if (line.name != "data" || (!differs && line.why.empty()) || !has_node(line.as_written))
         return {};
     if (line.why.empty() && has_node(line.value)) {
-        return "there is a node in " + shown(line.value) + ", and one in " +
-               shown(line.as_written) +
-               " with quotes or blanks in its name, which earlier versions would have used: rename "
-               "the one that is not this node's";
+        return "both " + shown(line.value) + " and " + shown(line.as_written) +
+               " hold a node's data. Earlier versions used the second directory, whose name "
+               "includes quotes or spaces. Rename the directory that does not belong to this node";
     }
     taken = true;
     into.data = line.as_written;
     if (!line.why.empty()) return {};
-    advise(into,
-           "data: the name of the directory " + shown(line.as_written) +
-               " has what the configuration file has around it; to be rid of that, stop the node "
-               "and rename it to " +
-               shown(line.value));
+    advise(into, "data: using the directory " + shown(line.as_written) +
+                     ", whose name includes the quotes or spaces from the configuration file; to "
+                     "fix the name, stop the node and rename the directory to " +
+                     shown(line.value));
     return {};
 }
 
@@ -452,8 +455,8 @@ std::string read_file(const program& of, const std::string& path,
             return where(line) + "unknown option '" + shown(line.name) + "'; see --help";
         const int before = std::exchange(last[known], line.number);
         if (before != 0 && given.count(line.name) == 0) {
-            advise(into, path + ": " + line.name + " is there twice, and line " +
-                             std::to_string(line.number) + " counts, not line " +
+            advise(into, path + ": " + line.name + " appears twice; line " +
+                             std::to_string(line.number) + " overrides line " +
                              std::to_string(before));
         }
     }
@@ -479,7 +482,7 @@ std::string check_places(const std::map<raftkit::node_id, std::string>& cluster)
     std::map<std::string, raftkit::node_id> seen;
     for (const auto& [id, address] : cluster) {
         if (address.ends_with(":0"))
-            return "--cluster: nobody can call port 0, in '" + address + "'";
+            return "--cluster: other nodes cannot connect to port 0 in '" + address + "'";
         const auto [at, fresh] = seen.emplace(address, id);
         if (!fresh) {
             return "--cluster: ids " + std::to_string(at->second.value) + " and " +
@@ -496,38 +499,40 @@ std::string check(options& values) {
         return "--cluster is missing: give every member, e.g. --cluster 1=127.0.0.1:7101";
     if (values.cluster.count(values.id) == 0) {
         return "--id " + std::to_string(values.id.value) +
-               " is not in --cluster: name one of its members";
+               " is not in --cluster: use one of the ids listed there";
     }
     if (std::string why = check_places(values.cluster); !why.empty()) return why;
     if (values.client.empty())
         return "--client is missing: give an address for clients, e.g. --client 127.0.0.1:6101";
-    if (values.data.empty()) return "--data is missing: give a directory for this node alone";
+    if (values.data.empty()) return "--data is missing: give a directory that only this node uses";
     if (values.join != 0 && !values.begin_with.empty())
-        return "--join: that cluster has a state; leave --begin-with out";
+        return "--join cannot be combined with --begin-with: a joining node gets its data from the "
+               "cluster";
     for (const auto& [id, address] : values.client_peers) {
         if (values.cluster.count(id) == 0) {
             return "--client-peers names id " + std::to_string(id.value) +
-                   ", which is not in --cluster: add its peer address there, or leave it out here";
+                   ", which is not in --cluster: add its peer address to --cluster, or remove the "
+                   "id from --client-peers";
         }
     }
     if (values.heartbeat.ns == 0) {
         values.heartbeat = std::max(values.election_min / 10, raftkit::milliseconds(1));
     }
     if (values.heartbeat * 5 > values.election_min) {
-        return "--heartbeat-ms: at most a fifth of the shortest election timeout (--election-ms "
-               "MIN-MAX)";
+        return "--heartbeat-ms: must be at most a fifth of the minimum election timeout "
+               "(--election-ms MIN-MAX)";
     }
     const auto replace_after =
         raftkit::seconds(static_cast<raftkit::i64>(values.replace_after_seconds));
     if (replace_after.ns != 0 && replace_after < values.election_max)
-        return "--replace-after: at least the longest election timeout (--election-ms MIN-MAX), or "
-               "0";
+        return "--replace-after: must be 0, or at least the maximum election timeout "
+               "(--election-ms MIN-MAX)";
     return {};
 }
 
 std::string unknown_word(const char* what, const std::string& word) {
     const std::string looks = misleading(word);
-    return what + shown(word) + "'" + (looks.empty() ? "; see --help" : " has " + looks);
+    return what + shown(word) + "'" + (looks.empty() ? "; see --help" : " contains " + looks);
 }
 
 }  // namespace
@@ -546,7 +551,7 @@ parsed parse_options(const program& of, options& into, int count, char** words) 
         std::string name = words[k], value;
         if (name == "--help" || name == "-h") return made.want = wish::help, made;
         if (name == "--version") return made.want = wish::version, made;
-        if (name.rfind("--", 0) != 0) return wrong(unknown_word("unexpected word '", name));
+        if (name.rfind("--", 0) != 0) return wrong(unknown_word("unexpected argument '", name));
         name.erase(0, 2);
         const std::size_t equals = name.find('=');
         const bool inline_value = equals != std::string::npos;
@@ -563,7 +568,7 @@ parsed parse_options(const program& of, options& into, int count, char** words) 
             value = words[++k];
         }
         if (new_user) return {name == "new-user" ? wish::new_user : wish::new_token, value};
-        if (!seen.insert(name).second) return wrong("--" + name + " is there twice; give it once");
+        if (!seen.insert(name).second) return wrong("--" + name + " appears twice; give it once");
         if (known == nullptr) {
             file = value;
         } else {
@@ -616,8 +621,8 @@ std::string usage(const program& of) {
     }
     // These have no row, because a configuration file cannot contain them.
     text += help_entry("--config FILE",
-                       "read options from FILE, which has one 'name = value' per line. The command "
-                       "line overrides the file");
+                       "read options from FILE, which contains one 'name = value' per line. The "
+                       "command line overrides the file");
     text += "\nActions that do not start a node:\n";
     text += help_entry(
         "--new-user NAME:ROLE",

@@ -37,7 +37,7 @@ bool disk_is_nearly_full(const overview& of) {
 
 std::string start_text(const raftkit::node_status& now) {
     if (now.phase == node_phase::needs_install)
-        return "This node has no state yet, and waits for a snapshot from the leader. ";
+        return "This node has no data yet and is waiting for a snapshot from the leader. ";
     std::string text = "This node is starting (" + std::string(name_of(now.phase)) + "). ";
     const raftkit::recovery_progress& so_far = now.recovery;
     if (so_far.entries_total != 0) {
@@ -54,11 +54,15 @@ std::string founding_text(const overview& of) {
     for (raftkit::u32 at = 0; at < now.waits_for_count; ++at) {
         if (now.waits_for[at] != now.differs) missing.push_back(now.waits_for[at].value);
     }
-    std::string text = "This node has no data yet. A new cluster needs every member once. ";
-    if (!missing.empty()) text += list_of(missing) + " did not answer yet. ";
+    std::string text =
+        "This node has no data yet. A new cluster starts only after every member has responded. ";
+    if (!missing.empty()) {
+        text +=
+            list_of(missing) + (missing.size() == 1 ? " has" : " have") + " not responded yet. ";
+    }
     if (!now.differs) {
         return text +
-               "If the cluster exists already, its members may be rejecting this node: see the "
+               "If the cluster already exists, its members may be rejecting this node: see the "
                "warnings below. ";
     }
     return text + raftkit::detail::other_cluster_text(now, of.join) + ". ";
@@ -69,26 +73,30 @@ std::string isolation_text(const overview& of) {
     const raftkit::node_status& now = of.now;
     if (now.waits_for_count != 0 && !now.leader) return founding_text(of);
     if (now.awaits_founding && !now.leader) {
-        return "This node waits for the instruction to found a cluster. If the cluster is new, " +
-               of.join.found + " one node. If it exists already, start its other members instead. ";
+        return "This node is waiting for the command to bootstrap a cluster. If the cluster is "
+               "new, " +
+               of.join.found +
+               " one node. If the cluster already exists, start its other members instead. ";
     }
     if (of.removed) {
         return "Node " + json_number(now.self.value) +
-               " was removed from the cluster, and gets no news of it: its log says what to do. ";
+               " was removed from the cluster and receives no updates. See its log for the next "
+               "steps. ";
     }
     if (now.care.waits_for == raftkit::member_care::wait::taken_back) return {};
     if (now.readiness == raftkit::node_readiness::state::not_added)
         return "This node is waiting to be added to the cluster: " + of.join.add + ". ";
     if (now.leader) return {};
-    return "No leader has been known here for " +
+    return "This node has had no leader for " +
            json_number(static_cast<u64>(of.without_leader.ns) / 1'000'000'000) +
-           " s: nothing can be written. ";
+           " s, so it cannot accept writes. ";
 }
 
 // What a leader knows of the votes that are left.
 std::string spare_text(const raftkit::node_status& now) {
-    if (now.spare_voters == 0) return "If one more voter fails, nothing can be written. ";
-    return json_number(now.spare_voters) + " more may fail before nothing can be written. ";
+    if (now.spare_voters == 0) return "If one more voter fails, writes will stop. ";
+    return "The cluster can tolerate " + json_number(now.spare_voters) +
+           (now.spare_voters == 1 ? " more voter failure. " : " more voter failures. ");
 }
 
 // What a leader knows of an upgrade that is under way.
@@ -101,10 +109,10 @@ std::string release_text(const raftkit::node_status& now) {
     }
     if (count == 0) return {};
     const std::string who = count == 1 ? "Node " + ids + " runs" : "Nodes " + ids + " run";
-    return who + " the first release" +
-           (now.level > 1
-                ? ", which can't follow at level " + json_number(now.level) + ": upgrade there. "
-                : ": the level stays at 1 until all are upgraded. ");
+    return who + " version 0.1" +
+           (now.level > 1 ? ", which does not support feature level " + json_number(now.level) +
+                                " and must be upgraded. "
+                          : ", so the feature level stays at 1 until all members are upgraded. ");
 }
 
 class json_writer {
@@ -180,26 +188,34 @@ void overview::add_progress(const snapshot_sends& sends) {
 std::string care_text(const raftkit::node_status& now) {
     using enum raftkit::member_care::wait;
     const std::string node = list_of({now.care.id.value});
-    const std::string emptied = node + " has an emptied directory and asks to return";
+    const std::string emptied = node + " has a wiped data directory and is asking to rejoin";
     switch (now.care.waits_for) {
         case nothing: return {};
-        case majority: return "No member is changed until most voters answer.";
+        case majority:
+            return "Automatic membership changes are paused until a quorum of voters responds.";
         case option:
             return emptied +
-                   ", but this leader runs without --heal yes: restart it with that, "
-                   "or remove that node and, once that has succeeded, add it again.";
+                   ", but the leader runs without --heal yes. Restart the leader with --heal yes, "
+                   "or remove the wiped node and add it again after the removal has succeeded.";
         case level:
             return emptied +
-                   ", which needs level 2: remove that node, add it again, and raise "
-                   "the level for the next time.";
-        case silence: return emptied + ". It is taken back when its old one has stayed silent.";
-        case removal: return node + " is added again as soon as the voters know of its removal.";
-        case catching_up: return node + " is promoted when it has caught up and keeps up.";
+                   ", but automatic rejoining needs feature level 2. Remove the wiped node and add "
+                   "it again, then raise the feature level.";
+        case silence:
+            return emptied +
+                   ". The leader will re-add it once no node with the old data directory has "
+                   "responded for a while.";
+        case removal:
+            return node + " will be added again as soon as the voters have learned of its removal.";
+        case catching_up:
+            return node + " will be promoted once it has caught up and stays up to date.";
         case stand_by:
-            return node + " is gone, and no learner stands by for it: add one with --stand-by yes.";
+            return node +
+                   " is unreachable, and no standby learner can replace it. Add a learner that "
+                   "runs with --stand-by yes.";
         case taken_back:
-            return "This node has an emptied directory and waits to be taken back: the leader's "
-                   "status page says what for.";
+            return "This node has a wiped data directory and is waiting to be re-added. The "
+                   "leader's status page shows the progress.";
     }
     return {};
 }
@@ -230,7 +246,7 @@ verdict judge(const overview& of) {
         const overview::member* const peer = of.find(each.peer);
         if (each.waits) {
             waiting += list_of({each.peer.value}) +
-                       " waits for a snapshot: " + to_string(each.waits) + ". ";
+                       " is waiting for a snapshot: " + to_string(each.waits) + ". ";
         } else if (what == "send" && peer != nullptr && !peer->silent) {
             late.push_back(each.peer.value);
         }
@@ -243,51 +259,56 @@ verdict judge(const overview& of) {
     }
     if (now.divergences != 0) {
         add(health::problem,
-            "The state of this node differs from its leader's: its log says what to do. ");
+            "This node's state differs from the leader's. See this node's log for the next "
+            "steps. ");
     }
     if (now.phase != node_phase::serving) add(health::warning, start_text(now));
     if (!silent.empty() && now.waits_for_count == 0) {
         add(health::warning,
-            list_of(silent) + (silent.size() == 1 ? " does not answer: look whether it runs. "
-                                                  : " do not answer: look whether they run. "));
+            list_of(silent) + (silent.size() == 1
+                                   ? " is not responding. Check that it is running. "
+                                   : " are not responding. Check that they are running. "));
     }
     if (const std::string care = care_text(now); !care.empty()) add(health::warning, care + " ");
     if (now.voters_away != 0 && now.ready() && !leads) {
         add(health::warning,
-            "A member that is meant to vote does not vote yet: see the leader's status page before "
-            "you stop a voter. ");
+            "A member is still waiting to be promoted to voter. See the leader's status page "
+            "before you stop a voter. ");
     }
     if (!late.empty()) {
         add(health::warning, list_of(late) +
-                                 (late.size() == 1 ? " is getting a snapshot, and stores"
-                                                   : " are getting a snapshot, and store") +
-                                 " no new entries before it is there. ");
+                                 (late.size() == 1 ? " is receiving a snapshot and stores"
+                                                   : " are receiving a snapshot and store") +
+                                 " no new entries until the transfer completes. ");
     }
     if (!waiting.empty()) add(health::warning, waiting);
     if (installs) {
         add(health::warning,
-            "This node is getting its state from a snapshot: until then it has old data. ");
+            "This node is installing a snapshot. Its data is stale until the installation "
+            "completes. ");
     }
     const std::string releases = release_text(now);
     if (now.level > 1 && !releases.empty()) add(health::warning, releases);
     if (made.how != health::ok && leads) add(health::warning, spare_text(now));
     if (disk_is_nearly_full(of)) {
         add(health::warning, "The disk is nearly full: " + size_text(of.free_bytes) +
-                                 " are left, and the next snapshots need room. ");
+                                 " free, which may not be enough for the next snapshots. ");
     }
     for (const std::string& each : of.protection.pressing)
-        add(health::warning, "Protection: " + each + ". ");
+        add(health::warning, "Security: " + each + ". ");
     if (made.how == health::ok) {
-        made.text = of.members.size() < 2
-                        ? "This node answers. It is the only member: nothing "
-                          "is replicated. "
-                        : "All " + json_number(of.members.size()) + " members answer. ";
+        made.text =
+            of.members.size() < 2
+                ? "This node is running. It is the only member, so its data is not replicated. "
+                : "All " + json_number(of.members.size()) + " members are responding. ";
         if (leads && of.members.size() > 1 && now.spare_voters != 0)
-            made.text += json_number(now.spare_voters) + " may fail. ";
+            made.text += "The cluster can tolerate " + json_number(now.spare_voters) +
+                         (now.spare_voters == 1 ? " voter failure. " : " voter failures. ");
     }
     if (now.level == 1) made.text += releases;
     if (now.holds_overwritten_raise) {
-        made.text += "The first release would refuse this node's data until its log is compacted. ";
+        made.text +=
+            "Version 0.1 cannot open this node's data directory until the log has been compacted. ";
     }
     made.text.pop_back();
     return made;

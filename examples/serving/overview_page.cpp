@@ -104,8 +104,8 @@ const look = async () => {
     document.title = title = now.title;
   } catch {
     const state = page.querySelector('.state'), since = page.querySelector('time').textContent;
-    const text = 'This node does not answer. What is below is of ' + since +
-      '. Its process may have ended: look at its log, and ask another member.';
+    const text = 'This node is not responding. The data below is from ' + since +
+      '. The process may have exited. Check its log, or open the page of another member.';
     if (state.lastChild.data !== text) {
       state.className = 'state problem';
       state.firstChild.textContent = 'no answer';
@@ -149,7 +149,7 @@ std::string fact(const char* name, const std::string& html, const char* kind = "
 // From node to node: a click away.
 std::string link_to(const overview& of, const overview::member& who) {
     std::string name = "node " + number(who.id.value);
-    if (who.id == of.now.self) return name + " (here)";
+    if (who.id == of.now.self) return name + " (this node)";
     if (who.client_address.empty()) return name;
     return (of.secured ? "<a href=\"https://" : "<a href=\"http://") +
            html_text(who.client_address) + std::string(overview_path) + "\">" + name + "</a>";
@@ -160,27 +160,29 @@ std::string members_part(const overview& of) {
         "<h2 id=\"members\">Members</h2>\n<div class=\"wide\" tabindex=\"0\" role=\"region\" "
         "aria-labelledby=\"members\"><table>\n<thead><tr><th scope=\"col\">Node</th><th "
         "scope=\"col\">State</th><th scope=\"col\">Role</th><th scope=\"col\" "
-        "class=\"number\">Lag</th><th scope=\"col\" class=\"number\">Has up to</th><th "
-        "scope=\"col\">Peer address</th><th scope=\"col\">Clients</th></tr></thead>\n<tbody>\n";
+        "class=\"number\">Lag</th><th scope=\"col\" class=\"number\">Match index</th><th "
+        "scope=\"col\">Peer address</th><th scope=\"col\">Client "
+        "address</th></tr></thead>\n<tbody>\n";
     for (const overview::member& each : of.members) {
         // Of itself a node knows that it asks for votes. "precandidate" is too wide for a phone.
         const bool asks = of.now.role == raftkit::role_kind::candidate ||
                           of.now.role == raftkit::role_kind::pre_candidate;
         const char* const role = asks && each.id == of.now.self ? "candidate" : role_of(of, each);
-        text += "<tr><td>" + link_to(of, each) + "</td><td>" +
-                (each.silent ? "<b>silent</b>" : "answers") + "</td><td>" + role +
-                "</td><td class=\"number\">" + or_dash(each.lag) +
-                "</td><td class=\"number\" data-name=\"Has up to\">" + or_dash(each.match) +
-                "</td><td data-name=\"Peer address\">" + html_text(each.address) +
-                "</td><td data-name=\"Clients\">" +
-                (each.client_address.empty() ? "–" : html_text(each.client_address)) +
-                "</td></tr>\n";
+        text +=
+            "<tr><td>" + link_to(of, each) + "</td><td>" + (each.silent ? "<b>silent</b>" : "up") +
+            "</td><td>" + role + "</td><td class=\"number\">" + or_dash(each.lag) +
+            "</td><td class=\"number\" data-name=\"Match index\">" + or_dash(each.match) +
+            "</td><td data-name=\"Peer address\">" + html_text(each.address) +
+            "</td><td data-name=\"Client address\">" +
+            (each.client_address.empty() ? "–" : html_text(each.client_address)) + "</td></tr>\n";
     }
     text += "</tbody></table></div>\n";
     const overview::member* leader = of.find(of.now.leader);
     if (leader != nullptr && leader->id != of.now.self) {
-        text += "<p class=\"quiet\">Only the leader knows how far the others are: see " +
-                link_to(of, *leader) + ".</p>\n";
+        text +=
+            "<p class=\"quiet\">Only the leader knows the replication progress of the other "
+            "members: see " +
+            link_to(of, *leader) + ".</p>\n";
     }
     return text;
 }
@@ -189,35 +191,35 @@ std::string node_part(const overview& of) {
     const raftkit::node_status& now = of.now;
     return "<h2>This node</h2>\n<dl>\n" + fact("Role", name_of(now.role)) +
            fact("Term", number(now.term.value)) +
-           fact("Leader", now.leader ? "node " + number(now.leader.value) : "none known") +
-           fact("Phase", name_of(now.phase)) + fact("Committed up to", number(now.commit.value)) +
-           fact("Applied up to", number(now.applied.value)) +
-           fact("Log", now.last < now.first
-                           ? "empty"
-                           : number(now.first.value) + " to " + number(now.last.value)) +
-           fact("Running for", duration_text(static_cast<u64>(of.uptime.ns) / 1'000'000'000)) +
-           fact("Level", number(now.level) +
-                             (now.level == 1 && now.last ? ": the first release fits" : "")) +
+           fact("Leader", now.leader ? "node " + number(now.leader.value) : "unknown") +
+           fact("Phase", name_of(now.phase)) + fact("Commit index", number(now.commit.value)) +
+           fact("Applied index", number(now.applied.value)) +
+           fact("Log entries", now.last < now.first
+                                   ? "empty"
+                                   : number(now.first.value) + " to " + number(now.last.value)) +
+           fact("Uptime", duration_text(static_cast<u64>(of.uptime.ns) / 1'000'000'000)) +
+           fact("Feature level",
+                number(now.level) + (now.level == 1 && now.last ? " (compatible with 0.1)" : "")) +
            fact("Cluster id", cluster_id_text(now.cluster)) + "</dl>\n";
 }
 
 std::string words_of(const overview::transfer& of) {
     const std::string_view what = of.what;
     const std::string peer = "node " + number(of.peer.value);
-    if (what == "send") return (of.waits ? "waits to be sent to " : "being sent to ") + peer;
+    if (what == "send") return (of.waits ? "waiting to be sent to " : "being sent to ") + peer;
     if (what == "receive") return "being received from " + peer;
-    if (what == "restore") return "being loaded into this node";
-    return what == "wait" ? "waits to be saved" : "being saved here";
+    if (what == "restore") return "being restored on this node";
+    return what == "wait" ? "waiting to be saved" : "being saved on this node";
 }
 
 std::string snapshots_part(const overview& of) {
-    std::string text = "<h2 id=\"snapshots\">Snapshots on their way</h2>\n";
+    std::string text = "<h2 id=\"snapshots\">Snapshots in progress</h2>\n";
     if (of.transfers.empty()) return text + "<p class=\"quiet\">None.</p>\n";
     text +=
-        "<div class=\"wide\" tabindex=\"0\" role=\"region\" aria-labelledby=\"snapshots\"><table>"
-        "\n<thead><tr><th scope=\"col\">What</th><th scope=\"col\">Done</th><th scope=\"col\" "
-        "class=\"number\">Index</th></tr></thead>\n"
-        "<tbody>\n";
+        "<div class=\"wide\" tabindex=\"0\" role=\"region\" "
+        "aria-labelledby=\"snapshots\"><table>\n<thead><tr><th scope=\"col\">Activity</th><th "
+        "scope=\"col\">Progress</th><th scope=\"col\" "
+        "class=\"number\">Index</th></tr></thead>\n<tbody>\n";
     for (const overview::transfer& each : of.transfers) {
         const std::string words = words_of(each);
         std::string done = size_text(each.bytes);
@@ -239,28 +241,30 @@ std::string disk_part(const overview& of) {
     const raftkit::node_status& now = of.now;
     const u64 newest = now.newest_snapshot.at.index.value;
     const std::string free = of.free_bytes == raftkit::unmeasured ? "–" : size_text(of.free_bytes);
-    return "<h2>Disk</h2>\n<dl>\n" + fact("Free", free) + fact("Log", size_text(now.log_bytes)) +
+    return "<h2>Disk</h2>\n<dl>\n" + fact("Free space", free) +
+           fact("Log size", size_text(now.log_bytes)) +
            fact("Newest snapshot", newest == 0 ? "none" : size_text(now.snapshot_bytes)) +
-           fact("Snapshot's index", newest == 0 ? "–" : number(newest)) +
+           fact("Snapshot index", newest == 0 ? "–" : number(newest)) +
            fact("Snapshots kept", number(now.snapshots_kept)) +
-           fact("Directory", html_text(of.directory), " class=\"whole\"") + "</dl>\n";
+           fact("Data directory", html_text(of.directory), " class=\"whole\"") + "</dl>\n";
 }
 
 std::string protection_part(const overview& of) {
     const overview::protected_by& how = of.protection;
-    std::string text = "<h2>Protection</h2>\n<dl>\n" + fact("Between nodes", html_text(how.peers)) +
-                       fact("With clients", html_text(how.clients));
+    std::string text = "<h2>Security</h2>\n<dl>\n" +
+                       fact("Peer connections", html_text(how.peers)) +
+                       fact("Client connections", html_text(how.clients));
     for (const auto& [file, ends] : how.certificates)
-        text +=
-            fact("Certificate", html_text(file) + " ends " + html_text(ends), " class=\"whole\"");
+        text += fact("Certificate", html_text(file) + " expires " + html_text(ends),
+                     " class=\"whole\"");
     for (const std::string& each : how.open)
-        text += fact("Open to all", "<b>" + html_text(each) + "</b>", " class=\"whole\"");
+        text += fact("Unprotected port", "<b>" + html_text(each) + "</b>", " class=\"whole\"");
     return text + "</dl>\n";
 }
 
 std::string warnings_part(const overview& of) {
-    std::string text = "<h2>Last warnings of this node's log</h2>\n";
-    if (of.warnings.empty()) return text + "<p class=\"quiet\">None since it was started.</p>\n";
+    std::string text = "<h2>Recent warnings in this node's log</h2>\n";
+    if (of.warnings.empty()) return text + "<p class=\"quiet\">None since the node started.</p>\n";
     text += "<ol>\n";
     for (const std::string& each : of.warnings) text += "<li>" + html_text(each) + "</li>\n";
     return text + "</ol>\n";
@@ -316,9 +320,10 @@ std::string overview_page(const overview& of, const std::string& nonce) {
             protection_part(of) + warnings_part(of);
     text += "</main>\n<footer>";
     text +=
-        "<label hidden><input type=\"checkbox\" id=\"goes\" checked> Keep it up to date</label> ";
+        "<label hidden><input type=\"checkbox\" id=\"goes\" checked> Refresh "
+        "automatically</label> ";
     text += "<a href=\"" + std::string(overview_data_path) +
-            "\">the same as JSON</a> <a href=\"/metrics\">metrics</a></footer>\n";
+            "\">this page as JSON</a> <a href=\"/metrics\">metrics</a></footer>\n";
     return text + "<script nonce=\"" + nonce + "\">" + std::string(script) +
            "</script>\n</body>\n</html>\n";
 }

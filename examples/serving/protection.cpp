@@ -49,7 +49,7 @@ protection::findings protection::read_files() {
     }
     if (why.empty()) return found;
     found.why += std::string(found.why.empty() ? "" : "; ") +
-                 (first ? "" : "the old users stay: ") + "--users-file: " + why;
+                 (first ? "" : "keeping the old users: ") + "--users-file: " + why;
     return found;
 }
 
@@ -90,13 +90,12 @@ void protection::say_at_start() {
         if (!each.empty()) loop_->warn(each);
     }
     if (of.tls_port == 0 && of.tls_cluster == "no" && of.names_tls_files())
-        loop_->warn(
-            "files for TLS are given, and nothing uses them: add --tls-cluster, or --tls-port");
+        loop_->warn("TLS files are configured but not used: set --tls-cluster or --tls-port");
     if (of.tls_cluster != "no" && of.cluster_secret_file.empty() &&
         of.peer_name.find("{id}") == std::string::npos) {
-        loop_->warn(
-            "--tls-expected-peer-name " + of.peer_name +
-            " has no {id}, which is weaker: each member's certificate speaks for all of them");
+        loop_->warn("--tls-expected-peer-name " + of.peer_name +
+                    " does not contain {id}, so any member's certificate can be used to "
+                    "impersonate any other member");
     }
     say_concerns(true);
 }
@@ -123,7 +122,8 @@ void protection::tick() {
 }
 
 void protection::reload(reloaded then) {
-    if (alarm_.fd < 0) return then("there is nothing to read again: no --users-file, and no TLS");
+    if (alarm_.fd < 0)
+        return then("there is nothing to reload: this node uses neither --users-file nor TLS");
     if (then != nullptr) next_.push_back(std::move(then));
     reload_at_ = monotonic_now() +
                  raftkit::seconds(static_cast<raftkit::i64>(options_->protection.reload_seconds));
@@ -145,12 +145,12 @@ void protection::take(const findings& found) {
     failed_ = found.why;
     if (found.people != nullptr) {
         door.passwords.use(found.people);
-        loop_->tell("users read again: count=" + std::to_string(found.people->size()));
+        loop_->tell("users reloaded: count=" + std::to_string(found.people->size()));
         users_changed_();
     }
     const raftkit::u64 generation = tls.generation();
     const bool renewed = std::exchange(generation_, generation) != generation;
-    if (renewed) loop_->tell("files of TLS read again: new ones are in force");
+    if (renewed) loop_->tell("TLS files reloaded: the new files are in use");
     say_concerns(renewed);
     const std::vector<reloaded> told = std::exchange(waiting_, {});
     if (asked_) reload(nullptr);
@@ -172,33 +172,36 @@ std::string protection::metrics(const std::string& labels, const peer_transport&
     const open_ports open = open_ports_of(*options_);
     const certificate_facts seen = tls.facts(wire);
     begin("port_open_to_all", "gauge",
-          "1 if whoever reaches a port of this node can change the state.");
+          "1 if a port of this node lets unauthenticated connections change the data.");
     add(open.peers.empty() && open.clients.empty() ? 0 : 1);
-    begin("tls_cluster_both", "gauge", "1 while peers may speak TLS or plain TCP.");
+    begin("tls_cluster_both", "gauge", "1 while the peer port accepts both TLS and plain TCP.");
     add(options_->protection.tls_cluster == "both" ? 1 : 0);
     begin("tls_reload_failed", "gauge",
-          "1 if certificates or users were refused when they were last read.");
+          "1 if the last reload of the certificates or the users file failed.");
     add(failed_.empty() ? 0 : 1);
     if (!seen.peers.empty())
-        begin("peer_secured", "gauge", "1 if all connections with this peer have TLS.");
+        begin("peer_secured", "gauge", "1 if all connections with this peer use TLS.");
     for (const auto& each : seen.peers)
         add(each.secured ? 1 : 0, label("peer", std::to_string(each.id.value)));
     if (!seen.files.empty()) {
         begin("certificate_not_after_seconds", "gauge",
-              "When a certificate ends: of a file, or the one that a peer connected with.");
+              "Expiry of a certificate file, or of the certificate that a peer presented, as Unix "
+              "time.");
     }
     for (const auto& [file, not_after] : seen.files) add(not_after, label("file", file));
     for (const auto& each : seen.peers) {
         if (each.not_after != 0) add(each.not_after, label("peer", std::to_string(each.id.value)));
     }
     if (!seen.refused.empty())
-        begin("tls_refused_total", "counter", "Connections that TLS ended, by cause.");
+        begin("tls_refused_total", "counter",
+              "Connections closed because of a TLS failure, by cause.");
     for (const auto& [why, count] : seen.refused) add(count, label("why", why));
     begin("strangers_ended_total", "counter",
           "Clients that were disconnected before they had logged in.");
     add(door.waiting.ended);
     if (const users* known = door.passwords.known()) {
-        begin("users_digest", "gauge", "The same on nodes that have the same users.");
+        begin("users_digest", "gauge",
+              "Checksum of the users file's entries; equal on nodes that have the same users.");
         add(known->digest());
         begin("logins_refused_total", "counter", "Logins with a wrong name or password.");
         add(door.passwords.refused);
@@ -242,17 +245,17 @@ void protection::describe(const peer_transport& wire, overview& into) const {
                                                   : "TLS with a shared secret";
     if (of.tls_cluster == "both") {
         made.peers += ", or plain TCP: " + std::to_string(secured) + " of " +
-                      std::to_string(seen.peers.size()) + " that are connected have TLS";
+                      std::to_string(seen.peers.size()) + " connected peers use TLS";
     }
     made.clients = of.tls_port == 0         ? "plain TCP"
                    : is_tls_only(*options_) ? "TLS"
                                             : "TLS or plain TCP";
     if (of.tls_port != 0 && of.auth_clients == "yes")
-        made.clients += is_tls_only(*options_) ? " with their certificates"
-                                               : ", the first with their certificates";
+        made.clients += is_tls_only(*options_) ? " with client certificates"
+                                               : ", with client certificates for TLS";
     const users* const known = door.passwords.known();
-    made.clients +=
-        known == nullptr ? "; no login" : "; login, users: " + std::to_string(known->size());
+    made.clients += known == nullptr ? "; no login"
+                                     : "; login required, users: " + std::to_string(known->size());
     for (const auto& [file, not_after] : seen.files)
         made.certificates.emplace_back(file, time_text(not_after));
     const open_ports open = open_ports_of(*options_);

@@ -21,7 +21,7 @@ std::string take_path(options& into, const std::string& text) {
 std::string take_word(const std::string& text, const char* third, std::string& into) {
     into = text;
     if (text == "yes" || text == "no" || text == third) return {};
-    return std::string("give yes, no or ") + third + ", " + not_this(text);
+    return std::string("expected yes, no or ") + third + ", " + not_this(text);
 }
 
 using settings = protection_options;
@@ -39,8 +39,8 @@ constexpr option_row access_table[] = {
     {"requirepass", "PASSWORD",
      "not supported, because other users can read a command line; use --users-file",
      [](options&, const std::string&) -> std::string {
-         return "everybody on this machine can read a command line, and a configuration is copied "
-                "about: put what --new-user default:admin prints into a --users-file";
+         return "not supported, because command lines and configuration files expose the password. "
+                "Run --new-user default:admin, and put the line that it prints into a --users-file";
      }},
     {"metrics", "ADDR",
      "HOST:PORT of an additional port that serves only /metrics and /readyz, without TLS or login",
@@ -75,7 +75,9 @@ constexpr option_row tls_table[] = {
          return take_word(t, "optional", o.protection.auth_clients);
      }},
     {"tls-client-peers", "LIST",
-     "address at which TLS clients reach each member (ID=HOST:PORT,...). A node with two client ports applies its own --tls-port to the default list (default: --client-peers)",
+     "address at which TLS clients reach each member (ID=HOST:PORT,...). If this node also has a "
+     "plain client port, it replaces the ports in the default list with its --tls-port (default: "
+     "--client-peers)",
      [](options& o, const std::string& t) { return take_addresses(t, o.protection.client_peers); }},
     {"tls-cluster", "HOW",
      "whether nodes use TLS with each other: 'yes', 'no' or 'both'. 'both' accepts TLS and plain "
@@ -114,15 +116,17 @@ std::string settle_peer_name(options& values) {
     if (told.tls_cluster == "no" || !told.cluster_secret_file.empty()) return {};
     if (!told.peer_name.empty()) return {};
     const std::string other_way =
-        "A cluster that has begun keeps its name: give --tls-expected-peer-name 'node-{id}.orders'";
+        "An existing cluster cannot be renamed; in that case, set a pattern such as "
+        "--tls-expected-peer-name 'node-{id}.orders'";
     if (!values.cluster_name_given) {
-        return "--tls-cluster: certificates speak for one cluster, so it needs a name: give "
-               "--cluster-name. " +
+        return "--tls-cluster: node certificates contain the cluster's name, so --cluster-name is "
+               "required. " +
                other_way;
     }
     if (!is_label(values.cluster_name)) {
         return "--tls-cluster: the --cluster-name '" + shown(values.cluster_name) +
-               "' can't stand in a certificate: it may have letters, digits and hyphens. " +
+               "' cannot be used in a certificate, which allows only letters, digits and "
+               "hyphens. " +
                other_way;
     }
     told.peer_name = "node-{id}." + values.cluster_name;
@@ -147,7 +151,8 @@ std::string check_protection(options& values) {
     for (const auto& [id, address] : values.protection.client_peers) {
         if (values.cluster.contains(id)) continue;
         return "--tls-client-peers names id " + std::to_string(id.value) +
-               ", which is not in --cluster: add its peer address there, or leave it out here";
+               ", which is not in --cluster: add its peer address to --cluster, or remove the id "
+               "from --tls-client-peers";
     }
     if (!values.protection.protected_mode) return {};
     const open_ports open = open_ports_of(values);
@@ -165,22 +170,23 @@ bool is_tls_only(const options& values) {
 open_ports open_ports_of(const options& values) {
     const protection_options& told = values.protection;
     const std::string& peers = values.listen.empty() ? values.cluster.at(values.id) : values.listen;
-    const std::string whoever = "whoever reaches this port can read and change the state";
+    const std::string risk = "anyone who can reach this port can read and change the data";
     open_ports made;
     if (!is_loopback(peers) && told.tls_cluster == "no")
-        made.peers = "peers at " + peers + " speak plain TCP: " + whoever + " (--tls-cluster)";
+        made.peers =
+            "the peer port " + peers + " uses plain TCP: " + risk + " (enable --tls-cluster)";
     if (!is_loopback(peers) && told.tls_cluster == "both") {
-        made.both = "peers at " + peers + " may still speak plain TCP: " + whoever +
-                    " (--tls-cluster yes, once all members have TLS)";
+        made.both = "the peer port " + peers + " still accepts plain TCP: " + risk +
+                    " (set --tls-cluster yes once all members use TLS)";
     }
     if (is_loopback(values.client)) return made;
     if (told.users_file.empty() && !(is_tls_only(values) && told.auth_clients == "yes")) {
         made.clients =
-            "clients at " + values.client + " need no login: " + whoever +
-            " (--users-file; or --tls-port with that port, and certificates for clients)";
+            "the client port " + values.client + " requires no login: " + risk +
+            " (set --users-file, or set --tls-port to this port and require client certificates)";
     } else if (!is_tls_only(values)) {
-        made.passwords = "passwords of clients at " + values.client +
-                         " cross the network in clear (--tls-port with that port)";
+        made.passwords = "passwords sent to the client port " + values.client +
+                         " are not encrypted (set --tls-port to this port)";
     }
     return made;
 }

@@ -27,7 +27,7 @@ inline const char* why_not_ready(const raftkit::node_status& now) {
         case not_member: return "it is not a member of the cluster";
         case no_leader: return "it has no contact with a leader";
         case catching_up: return "it is catching up with the leader";
-        case not_voting: return "it does not vote yet, so do not stop another voter";
+        case not_voting: return "it is not a voter yet, so do not stop another voter";
     }
     return "";
 }

@@ -56,7 +56,8 @@ given_snapshot ask_for_snapshot(
     if (!server) {
         made.text = "no server answers there";
         const int os = server.why().os;
-        if (os == EACCES) made.text += " to this user, only to the server's own";
+        if (os == EACCES)
+            made.text += " to this user (only the user that runs the server can connect)";
         if (os != EACCES && server.why().code != raftkit::errc::not_found)
             made.text += " (" + std::string(std::strerror(os)) + ")";
         return made;
@@ -69,7 +70,8 @@ given_snapshot ask_for_snapshot(
         if (takes(made.text, "snapshot")) break;
         if (std::sscanf(made.text.c_str(), "saving %llu %llu", &bytes, &total) != 2) {
             made.text =
-                "it does not answer: its process has ended, is stopped or has too much to do";
+                "the server is not responding: its process has exited, is suspended or is "
+                "overloaded";
             return made;
         }
         goes_on(bytes, total);

@@ -15,20 +15,23 @@ std::string refusal_of(const raftkit::error& why) {
     switch (why.code) {
         case errc::not_started:
             return "the node is starting: try again when its log says phase=serving";
-        case errc::stopped: return "the node is stopping: try again when it has ended";
-        case errc::no_space: return "there is no space for a snapshot: make room on its device";
+        case errc::stopped: return "the node is stopping: try again when it has exited";
+        case errc::no_space:
+            return "there is no space for a snapshot: free some space on the node's disk";
         default: break;
     }
-    return "its snapshot failed: " + to_string(why) + " (the server's log has more)";
+    return "the snapshot failed: " + to_string(why) + " (see the server's log)";
 }
 
 std::string remark_of(raftkit::node_id self, raftkit::node_id leader) {
     if (leader && leader != self) {
-        return node(self) + " follows " + node(leader) +
-               ": what was acknowledged in the last moments may be missing; an export of " +
-               node(leader) + " has it";
+        return node(self) + " is a follower of " + node(leader) +
+               ", so the most recent acknowledged writes may be missing; export from " +
+               node(leader) + " to include them";
     }
-    return node(self) + " reaches no majority: what the others have acknowledged since is missing";
+    return node(self) +
+           " cannot reach a quorum, so writes that the other nodes have acknowledged in the "
+           "meantime are missing";
 }
 
 }  // namespace serving

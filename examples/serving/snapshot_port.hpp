@@ -169,7 +169,8 @@ void snapshot_port<Node>::hear(client& from) {
     if (end == std::string::npos && from.said.size() < request_bytes_max) return;
     const bool known = from.said == "snapshot\n";  // the next request follows its answer
     from.said.clear();
-    if (!known) (void)send(from.socket, "refused this server knows one request: snapshot");
+    if (!known)
+        (void)send(from.socket, "refused unknown request; the only supported request is: snapshot");
     if (!known || !send(from.socket, answer(from))) leave(from);
 }
 
@@ -213,8 +214,7 @@ std::string snapshot_port<Node>::answer(client& to) {
                std::to_string(now.snapshot_work.bytes_total);
     }
     if (to.how) return "refused " + refusal_of(to.how);
-    if (!to.saves.reader)
-        return "refused the node has no state yet: nothing was ever written to it";
+    if (!to.saves.reader) return "refused the node has no data yet: nothing was ever written to it";
     return "snapshot " + std::string(raftkit::snapshot_disk::published_prefix) +
            raftkit::snapshot_disk::name_of(to.saves.id) + " " +
            (to.confirmed ? "" : remark_of(now.self, now.leader));

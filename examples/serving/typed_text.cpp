@@ -128,7 +128,7 @@ std::string misleading(std::string_view text) {
     for (const letter& each : letters_of(text)) {
         if (each.bytes == "\r")
             return "a carriage return: save the script with Unix line ends (LF), not Windows ones";
-        if (each.kind == letter_kind::invisible) return "an invisible character: type it anew";
+        if (each.kind == letter_kind::invisible) return "an invisible character: retype the text";
         if (each.bytes.size() == 1) continue;
         if (each.kind == letter_kind::blank) return "a no-break space: type a plain one";
         if (each.kind == letter_kind::dash) return "a typographic dash: type -";

@@ -36,17 +36,17 @@ bool is_hash(const std::string& text) {
 
 std::string read_user(std::string_view line, user& into) {
     const std::size_t first = line.find(':'), last = line.rfind(':');
-    if (first == line.npos) return "write NAME:HASH:ROLE, as --new-user NAME:ROLE prints it";
+    if (first == line.npos) return "expected NAME:HASH:ROLE, as printed by --new-user NAME:ROLE";
     if (first == last) {
-        return "a part of NAME:HASH:ROLE is missing. Behind a line of htpasswd add :read, :write "
-               "or :admin";
+        return "a part of NAME:HASH:ROLE is missing. If the line comes from htpasswd, append "
+               ":read, :write or :admin";
     }
     std::string why = read_name_and_role(line.substr(0, first), line.substr(last + 1), into);
     if (!why.empty()) return why;
     into.hash = trimmed(line.substr(first + 1, last - first - 1));
     if (is_hash(into.hash)) return {};
-    return "between the colons is no whole hash of yescrypt, bcrypt or SHA-crypt (a shell takes $ "
-           "away between double quotes): --new-user NAME:ROLE prints the line";
+    return "HASH is not a complete yescrypt, bcrypt or SHA-crypt hash (a shell expands $ inside "
+           "double quotes): generate the line with --new-user NAME:ROLE";
 }
 
 raftkit::u64 digest_of(std::string_view text) {
@@ -81,30 +81,31 @@ std::string read_name_and_role(std::string_view name, std::string_view role_name
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_@";
     if (into.name.empty() || into.name.size() > 64 ||
         into.name.find_first_not_of(letters) != name.npos)
-        return "a name has 1 to 64 of these: A-Z a-z 0-9 . - _ @";
+        return "a user name must consist of 1 to 64 of these characters: A-Z a-z 0-9 . - _ @";
     for (const role each : {role::read, role::write, role::admin}) {
         into.may = each;
         if (::strcasecmp(std::string(trimmed(role_name)).c_str(), name_of(each)) == 0) return {};
     }
-    return "behind the last colon give a role: read, write or admin";
+    return "expected a role after the last colon: read, write or admin";
 }
 
 std::string users::read(std::string_view text) {
-    if (text.find('\0') != text.npos) return "it is UTF-16, or no text: save it as UTF-8";
+    if (text.find('\0') != text.npos) return "the file is UTF-16 or is not text: save it as UTF-8";
     for (int number = 1; !text.empty(); ++number) {
         const std::string_view line = raftkit::detail::take_entry(text);
         if (line.empty()) continue;
         user next;
         std::string why = read_user(line, next);
         if (why.empty() && !all_.emplace(next.name, next).second)
-            why = "the user " + next.name + " is there twice: keep the line that is to count";
+            why = "the user " + next.name + " appears twice: remove one of the lines";
         if (!why.empty()) return "line " + std::to_string(number) + ": " + why;
     }
     std::string whole;
     for (const auto& [name, each] : all_)
         whole += name + ":" + each.hash + ":" + name_of(each.may) + "\n";
     digest_ = static_cast<raftkit::u32>(digest_of(whole));
-    return all_.empty() ? "no user in it: add what --new-user NAME:ROLE prints" : "";
+    return all_.empty() ? "the file contains no users: add a line printed by --new-user NAME:ROLE"
+                        : "";
 }
 
 const user* users::find(std::string_view name) const {

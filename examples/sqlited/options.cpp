@@ -11,7 +11,8 @@ constexpr serving::option_row option_rows[] = {
      "whether SQL statements may call exp(), sin() and other functions whose results can differ "
      "slightly between hosts (default: allow)",
      [](serving::options& o, const std::string& t) -> std::string {
-         if (t != "allow" && t != "refuse") return "give allow or refuse, " + serving::not_this(t);
+         if (t != "allow" && t != "refuse")
+             return "expected allow or refuse, " + serving::not_this(t);
          of(o).refuse_inexact = t == "refuse";
          return {};
      }},

@@ -48,7 +48,8 @@ def add_and_promote(cluster, advice):
 
 
 def follow_way_back(cluster, node, advice):
-    remove, cluster_id = re.search(r"(RAFT REMOVE \d+)\. Only once that has succeeded, .* --join (\w+)", advice).groups()
+    steps = r"(RAFT REMOVE \d+)\. Only after the removal has succeeded, .* --join (\w+)"
+    remove, cluster_id = re.search(steps, advice).groups()
     wait_until(lambda: send_to_leader(cluster, remove), what=remove)
     restart_in_new_directory(node, "--join", cluster_id)
     add_and_promote(cluster, advice)
@@ -134,7 +135,7 @@ def test_mistaken_first_list():
 
 
 def test_wiped_founder():
-    """a wiped founder that leads a cluster of one is not told that its data is good, and the others bring it back"""
+    """a wiped founder that leads a cluster of one is not told that its data is valid, and the others bring it back"""
     with Cluster(1, election=ELECTION) as cluster:
         cluster.write(20)
         founder = cluster.nodes[0]
@@ -153,7 +154,7 @@ def test_wiped_founder():
             node.log_text() for node in cluster.nodes[1:])), what="advice from a member")[0]
         logged(founder, "another data directory")
         founder.kill()
-        assert "its data is good" not in founder.log_text()
+        assert "its data is valid" not in founder.log_text()
         del founder.words
         follow_way_back(cluster, founder, advice)
         check_data(cluster)
@@ -169,7 +170,7 @@ def test_wiped_majority():
         for node in wiped:
             restart_in_new_directory(node)
         for node in wiped:
-            logged(survivor, "to bring node %d back.*Without a leader, keep every directory" % node.id)
+            logged(survivor, "to bring node %d back.*If there is no leader, keep every data directory" % node.id)
         wait_until(lambda: survivor.raft()["role"] != "leader", what="the survivor to step down")
         for node in cluster.nodes:
             assert not send_to_leader(cluster, "RAFT REMOVE %d" % node.id)
@@ -195,7 +196,7 @@ def test_corruption_while_a_member_is_down():
         down.kill()
         cluster.write(20, "late")
         advice = corrupt(broken)
-        assert "Start the other members and remove this one on their leader; only once that has succeeded" in advice
+        assert "Start the other members, and ask their leader to remove this node. Only after the removal has" in advice
         down.start()
         remove_and_add_again(cluster, broken)
         check_data(cluster)
@@ -206,7 +207,7 @@ def test_corruption_of_one_of_two():
     with Cluster(2, election=ELECTION) as cluster:
         cluster.write(20)
         survivor, broken = cluster.leader(), cluster.followers()[0]
-        assert "If half of the voters or more are lost for good, use inspect recover on the survivor" in corrupt(broken)
+        assert "or more of the voters are permanently lost, run inspect recover on the survivor" in corrupt(broken)
         survivor.kill()
         recover(survivor)
         check_data(cluster)
@@ -220,7 +221,7 @@ def test_forced_removal():
         cluster.write(20)
         leader = cluster.leader()
         wait_until(lambda: "silent_members:%d" % silent.id in leader.ask("RAFT", "STATUS").decode(), what="silence")
-        wait_until(lambda: "writes stop until those voters answer" in leader.ask("RAFT", "REMOVE", living.id),
+        wait_until(lambda: "writes stop until enough voters are reachable" in leader.ask("RAFT", "REMOVE", living.id),
                    what="a refusal that explains FORCE")
         assert isinstance(leader.ask("RAFT", "REMOVE", living.id, "FORCE"), Error)
         assert isinstance(leader.ask("SET", "k", "v"), Error)
@@ -285,7 +286,7 @@ def test_leader_without_heal():
     with Cluster(election=ELECTION) as cluster:
         cluster.write(20)
         wait_until(lambda: send_to_leader(cluster, "RAFT LEVEL 2"), what="feature level 2")
-        follow_status_page(cluster, "remove that node and, once that has succeeded, add it again")
+        follow_status_page(cluster, "remove the wiped node and add it again after the removal has succeeded")
 
 
 def test_heal_at_level_1():
@@ -297,7 +298,7 @@ def test_heal_at_level_1():
         for node in cluster.nodes:
             node.kill()
             node.start("--heal", "yes")
-        follow_status_page(cluster, "needs level 2: remove that node, add it again")
+        follow_status_page(cluster, "needs feature level 2. Remove the wiped node and add it again")
 
 
 def test_removal_for_a_level_raise():
@@ -319,7 +320,7 @@ def test_removed_member_is_taken_back():
         cluster.write(20)
         leader, node = cluster.leader(), cluster.followers()[0]
         wait_until(lambda: send_to_leader(cluster, "RAFT REMOVE %d" % node.id), what="the removal")
-        advice = logged(node, "take it back with .*")[0]
+        advice = logged(node, "add it again by sending .*")[0]
         assert leader.ask("SET", "late", "v") == "OK"
         cluster.written["late"] = b"v"
         add_and_promote(cluster, advice)

@@ -44,7 +44,7 @@ BAD = [
     (line(election_ms="a-b"), "--election-ms"), (line(heartbeat_ms="0"), "--heartbeat-ms"),
     (line(heartbeat_ms="201"), "--heartbeat-ms"), (line(request_ms="0"), "--request-ms"),
     (line(request_ms="soon"), "--request-ms"), (line(max_memory="1G"), "--max-memory"),
-    (line(log="quiet"), "--log: give all, problems or nothing"),
+    (line(log="quiet"), "--log: expected all, problems or nothing"),
     (line(value_bytes_max="0"), "--value-bytes-max"), (line(follower="lazy"), "--follower"),
     (line(join="0"), "--join"), (line(join="12x"), "--join"),
     (line(join="12", begin_with="x"), "--begin-with"), (line(config="missing.conf"), "missing.conf"), (line(config=""), "configuration file"),
@@ -226,8 +226,8 @@ def test_data_directory_inside_another():
         before = sorted(os.walk(old.folder))
         inside = "Give --data %s to start that node" % other
         for node.data, said in ((other + "/snap", inside), (other + "/snap/", inside), (old.folder + "/link", inside),
-                                (other + "/snap/a/b", inside), (other + "/new", "make the directory first"),
-                                (other + "/snap/" + name, "--begin-with " + other), (store, "store of snapshots"),
+                                (other + "/snap/a/b", inside), (other + "/new", "create the directory first"),
+                                (other + "/snap/" + name, "--begin-with " + other), (store, "snapshot store"),
                                 (store + "/" + name, "this is a snapshot")):
             assert node.start(wait=False).process.wait(DEADLINE) == 3, node.data
             assert said in node.log_text().splitlines()[-1], node.data

@@ -12,8 +12,8 @@ from support import DEADLINE, FAULTS, Closed, Cluster, NotRun, run, tests_of, wa
 
 SMALL_SEGMENTS = ["--segment-bytes", 16384]
 OTHER_CLUSTER = SMALL_SEGMENTS + ["--cluster-name", "other"]
-DAMAGE_ADVICE = ("remove this one on their leader; only once that has succeeded, "
-                 "add it again with a new --data and --join")
+DAMAGE_ADVICE = ("ask their leader to remove this node. Only after the removal has succeeded, "
+                 "start this node with a new --data and --join, and add it again")
 FOREIGN_LOG_ADVICE = "Move the files that were copied into the data directory elsewhere, and keep the others"
 
 
@@ -194,7 +194,7 @@ def test_corrupt_identity_of_the_only_voter():
         assert inspect("export", node.data, backup).returncode == 0
         node.kill()
         overwrite_start(identity_file(node))
-        assert "or else restore a backup with --begin-with" in failed_start(node)
+        assert "or restore a backup with --begin-with" in failed_start(node)
         assert inspect("import", backup, backup + "-imported").returncode == 0
         node.data += "-restored"
         node.start("--begin-with", *glob.glob(backup + "-imported/snap-*"))
@@ -243,7 +243,7 @@ def test_corrupt_logs_of_a_majority():
         for path in segments(other):
             os.remove(path)
         for node in (one, other):
-            assert "use inspect recover on the survivor with the newest log" in failed_start(node)
+            assert "run inspect recover on the survivor with the newest log" in failed_start(node)
         survivor.kill()
         recover(survivor)
         for node in (one, other):

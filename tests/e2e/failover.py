@@ -88,7 +88,7 @@ def test_first_start_with_other_members():
         said = "Node 3 was started with other members (4 instead of 3)"
         wait_until(lambda: said in one.ask("SET", "k", "v"), what="an answer that names node 3")
         with urllib.request.urlopen("http://127.0.0.1:%d/overview.json" % one.client) as page:
-            assert "Node 2 did not answer yet. " + said in json.load(page)["summary"]
+            assert "Node 2 has not responded yet. " + said in json.load(page)["summary"]
 
 
 def waited_for(node):
@@ -213,7 +213,7 @@ def test_member_that_missed_a_replacement():
         take_in(replaced, leader)
         assert leader.ask("RAFT", "TRANSFER", replaced.id) == "OK" and cluster.leader() is replaced
         away.start()
-        wait_until(lambda: "Transfer the lead" in replaced.log_text(), what="advice")
+        wait_until(lambda: "Transfer leadership to a third member" in replaced.log_text(), what="advice")
         assert replaced.ask("RAFT", "TRANSFER", leader.id) == "OK"
         cluster.caught_up(away)
 

@@ -88,7 +88,7 @@ def test_out_of_memory():
             pass
         assert 5 < done < 500, done
         assert node.process.wait(DEADLINE) == 1, node.process.returncode
-        assert "kvd: stopped: out of memory. Give it more" in node.log_text().splitlines()[-1], node.log_text()[-300:]
+        assert "kvd: stopped: out of memory. Raise the" in node.log_text().splitlines()[-1], node.log_text()[-300:]
         node.start()
         cluster.leader()
         assert node.ask("EXISTS", *["k%d" % k for k in range(done)]) == done
@@ -192,7 +192,7 @@ def test_endless_transaction():
         with node.connect() as one:
             assert one.ask("MULTI") == "OK"
             replies = [one.ask("SET", "k", b"x" * (4 << 20)) for _ in range(100)]
-            assert replies[0] == "QUEUED" and replies[1].startswith("ERR the transaction is larger"), replies[:2]
+            assert replies[0] == "QUEUED" and replies[1].startswith("ERR the transaction exceeds"), replies[:2]
             assert_memory(node, before, 60)
             assert one.ask("EXEC").startswith("EXECABORT") and one.ask("EXISTS", "k") == 0
 

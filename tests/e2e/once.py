@@ -94,19 +94,19 @@ def test_mistakes():
         session = node.ask("ONCE", "BEGIN")
         for words, said in (
                 (("nonsense",), "ONCE HELP"), (("mine", 1, "INCR", "n"), "ONCE BEGIN"),
-                ((session.replace(b"-", b"\r"), 1, "INCR", "n"), "is no session"),
+                ((session.replace(b"-", b"\r"), 1, "INCR", "n"), "is not a valid session"),
                 ((other.leader().ask("ONCE", "BEGIN"), 1, "INCR", "n"), "another cluster"),
-                ((session, 0, "INCR", "n"), "from 1 on"), ((session, 2 ** 63, "INCR", "n"), "from 1 on"),
+                ((session, 0, "INCR", "n"), "positive integer"), ((session, 2 ** 63, "INCR", "n"), "positive integer"),
                 ((session, 2, "DONE", 2, "INCR", "n"), "below"), ((session, 1), "wrong number"),
-                ((session, 1, "GET", "n"), "without it"), ((session, 1, "INCR"), "wrong number"),
-                ((session, 1, "ONCE", session, 1, "INCR", "n"), "without it"),
+                ((session, 1, "GET", "n"), "without ONCE"), ((session, 1, "INCR"), "wrong number"),
+                ((session, 1, "ONCE", session, 1, "INCR", "n"), "without ONCE"),
                 ((session, 1, "NOSUCH"), "unknown command")):
             reply = node.ask("ONCE", *words)
             assert isinstance(reply, Error) and said in reply, (words, reply)
         assert node.ask("GET", "n") is None
         with node.connect() as one:
             assert one.ask("MULTI") == "OK"
-            assert "EXEC alone" in one.ask("ONCE", session, 1, "INCR", "n")
+            assert "accepts only EXEC" in one.ask("ONCE", session, 1, "INCR", "n")
             assert one.ask("ONCE", session, 1, "EXEC").startswith("EXECABORT")
         assert node.ask("ONCE", session, 1, "INCR", "n").startswith("NEVER")
         assert node.ask("ONCE", session, 9, "EXEC").startswith("NEVER")

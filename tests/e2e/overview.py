@@ -53,14 +53,14 @@ def test_healthy_and_with_a_dead_member():
         browser.open(place(leader))
         title(browser, "OK: kvd node %d" % leader.id)
         assert browser.run("return document.title").endswith("cluster " + name) and name in text(browser)
-        assert "All 3 members answer. 1 may fail." in text(browser)
+        assert "All 3 members are responding. The cluster can tolerate 1 voter failure." in text(browser)
         wait_until(lambda: browser.run(LAG) == ["0"] * 3, what="all to have the same log")
         pictures(browser, "healthy")
         browser.run("document.querySelector('#members + div a').focus()")
         away = cluster.followers()[0]
         away.kill()
         title(browser, "WARNING")
-        assert ("Node %d does not answer: look whether it runs. If one more voter fails, nothing can be written."
+        assert ("Node %d is not responding. Check that it is running. If one more voter fails, writes will stop."
                 % away.id) in text(browser)
         assert browser.run("return document.activeElement.textContent").startswith("node "), "the focus was lost"
         wait_until(lambda: "peer=%d can't be reached" % away.id in text(browser), "the log's warning")
@@ -68,12 +68,12 @@ def test_healthy_and_with_a_dead_member():
         only_here(browser, leader)
         leader.kill()
         title(browser, "NO ANSWER: kvd node")
-        assert "ask another member" in text(browser)
+        assert "open the page of another member" in text(browser)
         pictures(browser, "gone")
         left = cluster.alive()[0]
         browser.open(place(left))
         title(browser, "PROBLEM")
-        assert "nothing can be written" in text(browser)
+        assert "cannot accept writes" in text(browser)
         pictures(browser, "alone")
 
 
@@ -93,7 +93,7 @@ def test_install():
         away.start()
         browser.open(place(leader))
         wait_until(lambda: "being sent to node %d" % away.id in text(browser), what="the snapshot to leave")
-        wait_until(lambda: "Node %d is getting a snapshot" % away.id in text(browser), what="it to count as alive")
+        wait_until(lambda: "Node %d is receiving a snapshot" % away.id in text(browser), what="it to count as alive")
         wait_until(lambda: browser.run(BAR), what="the first report of how far it is")
         pictures(browser, "sends")
         assert browser.run(BAR) < 100, "pieces that were sent twice count twice"

@@ -206,15 +206,15 @@ def test_options_of_the_first_start():
             assert new.leader().ask("DBSIZE") == 40
             node.wait_for_log("--begin-with ignored: ")
             said = [line for line in node.log_text().split("\n") if "--begin-with ignored: " in line]
-            assert len(said) == 1 and node.data + " has a state up to index " in said[0], said
+            assert len(said) == 1 and node.data + " already holds data up to index " in said[0], said
             assert int(said[0].split(" ")[-1]) >= 40, said
-            assert "--cluster names" not in node.log_text()
+            assert "--cluster lists" not in node.log_text()
             assert node.stop() == 0
             words = node.words()
             words[words.index("--cluster") + 1] += ",2=127.0.0.1:1"
             node.words = lambda: words
             node.start()
-            node.wait_for_log("--cluster names nodes=1,2, the members are nodes=1: ")
+            node.wait_for_log("--cluster lists nodes=1,2, but the members are nodes=1. ")
             assert new.leader().ask("DBSIZE") == 40
 
 

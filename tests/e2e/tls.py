@@ -5,6 +5,7 @@ import base64
 import contextlib
 import os
 import pathlib
+import re
 import shlex
 import signal
 import socket
@@ -212,7 +213,7 @@ def test_wrong_files():
         soon = ours.for_node(1, ends=13 * DAY + 3600)
         for leaf, parts in [(leaf, ("others will refuse", part)) for leaf, part in unwelcome] + [
                 (soon, ("%s ends in 13 days, %s" % (node.pem, time_text(soon.not_after)),)),
-                (ours.for_node(1, hosts=()), ("clients are sent to 127.0.0.1", "IP:127.0.0.1"))]:
+                (ours.for_node(1, hosts=()), ("clients are redirected to 127.0.0.1", "IP:127.0.0.1"))]:
             node.give(leaf)
             node.forget()
             node.start().says(*parts)
@@ -220,7 +221,7 @@ def test_wrong_files():
         mend()
         node.forget()
         node.start()
-        assert "refuse" not in node.news() and "ends in" not in node.news(), node.news()
+        assert not re.search("refuse|reject the certificate", node.news()) and "ends in" not in node.news(), node.news()
         with Watched(node.tls, context) as open_all_along:
             for spoil, parts in unusable + [(lambda leaf=leaf: node.give(leaf), (part,))
                                             for leaf, part in unwelcome]:
@@ -542,7 +543,7 @@ def test_the_script():
         cluster.start()
         node, authority = cluster.nodes[0], joined(ca)
         assert all_links(cluster) and answers(node.tls, client_context(ca, app))
-        assert "refuse" not in node.log_text(), node.log_text()
+        assert not re.search("refuse|reject the certificate", node.log_text()), node.log_text()
         make("--days", "100")
         assert joined(ca) == authority and node.ask("RAFT", "RELOAD") == "OK"
         renewed = Leaf(place + "/node-1.pem", None, None)
@@ -583,7 +584,7 @@ def test_open_ports():
             assert is_open(*everywhere, *node.files(), *YES) == []
             node.forget()
             node.start(*everywhere, *node.files(), "--tls-cluster", "both")
-            assert node.says("may still speak plain") and node.metric("raftkit_tls_cluster_both")
+            assert node.says("still accepts plain TCP") and node.metric("raftkit_tls_cluster_both")
             node.kill()
             # Certificates at one port don't guard the plain one beside it.
             beside = ("--tls-port", str(node.tls), *node.files())

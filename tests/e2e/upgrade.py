@@ -168,10 +168,10 @@ def test_level():
         cluster.write(20)
         wait_until(lambda: "node 3 runs a program" in leader.ask("RAFT", "LEVEL", 2), what="the refusal")
         assert (leader.raft()["level"], leader.raft()["level_waits_for"]) == (1, 3)
-        assert "Node 3 runs the first release" in overview(leader)
+        assert "Node 3 runs version 0.1" in overview(leader)
         assert other.ask("RAFT", "LEVEL", 2).startswith("MOVED")
         session = leader.ask("ONCE", "BEGIN")
-        assert "needs level 2" in leader.ask("ONCE", session, 1, "INCR", "n")
+        assert "needs feature level 2" in leader.ask("ONCE", session, 1, "INCR", "n")
         assert "levels 1 to 2" in leader.ask("RAFT", "LEVEL", 3)
         last.stop()
         begin(last, KVD)
@@ -179,7 +179,7 @@ def test_level():
         cluster.caught_up(last)
         assert last.ask("RAFT", "LEVEL") == 2
         assert [node.ask("ONCE", session, 1, "INCR", "n") for node in cluster.nodes] == [1, 1, 1]
-        assert "never falls" in leader.ask("RAFT", "LEVEL", 1)
+        assert "cannot be lowered" in leader.ask("RAFT", "LEVEL", 1)
         assert b"raftkit_level{" in leader.ask("RAFT", "METRICS")
         for compacted in (False, True):  # the list as an entry; as the log's base, and in a snapshot
             if compacted:

@@ -49,8 +49,8 @@ TEST_CASE("a command that is written nearly right is named") {
 TEST_CASE("instead of Redis's other commands those are named that this server has") {
     CHECK(answer_to({"KEYS", "*"}) ==
           "ERR unknown command 'KEYS', with args beginning with: '*' (use SCAN)");
-    CHECK(
-        answer_to({"hget", "a", "b"}).ends_with("(all values are strings here: SET and GET them)"));
+    CHECK(answer_to({"hget", "a", "b"})
+              .ends_with("(kvd supports only string values: use SET and GET)"));
     for (const char* each :
          {"expire", "hset",     "type",      "getrange",    "keys",   "flushdb", "unlink",
           "touch",  "getset",   "getdel",    "incrbyfloat", "rename", "eval",    "bgsave",

@@ -117,13 +117,13 @@ TEST_CASE("what can't be what was meant is refused with its line, its cause and 
         check_refused(seen, at_4);
         check_refused(seen, why);
     };
-    refused("data = ~/kvd", "write the whole path");
-    refused("data = \"$HOME/kvd\"", "write the whole path");
-    refused("data = \"data1", "the quote has no end");
-    refused("data = \"data1\" and more", "the quote has no end");
+    refused("data = ~/kvd", "write the full path");
+    refused("data = \"$HOME/kvd\"", "write the full path");
+    refused("data = \"data1", "the closing quote is missing");
+    refused("data = \"data1\" and more", "the closing quote is missing");
     refused("data = data1 ; why", "begin with #");
     refused("data = data1 // why", "begin with #");
-    refused("data = data1;", "leave out the ';'");
+    refused("data = data1;", "remove the ';'");
     refused(
         "data = b\xfc"
         "cher",
@@ -132,7 +132,7 @@ TEST_CASE("what can't be what was meant is refused with its line, its cause and 
     refused("data: data1", "name = value");
     refused("data;data1", "name = value");
     refused("client: 1=2", "name = value");
-    refused("[kvd]", "no sections");
+    refused("[kvd]", "sections are not supported");
     refused("trailing = 1\u00a0000", "whole number");
     refused(std::string("data = a\0b", 10), "zero byte");
     refused(std::string(100'000, 'x'), "name = value");
@@ -143,7 +143,7 @@ TEST_CASE("a file that is no text is refused before it is read") {
     std::string wide;
     for (const char each : node + rest + "data = d\n") wide += {each, '\0'};
     check_refused(from_file("\xff\xfe" + wide),
-                  path + ":1: this is UTF-16: save the file as UTF-8");
+                  path + ":1: the file is encoded as UTF-16: save the file as UTF-8");
     check_refused(from_file(wide), "UTF-16");
     check_refused(from_file('\0' + wide), "UTF-16");
     check_refused(from_file(node + rest + "data = d\n#" + std::string(300'000, 'x')), "KiB");
@@ -167,12 +167,13 @@ TEST_CASE("a directory that an older version named with its quotes stays in use"
     std::filesystem::create_directories("data1");  // made by whoever mounts or prepares it
     const kvd::parsed seen = from_file(node + rest + "data = \"data1\"  # mine\n");
     CHECK(seen.values.data == "\"data1\"");
-    CHECK(seen.values.advice.find("rename it to data1") != std::string::npos);
+    CHECK(seen.values.advice.find("rename the directory to data1") != std::string::npos);
     const kvd::parsed other = parse({"--config", path, "--data", "data2"});
     CHECK(other.values.data == "data2");
     CHECK(other.values.advice.empty());
     make_node("data1");
-    check_refused(parse({"--config", path}), "rename the one that is not this node's");
+    check_refused(parse({"--config", path}),
+                  "Rename the directory that does not belong to this node");
     make_node("data3\u00a0");  // as a web page has it at the end of a line
     CHECK(data_of("data = data3\u00a0\n") == "data3\u00a0");
     CHECK(data_of("data=#4") == "#4");
@@ -188,7 +189,7 @@ TEST_CASE("what the command line says, or a later line, is not asked of the file
     REQUIRE_MESSAGE(twice.want == kvd::wish::run, twice.message);
     CHECK(twice.values.client == "127.0.0.1:6102");
     CHECK(twice.values.data == "d1");
-    CHECK(twice.values.advice.find("client is there twice, and line 6 counts, not line 3") !=
+    CHECK(twice.values.advice.find("client appears twice; line 6 overrides line 3") !=
           std::string::npos);
     from_file(node + rest + "data = $DATA\n");
     CHECK(parse({"--config", path, "--data", "d2"}).values.data == "d2");
@@ -224,14 +225,15 @@ TEST_CASE("the command line says as well what only looks right") {
     };
     CHECK(with({"--data", "my data"}).values.data == "my data");
     CHECK(with({"--data", "d", "--election-ms", "700\u2013900"}).want == kvd::wish::run);
-    check_refused(with({"--data", "d\r"}), "--data: there is a carriage return");
+    check_refused(with({"--data", "d\r"}), "--data: the value 'd\\r' contains a carriage return");
     check_refused(with({"--data", "\u201cd\u201d"}), "leave them out");
     check_refused(with({"--data", "d\u00a0"}), "a no-break space");
-    check_refused(with({"--data=~/d"}), "write the whole path");
-    check_refused(with({"--data", "$HOME/d"}), "write the whole path");
+    check_refused(with({"--data=~/d"}), "write the full path");
+    check_refused(with({"--data", "$HOME/d"}), "write the full path");
     check_refused(with({"\u2014data", "d"}), "a typographic dash");
     check_refused(with({"--data\u00a0d", "d"}), "a no-break space");
-    check_refused(with({"--data", "d", "--trailing", "1\r"}), "--trailing: there is a carriage");
+    check_refused(with({"--data", "d", "--trailing", "1\r"}),
+                  "--trailing: the value '1\\r' contains a carriage");
 }
 
 TEST_CASE("what the options allow is valid for every part of a node") {

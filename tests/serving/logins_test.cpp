@@ -72,16 +72,16 @@ struct door : gate {
 TEST_CASE("a users file that is wrong names its line, and repeats nothing of it") {
     const std::string good = line_of("app", "pw", "write");
     const std::pair<std::string, const char*> rows[] = {
-        {"app:hunter2:write", "line 1: between the colons is no whole hash"},
-        {"# ours\n\nhunter2", "line 3: write NAME:HASH:ROLE"},
-        {"app:hunter2", "add :read, :write or :admin"},
-        {good.substr(0, 30) + ":read", "no whole hash"},
-        {"app:$1$salt$" + std::string(22, 'a') + ":read", "no whole hash"},
-        {line_of("app", "pw", "hunter2"), "give a role"},
-        {line_of("a b", "pw", "read"), "a name has 1 to 64"},
-        {good + good, "line 2: the user app is there twice"},
+        {"app:hunter2:write", "line 1: HASH is not a complete"},
+        {"# ours\n\nhunter2", "line 3: expected NAME:HASH:ROLE"},
+        {"app:hunter2", "append :read, :write or :admin"},
+        {good.substr(0, 30) + ":read", "HASH is not a complete"},
+        {"app:$1$salt$" + std::string(22, 'a') + ":read", "HASH is not a complete"},
+        {line_of("app", "pw", "hunter2"), "expected a role"},
+        {line_of("a b", "pw", "read"), "a user name must consist of 1 to 64"},
+        {good + good, "line 2: the user app appears twice"},
         {std::string("a\0p\0", 4), "UTF-16"},
-        {"# nobody\n", "no user in it"}};
+        {"# nobody\n", "the file contains no users"}};
     for (const auto& [text, said] : rows) {
         const std::string why = users().read(text);
         CHECK_MESSAGE(why.find(said) != why.npos, why);

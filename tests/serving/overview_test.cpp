@@ -61,10 +61,11 @@ TEST_CASE("a healthy leader says how far each member is, and how many may fail")
     overview now = healthy();
     now.add_progress({});
     CHECK(judge(now).how == health::ok);
-    CHECK(judge(now).text == "All 3 members answer. 1 may fail.");
+    const std::string summary =
+        "All 3 members are responding. The cluster can tolerate 1 voter failure.";
+    CHECK(judge(now).text == summary);
     const std::string json = overview_json(now);
-    CHECK(
-        has(json, R"({"state":"ok","summary":"All 3 members answer. 1 may fail.","time":"2023-)"));
+    CHECK(has(json, R"({"state":"ok","summary":")" + summary + R"(","time":"2023-)"));
     CHECK(has(json,
               R"({"id":1,"role":"leader","voter":true,"silent":false,"match_index":90,"lag":0,)"));
     CHECK(
@@ -93,15 +94,16 @@ TEST_CASE("the worst that is known comes as a word, with what it means") {
     now.now.spare_voters = 0;
     CHECK(judge(now).how == health::warning);
     CHECK(judge(now).text ==
-          "Node 3 does not answer: look whether it runs. If one more voter fails, nothing can be "
-          "written.");
+          "Node 3 is not responding. Check that it is running. If one more voter fails, writes "
+          "will stop.");
     now.free_bytes = 300 << 20;
-    CHECK(has(judge(now).text, "The disk is nearly full: 300.0 MiB are left"));
+    CHECK(has(judge(now).text, "The disk is nearly full: 300.0 MiB free"));
     now.now.leader = {};
     now.now.role = raftkit::role_kind::candidate;
     now.without_leader = raftkit::seconds(12);
     CHECK(judge(now).how == health::problem);
-    CHECK(has(judge(now).text, "No leader has been known here for 12 s: nothing can be written."));
+    CHECK(
+        has(judge(now).text, "This node has had no leader for 12 s, so it cannot accept writes."));
     CHECK(has(overview_page(now, "n"), "<title>PROBLEM: kvd node 1</title>"));
 }
 
@@ -113,7 +115,7 @@ TEST_CASE("of a member that the leader cares for the page says that, and not tha
         now.now.care = {what, {3}};
         CHECK(judge(now).how == health::warning);
         CHECK(judge(now).text.starts_with("Node 3 "));
-        CHECK(!has(judge(now).text, "look whether it runs"));
+        CHECK(!has(judge(now).text, "Check that it is running"));
     }
 }
 
@@ -121,8 +123,8 @@ TEST_CASE("of a voter to come that does not answer the page says both") {
     overview now = healthy();
     now.members[2].silent = true;
     now.now.care = {raftkit::member_care::wait::catching_up, {3}};
-    CHECK(has(judge(now).text, "Node 3 does not answer: look whether it runs."));
-    CHECK(has(judge(now).text, "Node 3 is promoted when it has caught up"));
+    CHECK(has(judge(now).text, "Node 3 is not responding. Check that it is running."));
+    CHECK(has(judge(now).text, "Node 3 will be promoted once it has caught up"));
 }
 
 TEST_CASE("a snapshot on its way says to whom, and how far it is") {
@@ -142,9 +144,9 @@ TEST_CASE("a snapshot on its way says to whom, and how far it is") {
         const raftkit::error why{raftkit::errc::busy, 0, "sender: the peer is busy"};
         sends.on(raftkit::snapshot_progress{raftkit::bulk_use::send, {}, {3}, 0, 2000, {}, why});
         now.add_progress(sends);
-        CHECK(has(judge(now).text, "Node 3 waits for a snapshot: the other node can't take"));
+        CHECK(has(judge(now).text, "Node 3 is waiting for a snapshot: the other node can't take"));
         CHECK(has(overview_json(now), R"("waits":"the other node)"));
-        CHECK(has(overview_page(now, "n"), "waits to be sent to node 3"));
+        CHECK(has(overview_page(now, "n"), "waiting to be sent to node 3"));
     }
     SUBCASE("after that it is what was reported") {
         sends.on(raftkit::snapshot_progress{
@@ -254,14 +256,15 @@ TEST_CASE("a first start names who is missing, and who was started with other me
     seen.now.waits_for_count = 2;
     seen.now.waits_for[0] = {2};
     seen.now.waits_for[1] = {3};
-    CHECK(has(judge(seen).text, "needs every member once. Nodes 2 and 3 did not answer yet."));
+    CHECK(has(judge(seen).text,
+              "only after every member has responded. Nodes 2 and 3 have not responded yet."));
     seen.now.differs = {3};
     seen.now.members_there = 4;
     seen.now.members_here = 3;
     seen.now.cluster_there = 0xabc;
     CHECK(has(judge(seen).text,
-              "Node 2 did not answer yet. Node 3 was started with other members (4 instead of 3): "
-              "keep its data."));
+              "Node 2 has not responded yet. Node 3 was started with other members (4 instead of "
+              "3): keep its data."));
     CHECK(!has(judge(seen).text, "new directory"));  // this node has log entries
     seen.now.last = {10};
     seen.join.option = "--join ";
@@ -277,7 +280,7 @@ TEST_CASE("the page of a node that is not ready is not ok, and gives the reason"
         CHECK(has(overview_json(seen),
                   R"("ready":false,"readiness":")" + std::string(name_of(why)) + '"'));
     }
-    CHECK(has(judge(seen).text, "This node is not ready: it does not vote yet"));
+    CHECK(has(judge(seen).text, "This node is not ready: it is not a voter yet"));
 }
 
 TEST_CASE("a follower's page warns while another member is a pending voter") {
@@ -291,5 +294,5 @@ TEST_CASE("a node that asks for votes is no follower in its own row of the page"
     overview seen = healthy();
     seen.now.role = raftkit::role_kind::pre_candidate;
     seen.now.leader = {};
-    CHECK(has(overview_page(seen, "n"), "node 1 (here)</td><td>answers</td><td>candidate</td>"));
+    CHECK(has(overview_page(seen, "n"), "node 1 (this node)</td><td>up</td><td>candidate</td>"));
 }
