@@ -94,8 +94,9 @@ inline constexpr metric metrics[] = {
     {"snapshot_index",
      "Last log index covered by the newest durable snapshot, or 0 if there is no snapshot.", gauge,
      unit::number, RAFTKIT_SAMPLES(out.add(of.now.snapshot.value))},
-    {"elections_total", "Elections started by this node.", counter, unit::number,
-     RAFTKIT_SAMPLES(out.add(of.now.elections))},
+    {"elections_total",
+     "Elections started by this node. A pre-vote round also counts as one election.", counter,
+     unit::number, RAFTKIT_SAMPLES(out.add(of.now.elections))},
     {"role_changes_total", "Changes of this node's role, term or known leader.", counter,
      unit::number, RAFTKIT_SAMPLES(out.add(of.counted.role_changes))},
 

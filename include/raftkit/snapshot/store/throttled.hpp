@@ -47,7 +47,8 @@ template <class Store, class Throttle>
 class throttled : public store_decorator<Store, paced_calls<Throttle>> {
 public:
     [[deprecated(
-        "use the node's `throttle` policy instead; see docs/guides/snapshots.md")]]  // works as before
+        "use the node's `throttle` policy instead; see "
+        "docs/guides/snapshots.md")]]  // works as before
     throttled(Store inner, Throttle rule, store_clock clock = {})
         : store_decorator<Store, paced_calls<Throttle>>(std::move(inner), std::move(rule), clock) {}
 };

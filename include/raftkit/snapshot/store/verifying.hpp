@@ -63,7 +63,8 @@ public:
     };
 
     [[deprecated(
-        "use the node option snapshot_verify_published instead; see docs/reference/options.md")]]  // works as before
+        "use the node option snapshot_verify_published instead; see "
+        "docs/reference/options.md")]]  // works as before
     explicit verifying(Store inner)
         : store_decorator<Store>(std::move(inner)) {}
 
