@@ -1,7 +1,8 @@
-"""Holds the tables of concepts/replacing.md against the code: replacing.py COMPILER INCLUDE_DIRECTORY
+"""Checks the tables of docs/reference/concepts.md against the code: replacing.py COMPILER INCLUDE_DIRECTORY
 
-Types that are made of the page's signatures must satisfy the concepts, and the page must have every member
-that the node calls on a storage or a transport, or that the suites report as optional.
+Types that are built from the page's signatures must satisfy the concepts. The page must list every member that the
+node calls on a storage or a transport, and every optional member that the conformance suites know. A table of fields
+must list all fields of its struct, with their types.
 """
 
 import collections
@@ -10,56 +11,93 @@ import re
 import subprocess
 import sys
 
-CONCEPTS = {"Storage": "storage", "Transport": "transport", "writer": "snapshot_writer", "reader": "snapshot_reader",
-            "SnapshotStore": "snapshot_store", "ObjectClient": "object_client", "Codec": "chunk_codec",
-            "Policies": "executor"}
-LISTS = {"Storage": "storage", "Transport": "transport", "SnapshotStore": "store", "writer": "writer", "reader": "reader"}
+PAGE = "docs/reference/concepts.md"
+# In the order of declaration: a state machine needs its image, and a store needs its writer and reader.
+CONCEPTS = {"Storage": "storage<{}>", "Transport": "transport<{}>", "writer": "snapshot_writer<{}>",
+            "reader": "snapshot_reader<{}>", "SnapshotStore": "snapshot_store<{}>", "Image": "snapshot_image<{}>",
+            "RestoreWriter": "restore_writer<{}>", "StateMachine": "state_machine<{}>",
+            "ObjectClient": "object_client<{}>", "Codec": "chunk_codec<{}>", "Cipher": "chunk_cipher<{}>",
+            "QuotaSlot": "group_quota<quota_with<{}>>", "Policies": "executor<{}>"}
+# Declarations that the page describes in prose.
+NESTED = {"SnapshotStore": "using writer = ::writer; using reader = ::reader; ",
+          "QuotaSlot": "QuotaSlot(const auto&, bulk_use, completion_port); "}
+# Optional members that have no public concept.
+INTERNAL = {"cuts_log_at_durable_index": "detail::log_cutting_machine", "commands": "versions_commands",
+            "needs_time": "detail::timed_machine"}
+LISTS = {"Storage": "storage", "Transport": "transport", "SnapshotStore": "store", "writer": "writer",
+         "reader": "reader"}
 PRELUDE = """#include <raftkit/concepts/diagnose.hpp>
+#include <raftkit/concepts/refinements.hpp>
 using namespace raftkit;
 struct Scrubber { result<log_scrubbed> step(); };
+template <class Slot> struct quota_with { using slot = Slot; };
+template <class Machine> concept versions_commands = detail::commands_of<Machine> != 0;
 template <class... Members>
 constexpr bool lists(std::string_view text, int count, detail::optional_members<Members...>) {
     return count == sizeof...(Members) && ((text.find(Members::signature) != text.npos) && ...);
 }
 """
 
+Members = dict[tuple[str, str], list[tuple[str, str]]]
 
-def tables(page):
-    """(part, "required" or "optional") -> [(signature, concept or "")]"""
-    found = collections.defaultdict(list)
-    for part, kind, rows in re.findall(r"^\| (\w+): (required|optional) .*\n((?:\|.*\n)+)", page, re.MULTILINE):
-        found[part, kind] = re.findall(r"^\| `([^`]+)` \|(?: `([\w:]+)` \|)?", rows, re.MULTILINE)
+
+def members_of(page: str) -> Members:
+    """Maps (component, "Required" or "Optional") to the rows, each a signature and a concept or ""."""
+    found: Members = collections.defaultdict(list)
+    tables = re.findall(r"^\| (Required|Optional) member of (\w+) .*\n((?:\|.*\n)+)", page, re.MULTILINE)
+    for kind, component, rows in tables:
+        if component not in CONCEPTS:
+            sys.exit(f"{PAGE} has a table for {component}: add its concept to this test")
+        found[component, kind] = re.findall(r"^\| `([^`]+)` \|(?: `([\w:]+)` \|)?", rows, re.MULTILINE)
     return found
 
 
-def program(rows):
-    lines = [PRELUDE]
-    for part, concept in CONCEPTS.items():
-        required, optional = ("".join(f"{each}; " for each, _ in rows[part, kind]) for kind in ("required", "optional"))
-        if part == "SnapshotStore":
-            required = "using writer = ::writer; using reader = ::reader; " + required
-        lines += [f"struct {part} {{ {required} }};", f"struct full_{part} : {part} {{ {optional} }};",
-                  f"static_assert({concept}<{part}>);"]
-        lines += [f"static_assert({each}<{part}>);" for _, each in rows[part, "required"] if each]
-        lines += [f"static_assert({each}<full_{part}> && !{each}<{part}>);" for _, each in rows[part, "optional"]]
-        if part in LISTS:
-            count = len(rows[part, "optional"])
-            lines.append(f'static_assert(lists("{optional}", {count}, detail::optional_in_{LISTS[part]}::all{{}}));')
-    return "\n".join(lines)
+def member_checks(component: str, members: Members) -> list[str]:
+    required, optional = members[component, "Required"], members[component, "Optional"]
+    base = NESTED.get(component, "") + "".join(f"{signature}; " for signature, _ in required)
+    extra = "".join(f"{signature}; " for signature, _ in optional)
+    # An incremental state machine needs an image with the optional section().
+    base, extra = (re.sub(r"\bImage\b", "full_Image", text) for text in (base, extra))
+    full = f"full_{component}"
+    lines = [f"struct {component} {{ {base} }};", f"struct {full} : {component} {{ {extra} }};",
+             f"static_assert({CONCEPTS[component].format(component)});"]
+    lines += [f"static_assert({concept}<{component}>);" for _, concept in required if concept]
+    for signature, concept in optional:
+        concept = concept or INTERNAL[signature.split(" = ")[0].split()[-1]]
+        lines.append(f"static_assert({concept}<{full}> && !{concept}<{component}>);")
+    if component in LISTS:
+        known = f"detail::optional_in_{LISTS[component]}::all{{}}"
+        lines.append(f'static_assert(lists("{extra}", {len(optional)}, {known}));')
+    return lines
 
 
-def main(compiler, include):
-    kit = pathlib.Path(include) / "raftkit"
-    rows = tables((kit / "concepts/replacing.md").read_text(encoding="utf-8"))
-    node = "".join(path.read_text(encoding="utf-8") for path in (kit / "node").rglob("*.hpp"))
-    for part in ("Storage", "Transport"):
-        listed = " ".join(each for each, _ in rows[part, "required"] + rows[part, "optional"])
-        for name in re.findall(rf"\b{part.lower()}(?:\(\))?\.(\w+)\(", node):
+def field_checks(page: str) -> list[str]:
+    tables = dict(re.findall(r"^\| Field of `(\w+)` .*\n((?:\|.*\n)+)", page, re.MULTILINE))
+    if not {"growth", "log_shape"} <= tables.keys():
+        sys.exit(f"{PAGE} must list the fields of growth and log_shape")
+    lines = []
+    for struct, rows in tables.items():
+        fields = re.findall(r"^\| `(\w+)` \| `([^`]+)` \|", rows, re.MULTILINE)
+        lines += [f"static_assert(std::is_same_v<decltype({struct}::{name}), {kind}>);" for name, kind in fields]
+        names = ", ".join(name for name, _ in fields)
+        lines.append(f"void has_no_other_field({struct}& value) {{ auto& [{names}] = value; }}")
+    return lines
+
+
+def main(compiler: str, include: str) -> int:
+    library = pathlib.Path(include) / "raftkit"
+    page = (library / PAGE).read_text(encoding="utf-8")
+    members = members_of(page)
+    node = "".join(path.read_text(encoding="utf-8") for path in (library / "node").rglob("*.hpp"))
+    for component in ("Storage", "Transport"):
+        listed = " ".join(each for each, _ in members[component, "Required"] + members[component, "Optional"])
+        for name in re.findall(rf"\b{component.lower()}(?:\(\))?\.(\w+)\(", node):
             if f" {name}(" not in listed:
-                sys.exit(f"the node calls {part}::{name}, which concepts/replacing.md does not list: add a row")
+                sys.exit(f"the node calls {component}::{name}, which {PAGE} does not list: add a row")
+    lines = [PRELUDE, *(line for each in CONCEPTS for line in member_checks(each, members)), *field_checks(page)]
     command = [compiler, "-std=c++20", "-fsyntax-only", f"-I{include}", "-xc++", "-"]
-    sys.exit(subprocess.run(command, input=program(rows), text=True, check=False).returncode)
+    return subprocess.run(command, input="\n".join(lines), text=True, check=False).returncode
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    sys.exit(main(*sys.argv[1:]))

@@ -118,8 +118,8 @@ TEST_CASE("the default, tuned for throughput and for latency") {
     CHECK(low.snapshot_disk_depth == 2);
 }
 
-// Where each of Dongting's keys went; README.md says the same to people. The defaults of
-// that system are legal values here.
+// Dongting's defaults are valid values of the corresponding options, and the manual's table names
+// the option for each of its settings.
 TEST_CASE("every key of Dongting has an option, or a reason why there is none") {
     node_options node = fresh();
     wal_options log;
@@ -145,27 +145,27 @@ TEST_CASE("every key of Dongting has an option, or a reason why there is none") 
     CHECK(node.validate().why().where == std::string());
     CHECK(log.validate().why().where == std::string());
 
-    std::ifstream file(RAFTKIT_SOURCE_DIRECTORY "/include/raftkit/policy/README.md");
-    const std::string readme{std::istreambuf_iterator<char>(file), {}};
+    std::ifstream file(RAFTKIT_SOURCE_DIRECTORY "/include/raftkit/docs/reference/policies.md");
+    const std::string page{std::istreambuf_iterator<char>(file), {}};
     static constexpr std::array rows{
         "| `saveSnapshotSeconds` | `interval.period` |",
         "| `maxKeepSnapshots` | `newest.count` |",
         "| `saveSnapshotWhenClose` | `close_timeout` above 0 |",
-        "| `deleteLogsAfterTakeSnapshot` | any `compaction` but `none` |",
+        "| `deleteLogsAfterTakeSnapshot` | any compaction policy except `none` |",
         "| `autoDeleteLogDelaySeconds` | `delayed.by` |",
         "| `diskSnapshotBufferSize`, `replicateSnapshotBufferSize` | `snapshot_chunk_bytes` |",
         "| `diskSnapshotConcurrency` | `snapshot_disk_depth` |",
         "| `replicateSnapshotConcurrency` | `snapshot_window_chunks` |",
-        "| `snapshotConcurrency` | none: an image is read in order |",
+        "| `snapshotConcurrency` | None. An image is read sequentially. |",
         "| `maxReplicateItems`, `maxReplicateBytes` | `inflight_messages_max`, "
         "`inflight_bytes_max` |",
         "| `singleReplicateLimit` | `message_bytes_max` |",
         "| `maxPendingTasks`, `maxPendingTaskBytes` | `operations_max`, `uncommitted_bytes_max` |",
         "| `maxCacheTasks`, `maxCacheTaskBytes` | `tail_bytes_max` |",
         "| `dataDir`, `logFileSize`, `syncForce` | `directory`, `segment_bytes`, `sync` |",
-        "| `ioRetryInterval` | `prepare_delays`: a failed sync is never tried again |",
-        "| `idxItemsPerFile`, `statusFile` | none: the log is its own index and status |",
-        "| `disableConfigChange` | none: do not ask for one |",
+        "| `ioRetryInterval` | `prepare_delays`. A failed fsync is never retried. |",
+        "| `idxItemsPerFile`, `statusFile` | None. The log needs no index or status file. |",
+        "| `disableConfigChange` | None. Do not request membership changes. |",
     };
-    for (const char* row : rows) CHECK_MESSAGE(readme.find(row) != std::string::npos, row);
+    for (const char* row : rows) CHECK_MESSAGE(page.find(row) != std::string::npos, row);
 }
