@@ -75,7 +75,7 @@ if(SQLite3_FOUND AND nlohmann_json_FOUND AND RAFTKIT_HTTP_PARSER AND RAFTKIT_HTT
     add_executable(sqlited sqlited/main.cpp)
     target_link_libraries(sqlited PRIVATE sqlited_parts serving)
 else()
-    message(NOTICE "raftkit: sqlited is left out: it needs SQLite, http-parser and nlohmann-json "
+    message(NOTICE "raftkit: sqlited is not built: it needs SQLite, http-parser and nlohmann-json "
         "(apt install libsqlite3-dev libhttp-parser-dev nlohmann-json3-dev).")
 endif()
 
@@ -87,7 +87,7 @@ if(RAFTKIT_ASIO_INCLUDE)
     target_include_directories(asio_tickets SYSTEM PRIVATE "${RAFTKIT_ASIO_INCLUDE}")
     target_link_libraries(asio_tickets PRIVATE raftkit::compiled)
 else()
-    message(NOTICE "raftkit: asio_tickets is left out: it needs Asio (apt install libasio-dev).")
+    message(NOTICE "raftkit: asio_tickets is not built: it needs Asio (apt install libasio-dev).")
 endif()
 
 # What snapshots are for, a program a reason. Each prints what it measured.

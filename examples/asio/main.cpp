@@ -99,7 +99,7 @@ int main(int count, char** arguments) {
     if (id == 0 || id > count - 3 || port == 0) {
         std::fputs(
             "usage: asio_tickets ID CLIENT_PORT HOST:PORT...\n"
-            "List the addresses of all nodes; ID is this node's place in the list, from 1.\n",
+            "List all nodes' peer addresses. ID is this node's position in the list, from 1.\n",
             stderr);
         return 2;
     }

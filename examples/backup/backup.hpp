@@ -51,9 +51,9 @@ struct archive_watch {
     void on(const log_archived& now) noexcept {
         if (std::exchange(last, now.status.code) == now.status.code) return;
         if (now.status) {
-            std::fprintf(stderr, "backup: nothing is archived: %s\n", words_of(now.status).c_str());
+            std::fprintf(stderr, "backup: archiving failed: %s\n", words_of(now.status).c_str());
         } else {
-            std::fputs("backup: the log is archived again\n", stderr);
+            std::fputs("backup: archiving has resumed\n", stderr);
         }
     }
 };

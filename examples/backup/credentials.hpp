@@ -54,7 +54,7 @@ inline result<s3_options::login> login_in(const std::string& text, const std::st
                      raftkit::detail::kept_text("the credentials file " + path + why)};
     };
     if (text.find('\0') != std::string::npos)  // as half of the bytes of UTF-16 are
-        return refused(" is UTF-16, or no text. Save it as UTF-8");
+        return refused(" is UTF-16 or is not a text file. Save it as UTF-8");
     std::istringstream file(plain_text(text));
     s3_options::login found;
     bool here = false;
@@ -73,7 +73,7 @@ inline result<s3_options::login> login_in(const std::string& text, const std::st
     }
     if (text.empty() || !found.access_key.empty()) return found;
     return refused(" has no aws_access_key_id under [" + profile +
-                   "]. Add the keys there, or name another part with AWS_PROFILE");
+                   "]. Add the keys there, or select another profile with AWS_PROFILE");
 }
 
 // Without any, S3 says what it lacks; a server for tests may not ask.

@@ -32,7 +32,8 @@ public:
         std::filesystem::remove_all(folder_ + "/node");  // the disk is lost: log and snapshots
         auto pasts = find_pasts(bucket_, prefix, keys_);
         if (!pasts) return pasts.why();
-        if (keys_.given()) say("all is sealed", !pasts->empty() && pasts->front().unsealed == 0);
+        if (keys_.given())
+            say("all archived data is encrypted", !pasts->empty() && pasts->front().unsealed == 0);
         for (const moment& each : moments_) {
             if (const error why = begin_anew(*pasts, each)) return why;
         }
@@ -85,7 +86,7 @@ private:
         if (!keys_.given()) return {};
         const auto real = find_pasts(bucket_, "raftkit", keys_);
         if (!real || real->empty()) return real.why();
-        say("the keys open the pasts that the bucket has", !real->back().locked);
+        say("the keys decrypt the bucket's existing backup histories", !real->back().locked);
         return real->back().locked;
     }
 
@@ -97,12 +98,12 @@ private:
         if (!right) return right.why();
         const result<index_t> then = applied(*here);
         if (!then) return then.why();
-        moments_.push_back({"at an index", {.index = *then}, *right});
-        moments_.push_back({"at a time", {.unix_ns = unix_ns()}, *right});
+        moments_.push_back({"restore to an index", {.index = *then}, *right});
+        moments_.push_back({"restore to a time", {.unix_ns = unix_ns()}, *right});
         if (const error why = write(*here, 700, 1600, "a mistake")) return why;
         auto last = read(*here);
         if (!last) return last.why();
-        moments_.push_back({"the newest state", newest, *last});
+        moments_.push_back({"restore the newest state", newest, *last});
         const result<index_t> end = applied(*here);
         return end ? wait_for_bucket(*end) : end.why();
     }

@@ -37,11 +37,11 @@ public:
 private:
     void reload() {
         if (const result<void> read = keys_.reload(); !read) {
-            std::fprintf(stderr, "backup: the keys stay as they were: %s\n",
+            std::fprintf(stderr, "backup: reload failed, so the previous keys stay in use: %s\n",
                          words_of(read.why()).c_str());
             return;
         }
-        std::fprintf(stderr, "backup: keys read again: key %" PRIu64 " seals from now on\n",
+        std::fprintf(stderr, "backup: keys reloaded: new data is encrypted with key %" PRIu64 "\n",
                      keys_.key());
     }
 

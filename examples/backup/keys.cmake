@@ -6,7 +6,7 @@ find_library(RAFTKIT_ZSTD zstd)
 find_path(RAFTKIT_ZSTD_INCLUDE zstd.h)
 mark_as_advanced(RAFTKIT_SODIUM RAFTKIT_SODIUM_INCLUDE RAFTKIT_ZSTD RAFTKIT_ZSTD_INCLUDE)
 if(NOT RAFTKIT_SODIUM OR NOT RAFTKIT_SODIUM_INCLUDE)
-    message(NOTICE "raftkit: --key-file of backup and inspect is left out: it needs libsodium "
+    message(NOTICE "raftkit: backup and inspect are built without --key-file, which needs libsodium "
         "(apt install libsodium-dev).")
     return()
 endif()

@@ -82,8 +82,8 @@ inline std::optional<u64> key_of(const snapshot_manifest& stored) {
 inline std::string words_of(const error& why) {
     if (why.where == &no_sodium[0]) return no_sodium;
     if (why.where != &no_key_file[0]) return to_string(why);
-    return "a snapshot is sealed with key " + std::to_string(why.detail) +
-           ". Name the file that has this key with --key-file";
+    return "a snapshot is encrypted with key " + std::to_string(why.detail) +
+           ". Use --key-file to name the file that contains this key";
 }
 
 }  // namespace backup

@@ -51,8 +51,9 @@ int serve(const Bucket& bucket, const words& said, const keys& with) {
     auto node = open_node(bucket, said[0], said.size() > 1 ? said[1] : "", "raftkit", with);
     if (!node) return complain(node.why());
     if (node->begin_with_ignored()) {
-        std::fprintf(stderr, "backup: %s ignored: %s has a state already\n", said[1].c_str(),
-                     said[0].c_str());
+        std::fprintf(stderr,
+                     "backup: the snapshot %s is ignored, because %s already contains a state\n",
+                     said[1].c_str(), said[0].c_str());
     }
     for (std::string line; std::getline(std::cin, line);) {
         const auto done = node->call(line, seconds(20));
@@ -63,10 +64,10 @@ int serve(const Bucket& bucket, const words& said, const keys& with) {
 
 template <class Bucket>
 std::string seals_of(const past<Bucket>& of) {
-    std::string text = of.key_ids.size() == 1 ? "sealed with key" : "sealed with keys";
+    std::string text = of.key_ids.size() == 1 ? "encrypted with key" : "encrypted with keys";
     for (const u64 each : of.key_ids)
         text += (each == *of.key_ids.begin() ? " " : ", ") + std::to_string(each);
-    return of.unsealed == 0 ? text : text + " in part";
+    return of.unsealed == 0 ? text : "partly " + text;
 }
 
 template <class Bucket>
@@ -99,33 +100,57 @@ int restore(const Bucket& bucket, const words& said, const keys& with) {
     std::size_t unsealed = 0;
     for (const auto& each : *pasts) unsealed += each.unsealed;
     if (with.given() && unsealed != 0) {
-        std::fprintf(
-            stderr,
-            "backup: %zu of the snapshots and pieces of log are not sealed, so whoever can "
-            "write to the bucket may have made them. backup list shows in which pasts\n",
-            unsealed);
+        std::fprintf(stderr,
+                     "backup: %zu snapshots or log pieces are not encrypted, so anyone with write "
+                     "access to the bucket could have forged them. backup list shows which backup "
+                     "histories contain them\n",
+                     unsealed);
     }
     // A bucket may have got nothing for long.
     const auto id = snapshot_disk::published_id(made->substr(said[0].size() + 1));
     for (const auto& each : *pasts) {
         if (said.size() != 1 || !id || each.last() != id->at.index) continue;
-        std::fprintf(stderr, "backup: up to entry %" PRIu64 ", written %s\n", each.last().value,
-                     as_time(each.last_unix_ns()).c_str());
+        std::fprintf(stderr, "backup: restored up to entry %" PRIu64 ", which was written at %s\n",
+                     each.last().value, as_time(each.last_unix_ns()).c_str());
         break;
     }
     std::puts(made->c_str());
     return 0;
 }
 
-constexpr const char* usage =
-    "usage: backup serve BUCKET DIRECTORY [SNAPSHOT]\n"
-    "       backup list BUCKET\n"
-    "       backup restore BUCKET DIRECTORY [INDEX | TIME]\n"
-    "       backup drill BUCKET DIRECTORY\n"
-    "--key-file FILE, with any of them: seals the bucket with the keys in FILE, ID:HEX a line.\n"
-    "BUCKET: a folder, or https://HOST/NAME. Its keys are in AWS_ACCESS_KEY_ID, "
-    "AWS_SECRET_ACCESS_KEY\n"
-    "and, for a role, AWS_SESSION_TOKEN, or in the file that AWS_SHARED_CREDENTIALS_FILE names.\n";
+constexpr const char* usage = R"(usage: backup COMMAND BUCKET [ARGUMENT]... [--key-file FILE]
+
+Runs a node that archives its log and snapshots in a bucket, and restores earlier states.
+BUCKET is a directory, or https://HOST/NAME for S3 (in a build with libcurl).
+
+Commands:
+  serve BUCKET DIRECTORY [SNAPSHOT]
+      run a single node with the data directory DIRECTORY, and execute the lines of standard
+      input (KEY=VALUE sets a row, KEY deletes it). A new node starts with the state in
+      SNAPSHOT (default: an empty state)
+  list BUCKET
+      list the backup histories in the bucket, newest first
+  restore BUCKET DIRECTORY [INDEX | TIME]
+      write a snapshot into DIRECTORY with the state at a log index, or at a time such as
+      2026-01-31T12:00:00Z (default: the newest state)
+  drill BUCKET DIRECTORY
+      test backup and restore with the bucket. Deletes DIRECTORY with all its contents, and
+      all objects under drill/ in the bucket
+
+Options:
+  --key-file FILE   encrypt and decrypt the bucket's contents with the keys in FILE, which has
+                    one ID:HEX line per key (default: no encryption)
+
+Environment variables for S3:
+  AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
+                    the credentials (default: read from the credentials file)
+  AWS_SESSION_TOKEN
+                    the session token of temporary credentials (default: none)
+  AWS_SHARED_CREDENTIALS_FILE
+                    the credentials file (default: ~/.aws/credentials)
+  AWS_PROFILE       the profile to use in the credentials file (default: default)
+  AWS_REGION        the bucket's region (default: us-east-1)
+)";
 
 template <class Bucket>
 int obey(const std::string& command, const Bucket& bucket, const words& said, const keys& with) {

@@ -101,7 +101,8 @@ std::optional<result<std::vector<archived>>> archived_in(const std::string& plac
     std::erase_if(all, [&](const archived& each) {
         return fs::path(each.path).filename() != path.filename();
     });
-    if (all.empty()) return refuse(place + " is not in the archive: inspect list shows what is");
+    if (all.empty())
+        return refuse(place + " is not in the archive: inspect list shows the archive's contents");
     return all;
 }
 

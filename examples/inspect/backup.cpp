@@ -22,7 +22,7 @@ struct closes {
 using stream = std::unique_ptr<std::FILE, closes>;
 
 error failed(const char* what, const std::string& path) {
-    return refuse("can't " + (what + (" " + path)) + ": " + std::strerror(errno));
+    return refuse("cannot " + (what + (" " + path)) + ": " + std::strerror(errno));
 }
 
 // Sections one after the other into a stream.
@@ -62,7 +62,8 @@ public:
         if (std::fread(head.data(), 1, head.size(), from) != head.size()) return short_of();
         const u64 bytes = manifest_bytes_at(head);
         if (bytes < head.size() || bytes > manifest_bytes_max)
-            return not_whole("is no exported snapshot: name one that `inspect export` wrote");
+            return not_whole(
+                "is not an exported snapshot: name a file that `inspect export` wrote");
         head.resize(static_cast<std::size_t>(bytes));
         const std::size_t rest = head.size() - manifest_frame_bytes;
         if (std::fread(head.data() + manifest_frame_bytes, 1, rest, from) != rest)
@@ -83,7 +84,9 @@ public:
 private:
     stream_reader(std::FILE* from, snapshot_manifest whole)
         : from_(from), whole_(std::move(whole)) {}
-    static error short_of() { return not_whole("ends early: copy it again, or take another one"); }
+    static error short_of() {
+        return not_whole("is truncated: copy it again, or use another export");
+    }
     static error not_whole(const char* what) {
         remark(std::string("the file to import ") + what);
         return {errc::corrupt, 0, ""};
@@ -141,7 +144,7 @@ error extract(const request& asked) {
     if (!from) return from.why();
     posix_files files;
     const std::string& folder = asked.words[1];
-    if (files.list(folder)) return refuse(folder + " is there already: name a new directory");
+    if (files.list(folder)) return refuse(folder + " already exists: name a new directory");
     if (const auto made = files.make_directory(folder); !made) return made.why();
     progress bar("extracting");
     return copy_snapshot(*from, folder_writer(folder, from->manifest()), bar).why();
@@ -229,8 +232,8 @@ error take_out(const request& asked) {
     if (has_keys() || asked.level_1) from = unsealed(std::move(from));
     if (!from) return from.why();
     if (const auto key = key_of(from->manifest())) {
-        remark("the export stays sealed with key " + std::to_string(*key) +
-               ". With --key-file it is the plain state");
+        remark("the export stays encrypted with key " + std::to_string(*key) +
+               ". Add --key-file to export the decrypted state");
     }
     const std::string& path = asked.words[1];
     if (path == "-") return write_stream(*from, stdout, asked);

@@ -61,7 +61,7 @@ error compare_keys(half& before, half& after) {
     std::sort(changes.begin(), changes.end());
     for (const auto& [key, what] : changes)
         std::printf("    %c %s\n", what, printable(key).c_str());
-    std::printf("    keys: %llu added, %llu removed, %llu changed, %llu the same\n", n(counts[0]),
+    std::printf("    keys: %llu added, %llu removed, %llu changed, %llu unchanged\n", n(counts[0]),
                 n(counts[1]), n(counts[2]), n(new_keys->size() - counts[0] - counts[2]));
     return {};
 }
@@ -81,7 +81,7 @@ error compare_chunks(half& before, half& after) {
             return told.why();
         same += mine == its;
     }
-    std::printf("    %llu of %llu chunks of %u bytes are the same\n", n(same), n(chunks),
+    std::printf("    %llu of %llu chunks of %u bytes are unchanged\n", n(same), n(chunks),
                 chunk_bytes);
     return {};
 }
@@ -90,7 +90,7 @@ error compare(half& before, half& after) {
     std::printf("  section %s: %llu -> %llu bytes", printable(after.meta().name).c_str(),
                 n(before.meta().bytes), n(after.meta().bytes));
     if (before.meta().bytes == after.meta().bytes && before.meta().digest == after.meta().digest) {
-        std::printf(", the same\n");
+        std::printf(", unchanged\n");
         return {};
     }
     std::printf("\n");
@@ -137,7 +137,7 @@ error diff(const request& asked) {
     }
     for (const section_meta& each : old_half.from.manifest().sections) {
         if (find_section(new_half.from, each.name) == all.size())
-            std::printf("  section %s: gone\n", printable(each.name).c_str());
+            std::printf("  section %s: removed\n", printable(each.name).c_str());
     }
     return {};
 }

@@ -81,8 +81,8 @@ void print_segment(posix_files& files, const std::string& path, const request& a
     const auto header = head ? wal_disk::load_segment_header(*head) : std::nullopt;
     if (!header) return complain(path, 0, "no valid segment header");
     if (header->is_placeholder()) {
-        std::printf("  %s: seq=%llu bytes=%llu named ahead, not begun\n", path.c_str(),
-                    n(header->seq), n(header->bytes));
+        std::printf("  %s: seq=%llu bytes=%llu named ahead (a placeholder for the next segment)\n",
+                    path.c_str(), n(header->seq), n(header->bytes));
         return;
     }
     std::printf(
@@ -93,7 +93,8 @@ void print_segment(posix_files& files, const std::string& path, const request& a
         n(header->owner.cluster), n(header->hard.term.value), n(header->hard.voted_for.value),
         n(header->hard.commit_hint.value), n(header->base.index.value), n(header->base.term.value),
         n(header->last.index.value), n(header->last.term.value), n(header->last_frame));
-    if (*size != header->bytes) complain(path, 0, "the file's size is not the header's");
+    if (*size != header->bytes)
+        complain(path, 0, "the file's size differs from the size in its header");
     wal_disk::chain_place at{wal_disk::segment_header_bytes, header->last_frame, header->chain};
     for (;;) {
         const auto seen = wal_disk::read_frame(window, *header, at);
@@ -109,9 +110,11 @@ void print_segment(posix_files& files, const std::string& path, const request& a
     if (!tail) return complain(path, tail.why());
     if (tail->here) print_frame(*tail->here, at.offset);
     if (tail->proof) {
-        complain(path, at.offset, "a later header proves that a frame here was durable");
+        complain(path, at.offset,
+                 "the frame here is invalid, although a later header shows that it was durable");
     } else if (tail->holds_data) {
-        std::printf("    %8llu a torn group follows: the next start cuts it\n", n(at.offset));
+        std::printf("    %8llu an incomplete write follows, which the next start discards\n",
+                    n(at.offset));
     } else {
         std::printf("    %8llu end\n", n(at.offset));
     }
@@ -141,10 +144,12 @@ void print_file(posix_files& files, const std::string& path, const request& aske
 
 // Of what is in the folder of snapshots beside them.
 const char* what_is(const std::string& name) {
-    if (name.starts_with(snapshot_disk::staging_prefix)) return "being written, or cut off";
-    if (name.starts_with(snapshot_disk::trash_prefix)) return "removed, its space not yet free";
+    if (name.starts_with(snapshot_disk::staging_prefix))
+        return "being written, or left by an interrupted write";
+    if (name.starts_with(snapshot_disk::trash_prefix))
+        return "removed, but its disk space is not freed yet";
     if (name.starts_with(snapshot_disk::published_prefix)) return "damaged, set aside";
-    return "not ours";
+    return "not created by raftkit";
 }
 
 void print_shelf(posix_files& files, const std::string& store) {

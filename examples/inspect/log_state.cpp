@@ -125,8 +125,10 @@ bool report_start(const log_state& seen, const request& asked) {
         complain_of_no_state(found.file, found.last);
         return false;
     }
-    std::printf("  not checked: the state machine's own files, which must reach index %llu\n",
-                n(found.last.value));
+    std::printf(
+        "  not checked: the state machine's own files, which must contain the state up to index "
+        "%llu\n",
+        n(found.last.value));
     return true;
 }
 

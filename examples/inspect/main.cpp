@@ -23,37 +23,65 @@ struct command_row {
 
 constexpr command_row commands[] = {
     {"show", 1, show,
-     "show DIR|FILE [--entries]   identity, log and snapshots; or one file of them"},
-    {"list", 1, list, "list DIR                    its snapshots, a line each"},
+     "show DIR|FILE           print the identity, log frames and snapshots in detail"},
+    {"list", 1, list, "list DIR                list the snapshots, newest first"},
     {"verify", 1, verify,
-     "verify DIR                  whether all of it is whole; also of one snapshot"},
+     "verify DIR|SNAPSHOT     check the log and every byte of the snapshots for corruption"},
     {"diff", 2, diff,
-     "diff SNAPSHOT SNAPSHOT      what the second one has otherwise: keys, or chunks"},
-    {"extract", 2, extract, "extract SNAPSHOT INTO       its sections as files of a new directory"},
+     "diff SNAPSHOT SNAPSHOT  list the keys (or count the chunks) that differ between two "
+     "snapshots"},
+    {"extract", 2, extract,
+     "extract SNAPSHOT NEW    write each section of a snapshot to a file in the new directory NEW"},
     {"export", 2, take_out,
-     "export SNAPSHOT FILE        all of it in one file; -: to stdout\n"
-     "                              --level 1: so that the first release reads it"},
+     "export SNAPSHOT FILE    write a snapshot to one file (FILE - is standard output)"},
     {"import", 2, take_in,
-     "import FILE STORE           into a directory of snapshots; -: from stdin"},
+     "import FILE STORE       add an exported file to the directory STORE (FILE - is standard "
+     "input)"},
     {"recover", 2, recover,
-     "recover DIR INTO            a new cluster of what one member has, when the others are gone\n"
-     "                              for good: [--learner ID=ADDRESS]... and --yes, or it only "
-     "looks"},
+     "recover DIR NEW         create a new cluster in NEW from one member's data directory"},
 };
 
+constexpr const char* usage_before_commands = R"(usage: inspect [COMMAND] ARGUMENT... [OPTION]...
+
+Examines a node's data directory without modifying it, exports and imports snapshots, and
+recovers a cluster that has permanently lost its quorum.
+
+Commands:
+  DIR                     summarize a data directory: node, cluster, members, log and snapshots
+)";
+
+constexpr const char* usage_after_commands = R"(
+DIR is a node's data directory. show, list and verify also accept a directory of snapshots.
+SNAPSHOT is a snapshot's directory, a directory of snapshots (the newest is used), or a data
+directory. For a data directory, a running kvd or sqlited takes a new snapshot.
+
+General options:
+  --key-file FILE         decrypt encrypted snapshots with the keys in FILE (default: no keys)
+  -h, --help              print this help
+
+Option of show:
+  --entries               also print one line for each log record (default: off)
+
+Option of export:
+  --level 1               write the snapshot at feature level 1, which raftkit 0.1 can read
+                          (default: the snapshot's own feature level)
+
+Options of recover:
+  --yes                   create the new cluster (default: only report what would be recovered)
+  --learner ID=ADDRESS    add a learner to the new cluster; repeatable (default: no learners)
+
+Option of the summary, verify and recover:
+  --durable-machine       the state machine stores its state in its own files, so a compacted
+                          log without a snapshot is not corruption (default: off)
+
+Exit status: 0 success, 1 corruption found, 2 invalid arguments, 3 the command failed or could
+not read everything.
+)";
+
 void print_usage(std::FILE* to) {
-    std::fputs("usage: inspect COMMAND ...; SNAPSHOT: its directory, or a node's: its state now\n",
-               to);
-    std::fputs("  DIR                         what a node's data directory knows, on one screen\n",
-               to);
+    std::fputs(usage_before_commands, to);
     for (const command_row& each : commands) std::fprintf(to, "  %s\n", each.usage);
-    std::fputs(
-        "  --durable-machine           after DIR: the state machine's own files have what is "
-        "before the log\n",
-        to);
-    std::fputs(
-        "  --key-file FILE             opens sealed snapshots, also in the folder of a bucket\n",
-        to);
+    std::fputs(usage_after_commands, to);
 }
 
 int bad_arguments(const std::string& why) {
@@ -103,7 +131,7 @@ int exit_code_of(error (*command)(const request&), const request& asked) {
 
 int run_command(const command_row& command, const request& asked) {
     if (asked.level_1 && command.run != take_out)
-        return bad_arguments("--level needs the command export");
+        return bad_arguments("--level applies only to export");
     if (asked.words.size() == command.words) return exit_code_of(command.run, asked);
     remark(std::string(command.name) + " takes " + std::to_string(command.words) +
            (command.words == 1 ? " argument" : " arguments") + ", not " +
@@ -117,7 +145,7 @@ int run_summary(const request& asked) {
     std::error_code why;
     const std::filesystem::file_status found = std::filesystem::status(place, why);
     if (why) {
-        remark(in_quotes(place) + " is no command, and can't be read as a directory: " +
+        remark(in_quotes(place) + " is not a command, and cannot be read as a directory: " +
                why.message() + ". Check the path; inspect --help lists the commands");
         return 3;
     }
@@ -126,10 +154,10 @@ int run_summary(const request& asked) {
                " is a file. Name a node's data directory, or use inspect show FILE");
         return 3;
     }
-    if (asked.entries) return bad_arguments("--entries needs the command show");
-    if (asked.level_1) return bad_arguments("--level needs the command export");
+    if (asked.entries) return bad_arguments("--entries applies only to show");
+    if (asked.level_1) return bad_arguments("--level applies only to export");
     if (asked.yes || !asked.learners.empty())
-        return bad_arguments("--yes and --learner need the command recover");
+        return bad_arguments("--yes and --learner apply only to recover");
     return exit_code_of(summary, asked);
 }
 
@@ -142,10 +170,11 @@ int main(int count, char** words) {
         if (word == "--help" || word == "-h") return print_usage(stdout), 0;
         if (take_word(asked, count, words, at)) continue;
         if (word == "--key-file" || word == "--key-file=")
-            return bad_arguments("--key-file needs a value, the name of a file");
+            return bad_arguments("--key-file needs a value: the name of a key file");
         if (word == "--level")
-            return bad_arguments("--level needs the value 1, the only older level");
-        return bad_arguments(word == "--learner" ? "--learner needs a value, ID=ADDRESS"
+            return bad_arguments(
+                "--level needs the value 1, which is the only older feature level");
+        return bad_arguments(word == "--learner" ? "--learner needs a value: ID=ADDRESS"
                                                  : "unknown option " + in_quotes(word));
     }
     if (asked.words.empty()) return print_usage(stderr), 2;

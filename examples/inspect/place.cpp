@@ -47,15 +47,20 @@ result<snapshot_reader_t> open_archived(const std::string& place, std::vector<ar
         return std::move(all[0].stored);
     const auto past_of = [](const archived& of) { return of.path.substr(0, of.path.rfind('/')); };
     if (!all.empty() && past_of(all.front()) != past_of(all.back()))
-        return refuse(place + " has several pasts: name one snapshot (inspect list " + place + ")");
+        return refuse(place +
+                      " contains several backup histories: name one snapshot (inspect list " +
+                      place + ")");
     for (archived& each : all) {
         if (!each.stored || is_piece_of_log(each.stored->manifest())) continue;
-        remark(place + ": this is its newest snapshot, index " +
-               std::to_string(each.stored->manifest().meta.id.at.index.value) +
-               ", without the log behind it, which backup restore adds");
+        remark(
+            place + ": using the newest snapshot, at index " +
+            std::to_string(each.stored->manifest().meta.id.at.index.value) +
+            ". The archived log after that index is not included: use backup restore to apply it");
         return std::move(each.stored);
     }
-    return refuse(place + " has no snapshot of a state: backup restore makes one of its log");
+    return refuse(
+        place +
+        " contains only archived log entries: use backup restore to build a snapshot from them");
 }
 
 result<snapshot_reader_t> open_stopped(const std::string& node, const std::string& why) {
@@ -64,9 +69,9 @@ result<snapshot_reader_t> open_stopped(const std::string& node, const std::strin
     posix_files files;
     const snapshot_manifest& of = newest->manifest();
     const u64 index = of.meta.id.at.index.value, last = last_entry(files, node).value;
-    remark(node + ": " + why + ": this is its newest snapshot, index " + std::to_string(index) +
-           ", saved " + time_of(of.created_at_unix_ms) + ", without " +
-           std::to_string(std::max(last, index) - index) + " entries of the log behind it");
+    remark(node + ": " + why + ". Using the newest snapshot (index " + std::to_string(index) +
+           ", saved " + time_of(of.created_at_unix_ms) + "), which lacks the last " +
+           std::to_string(std::max(last, index) - index) + " log entries");
     return newest;
 }
 
@@ -81,8 +86,10 @@ result<snapshot_reader_t> open_state(const std::string& node) {
         if (state.how == given::outcome::nobody) return open_stopped(node, state.text);
         const bool named = snapshot_disk::published_id(state.text).has_value();
         if (state.how == given::outcome::refused || !named) {
-            return refuse(node + ": no snapshot of now: " + state.text +
-                          ". For an older one name its own directory (inspect list " + node + ")");
+            return refuse(
+                node + ": the server did not provide a current snapshot: " + state.text +
+                ". To use an older snapshot, name that snapshot's directory (inspect list " + node +
+                ")");
         }
         auto opened = open_pinned(store_of(node) + "/" + state.text);
         // It may have been renamed just before it was opened.

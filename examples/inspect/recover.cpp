@@ -26,25 +26,28 @@ void print(const offline_findings& seen) {
     std::printf("node %llu of cluster %016llx, %s\n", n(seen.was.self.value), n(seen.was.cluster),
                 text_of(seen.members_were).c_str());
     if (seen.snapshot.at.index) {
-        std::printf("snapshot at index %llu, %llu bytes; %llu entries behind it\n",
+        std::printf("snapshot at index %llu, %llu bytes, followed by %llu log entries\n",
                     n(seen.snapshot.at.index.value), n(seen.snapshot_bytes),
                     n(seen.last.index.value - seen.snapshot.at.index.value));
     }
     std::printf(
-        "newest entry: index %llu, term %llu. Compare it with the other members that are\n"
-        "  left: the one with the largest term, then index, has most.\n",
+        "newest entry: index %llu, term %llu. Recover from the surviving member\n"
+        "  whose newest entry has the highest term. Among equal terms, choose the highest index.\n",
         n(seen.last.index.value), n(seen.last.term.value));
     std::printf(
-        "known to be committed: up to index %llu. Of the %llu entries behind it some may\n"
-        "  not have been: they will be. What only the lost members had is lost.\n",
+        "known to be committed: up to index %llu. Recovery also commits the %llu later entries,\n"
+        "  even unacknowledged ones. Entries that only other members stored are lost.\n",
         n(seen.committed.value), n(seen.last.index.value - seen.committed.value));
     if (seen.only_in_machine) {
         std::printf(
-            "only the state machine's own files have the state up to index %llu: copy them "
+            "the state up to index %llu is only in the state machine's own files: copy them "
             "yourself\n",
             n(seen.only_in_machine.value));
     }
-    if (seen.fenced) std::printf("this member had lost entries before, and has not got all back\n");
+    if (seen.fenced)
+        std::printf(
+            "this member is fenced: it lost log entries earlier and has not received all of them "
+            "again\n");
 }
 
 }  // namespace
@@ -71,7 +74,7 @@ error recover(const request& asked) {
               [](const member& a, const member& b) { return a.id < b.id; });
     if (const error why = check_configuration(order.members)) return why;
     if (!asked.yes) {
-        std::printf("nothing was done: add --yes\n");
+        std::printf("nothing was done: add --yes to create the new cluster\n");
         return {};
     }
     order.dry_run = false;

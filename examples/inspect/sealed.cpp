@@ -58,7 +58,8 @@ result<snapshot_manifest> unsealed(const snapshot_manifest& stored) {
 result<snapshot_reader_t> unsealed(result<snapshot_reader_t> stored) {
     if (!stored || !key_of(stored->manifest())) return stored;
     if (is_unfinished(stored->manifest()))
-        return refuse("this snapshot was never received to its end: name another one");
+        return refuse(
+            "this snapshot is incomplete because its transfer was interrupted: name another one");
     result<snapshot_manifest> plain = unsealed(stored->manifest());
     if (!plain) return plain.why();
     using reader = coded_reader<snapshot_reader_t, decltype(all_codecs())>;

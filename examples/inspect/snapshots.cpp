@@ -70,7 +70,8 @@ void print_manifest(posix_files& files, const std::string& path) {
     std::printf("    %s\n", text_of(meta.members).c_str());
     const bool shut = key_of(*manifest).has_value();
     if (key)
-        std::printf("    sealed with key %llu%s\n", n(*key), shut ? ": --key-file opens it" : "");
+        std::printf("    encrypted with key %llu%s\n", n(*key),
+                    shut ? ": add --key-file to see its sections" : "");
     if (shut) return;
     for (const section_meta& each : manifest->sections) {
         std::printf("    section %s bytes=%llu digest=%016llx%016llx\n", each.name.c_str(),

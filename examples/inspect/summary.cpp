@@ -30,9 +30,10 @@ configuration members_of(const core::recovered& log) {
 void print_members(const configuration& all) {
     const std::string text = text_of(all);  // the first word says what they are
     const std::size_t first = text.find(' ');
-    line("members", first == text.npos
-                        ? "none are known"
-                        : text.substr(first + 1) + (all.joint ? ", a change is under way" : ""));
+    line("members",
+         first == text.npos
+             ? "none are known"
+             : text.substr(first + 1) + (all.joint ? ", a membership change is in progress" : ""));
 }
 
 void print_log(posix_files& files, const std::string& place, const places& names,
@@ -54,8 +55,8 @@ void print_log(posix_files& files, const std::string& place, const places& names
     line("log", entries + "; " + serving::size_text(bytes) + " in " + counted(count, "file"));
     if (!log.hard.term) return;  // never, or they are lost with the log
     line("votes", "term " + number(log.hard.term.value) +
-                      (log.hard.voted_for ? ", for node " + number(log.hard.voted_for.value)
-                                          : ", for nobody yet"));
+                      (log.hard.voted_for ? ", voted for node " + number(log.hard.voted_for.value)
+                                          : ", no vote cast yet"));
 }
 
 void print_snapshots(posix_files& files, const std::string& place) {
@@ -73,7 +74,7 @@ void print_snapshots(posix_files& files, const std::string& place) {
                              number(of.meta.id.at.term.value) + ", " +
                              serving::size_text(of.meta.bytes) + ", saved " +
                              time_of(of.created_at_unix_ms) +
-                             (key ? ", sealed with key " + number(*key) : ""));
+                             (key ? ", encrypted with key " + number(*key) : ""));
     }
 }
 
@@ -85,7 +86,9 @@ error summary(const request& asked) {
     const auto names = files.list(place);
     if (!names) return names.why();
     if (std::none_of(names->begin(), names->end(), is_of_log))
-        return refuse(place + " is no node's data directory: inspect list shows snapshots");
+        return refuse(
+            place +
+            " is not a node's data directory: for a directory of snapshots, use inspect list");
     const auto seen = look_at_log(files, place, *names);
     if (!seen) {
         complain(place, seen.why());
@@ -93,14 +96,14 @@ error summary(const request& asked) {
         char cluster[20];
         std::snprintf(cluster, sizeof cluster, "%016llx", n(seen->owner.cluster));
         line("node", number(seen->owner.self.value));
-        line("cluster", cluster + std::string(seen->joined ? "" : ", its first start is not over"));
+        line("cluster", cluster + std::string(seen->joined ? "" : ", bootstrap is not complete"));
         print_members(members_of(seen->log));
         print_log(files, place, *names, seen->log);
     }
     print_snapshots(files, place);
     if (seen) (void)report_start(*seen, asked);
     if (!has_complained())
-        line("damage", "none in the log. inspect verify reads every byte of the snapshots, too");
+        line("damage", "none in the log. Run inspect verify to check the snapshots as well");
     return {};
 }
 

@@ -31,7 +31,7 @@ void verify_log(posix_files& files, const std::string& directory, const places& 
             complain(path, 0, "no valid segment header");
     }
     if (!report_start(*seen, asked)) return;
-    std::printf("  %s: the log of node %llu is sound, entries %llu to %llu\n", directory.c_str(),
+    std::printf("  %s: the log of node %llu is intact, entries %llu to %llu\n", directory.c_str(),
                 n(seen->owner.self.value), n(seen->log.base.at.index.next().value),
                 n(seen->log.last.index.value));
 }
@@ -66,8 +66,8 @@ error read_all(const std::string& place, snapshot_reader_t stored, read_place& a
         if (!read) return read.why();
         bar(bytes += *read, one->manifest().meta.bytes);
     }
-    std::printf("  %s: %s, %llu bytes\n", place.c_str(), shut ? "right checksums" : "sound",
-                n(one->manifest().meta.bytes));
+    std::printf("  %s: %s, %llu bytes\n", place.c_str(),
+                shut ? "checksums match (not decrypted)" : "intact", n(one->manifest().meta.bytes));
     if (shut) complain(place, shut);
     return {};
 }
@@ -113,7 +113,7 @@ error verify(const request& asked) {
     const bool none = snapshots && snapshots->empty();
     const bool of_node = has_log(*names) || (!none && store != place);
     if (!of_node && none)
-        return refuse(place + " is neither a node's data directory nor one of snapshots");
+        return refuse(place + " is neither a node's data directory nor a directory of snapshots");
     if (of_node) verify_log(files, place, *names, asked);
     for (std::size_t k = 0; snapshots && k < snapshots->size(); ++k)
         verify_snapshot(files, (*snapshots)[k]);

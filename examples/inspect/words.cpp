@@ -27,8 +27,9 @@ void complain(const std::string& path, u64 offset, const char* what) {
 }
 void complain_of_no_state(const std::string& directory, index_t upto) {
     std::printf(
-        "  DAMAGED %s: no snapshot has the state up to index %llu. If the state machine cuts "
-        "the log at its durable_index(), add --durable-machine; otherwise the snapshots are lost\n",
+        "  DAMAGED %s: no snapshot contains the state up to index %llu. If the state machine "
+        "stores that state in its own files (durable_index()), add --durable-machine. Otherwise a "
+        "snapshot is missing\n",
         directory.c_str(), n(upto.value));
     damaged = true;
 }
@@ -57,7 +58,7 @@ std::string text_of(const configuration& members) {
     for (const member& each : members.members) {
         text += " " + std::to_string(each.id.value) + "=" + each.address;
         if (each.role == member_role::learner) text += "(learner)";
-        if (each.role == member_role::none) text += "(leaves)";
+        if (each.role == member_role::none) text += "(leaving)";
     }
     return text;
 }

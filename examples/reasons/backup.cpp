@@ -28,7 +28,7 @@ int main() {
         running node = std::move(*must(raftkit::open<pages>(options)));
         write_pages(node, 1000);
     }
-    const measured before = start<raftkit::default_policies>("the node", options);
+    const measured before = start<raftkit::default_policies>("original node", options);
 
     std::filesystem::remove_all("example-backup-copy");
     raftkit::file_snapshots copies = store_in("example-backup-copy");
@@ -41,8 +41,8 @@ int main() {
     std::filesystem::remove_all(options.directory);  // the disk is lost
 
     const raftkit::u64 after = hash_of(state_of(copies));
-    std::printf("%-28s log     0 MiB                      state %016llx\n", "its backup",
-                static_cast<unsigned long long>(after));
+    std::printf("%-28s log     0 MiB                      state %016llx\n",
+                "restored from the backup", static_cast<unsigned long long>(after));
     std::filesystem::remove_all("example-backup-copy");
     return after == before.state ? 0 : 1;
 }

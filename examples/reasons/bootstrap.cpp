@@ -18,12 +18,12 @@ int main() {
         running node = std::move(*must(raftkit::open<pages>(old)));
         write_pages(node, 1000);
     }
-    const measured before = start<raftkit::default_policies>("the old cluster", old);
+    const measured before = start<raftkit::default_policies>("original cluster", old);
 
     raftkit::open_options fresh = options_for("example-bootstrap-new");
     fresh.node.cluster_name = "another";
     fresh.begin_with = newest_in(old.directory + "/snap");  // on every member the same
-    const measured after = start<raftkit::default_policies>("a new one with its state", fresh);
+    const measured after = start<raftkit::default_policies>("new cluster from a snapshot", fresh);
     std::filesystem::remove_all(old.directory);
     std::filesystem::remove_all(fresh.directory);
     return after.state == before.state ? 0 : 1;

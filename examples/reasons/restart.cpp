@@ -14,8 +14,8 @@ int main() {
         write_pages(node, 4000);
     }
     options.node.close_timeout = raftkit::seconds(20);
-    const measured before = start<saves_when_it_closes>("all work once more", options);
-    const measured after = start<saves_when_it_closes>("from a snapshot", options);
+    const measured before = start<saves_when_it_closes>("replaying the whole log", options);
+    const measured after = start<saves_when_it_closes>("loading a snapshot", options);
     std::filesystem::remove_all(options.directory);
     return after.state == before.state ? 0 : 1;
 }

@@ -12,13 +12,13 @@ namespace {
 std::string why_no_user(const session& from, const std::string& node, int logins) {
     if (logins == 0) {
         return node +
-               " wants a login, and this request has none: send Authorization: Basic (curl -u "
-               "NAME) or Bearer NAME.SECRET. After a redirect curl leaves the login out, unless it "
+               " requires credentials, and this request has none: send Authorization: Basic (curl "
+               "-u NAME) or Bearer NAME.SECRET. curl drops credentials after a redirect unless it "
                "is given --location-trusted";
     }
-    if (logins > 1) return "this request has several lines of Authorization: send one";
+    if (logins > 1) return "this request has several Authorization headers: send only one";
     if (!serving::login_in(from.authorization().reveal())) {
-        return "the Authorization of this request can't be read: send Basic and NAME:PASSWORD in "
+        return "the Authorization header is malformed: send Basic followed by NAME:PASSWORD in "
                "base64 (curl -u NAME), or Bearer NAME.SECRET";
     }
     return "the --users-file of " + node +
@@ -36,14 +36,15 @@ serving::refusal refusal_of_page(session& from, const request& asked, const serv
     serving::refusal said = refusal_of(by, status, from.host().names());
     if (said.status != 0) return said;
     if (from.link().secured() && by.has_origin && !by.origin.starts_with("https://")) {
-        return {403, "a page of '" + by.origin + "' asks 'https://" + by.host +
-                         "': anybody on its way may have changed a page that came without TLS. "
-                         "Load it by https://"};
+        return {403, "a web page from '" + by.origin + "' sent this request to 'https://" +
+                         by.host +
+                         "'. That page was loaded without TLS and may have been tampered with: "
+                         "load the page over https://"};
     }
     if (from.who.needs_login() && by.site == "same-site" && !status) {
-        return {403, "a page of another port or name asks '" + by.host +
-                         "': it may not use the login that the browser remembers (ask with curl "
-                         "or from a program)"};
+        return {403, "a web page from another port or host name sent this request to '" + by.host +
+                         "'. That page may not use the credentials saved in the browser: send the "
+                         "request with curl or from a program"};
     }
     return {};
 }

@@ -28,7 +28,7 @@ constexpr const char* temporary_state =
 constexpr const char* foreign_keys_are_fixed =
     "this pragma is not replicated: writes always enforce foreign keys, so DROP TABLE runs the ON "
     "DELETE actions of the tables that refer to it. Before you rebuild a table, read \"SQLite "
-    "settings\" in sqlited's README";
+    "settings\" in the manual (servers/sqlited.md)";
 
 // The first tokens of a statement. The longest prefix of interest has nine:
 // CREATE UNIQUE INDEX IF NOT EXISTS schema . name

@@ -152,7 +152,8 @@ database::reply database::execute(log_id at, const surroundings& around,
         const auto objection = objection_to_schema(on);
         if (!objection && is_of_this_node(sqlite3_extended_errcode(on.get())))
             return objection.why();
-        refusal = objection ? *objection : std::string("the schema: ") + sqlite3_errmsg(on.get());
+        refusal = objection ? *objection
+                            : std::string("cannot check the schema: ") + sqlite3_errmsg(on.get());
     }
     const bool committed = made.failed == SQLITE_OK && refusal.empty() && on.run("COMMIT");
     if (!committed && made.failed == SQLITE_OK && refusal.empty()) {
@@ -230,23 +231,22 @@ result<database::loaded> database::check_load(log_id at, u64 load, u64 bytes) {
 result<database::loaded> database::assemble_and_check(log_id at, u64 load, u64 bytes) {
     const auto refused = [](std::string why) { return loaded{nullptr, std::move(why)}; };
     const auto unusable = [&](const std::string& why) {
-        return refused(
-            "that is no SQLite database with pages of 4096 bytes, or one that can't be "
-            "used: " +
-            why +
-            " (curl sends a file as it is with --data-binary alone; other pages: PRAGMA "
-            "journal_mode = DELETE; PRAGMA page_size = 4096; VACUUM)");
+        return refused("the body is not a usable SQLite database with 4096-byte pages: " + why +
+                       ". With curl, send the file with --data-binary. To change a file's page "
+                       "size, run PRAGMA journal_mode = DELETE; PRAGMA page_size = 4096; VACUUM");
     };
-    if (bytes < page_bytes) return unusable("it is shorter than a page");
+    if (bytes < page_bytes) return unusable("the file is shorter than one page");
     auto file = assemble(load, bytes);
     if (!file && file.why().code != errc::not_found) return file.why();
-    if (!file) return refused("the database did not arrive whole: another load came between");
+    if (!file)
+        return refused(
+            "the upload is incomplete because another load interrupted it: send the file again");
     auto filled = file->finish(at);
     if (!filled && filled.why().code != errc::corrupt) return filled.why();
     if (!filled) return unusable(filled.why().where);
     auto objection = objection_to_file((*filled)->writer());
     if (!objection && objection.why().code != errc::corrupt) return objection.why();
-    if (!objection) return refused("the database is damaged");
+    if (!objection) return refused("the uploaded database is corrupt");
     return loaded{std::move(*filled), std::move(*objection)};
 }
 

@@ -28,7 +28,8 @@ void forwarder::send(forwarded_request asked) {
     }
     if (!keep_time()) return asked.then({not_sent, std::strerror(errno)});
     if (!make_room())
-        return asked.then({not_sent, std::to_string(links_max) + " others are under way"});
+        return asked.then(
+            {not_sent, std::to_string(links_max) + " other requests are already being forwarded"});
     const std::string address = asked.address;
     const bool looked_up = std::ranges::any_of(
         links_, [&](const leader_link& each) { return each.waits_for(address); });

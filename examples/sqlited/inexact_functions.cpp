@@ -23,12 +23,12 @@ constexpr surroundings little{0, 0, 1'000'000};
 constexpr const char* limit_pages = "PRAGMA max_page_count = 20000";
 
 constexpr const char* refusal_text =
-    "() can have another result on another node, and --inexact-functions refuse keeps it out of "
-    "statements and of what they use (defaults, checks, indexes, views, triggers): compute the "
-    "value in your program, and send it as a parameter";
+    "() can return different results on different nodes. With --inexact-functions refuse, a write "
+    "may not call it, even through a default, check, index, view or trigger. Compute the value in "
+    "your application, and send it as a parameter";
 constexpr const char* too_costly =
-    "--inexact-functions refuse looks through statements before they are done, and this one is too "
-    "costly for it: create the table first, then fill it with INSERT ... SELECT";
+    "--inexact-functions refuse checks each statement before it runs, and this statement is too "
+    "expensive to check: create the table first, then fill it with INSERT ... SELECT";
 
 std::string text_in(sqlite3_stmt* row, int column) {
     const auto* text = reinterpret_cast<const char*>(sqlite3_column_text(row, column));

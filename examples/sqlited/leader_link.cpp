@@ -29,7 +29,7 @@ bool leader_link::waits_for(const std::string& address) const {
 
 void leader_link::dial(std::vector<raftkit::socket_address> places) {
     places_ = std::move(places);
-    dial_next("its name has no address");
+    dial_next("the leader's host name has no address");
 }
 
 void leader_link::dial_next(std::string why_not) {
@@ -42,7 +42,7 @@ void leader_link::dial_next(std::string why_not) {
             continue;
         }
         if (made->fd() > with_.descriptor_max)
-            return end("this node has no descriptor to spare (ulimit -n, LimitNOFILE=)");
+            return end("this node has no free file descriptor (raise ulimit -n or LimitNOFILE=)");
         socket_ = std::move(*made);
         fd = socket_.fd();
         (void)raftkit::set_nodelay(socket_);
@@ -94,10 +94,10 @@ std::string leader_link::words_for(const raftkit::error& why) const {
 #if defined(SERVING_TLS)
     if (tls_ != nullptr && tls_->failure()) {
         const bool refused = tls_->failure().cause == raftkit::tls::fault::by_peer;
-        return (refused ? "it refuses this node: " : "") + tls_->failure().text;
+        return (refused ? "the leader rejected this node: " : "") + tls_->failure().text;
     }
 #endif
-    if (why.code == errc::not_found) return "it hung up";
+    if (why.code == errc::not_found) return "the leader closed the connection";
     return why.os != 0 ? std::strerror(why.os) : to_string(why);
 }
 
@@ -202,14 +202,16 @@ void leader_link::receive() {
         used == size && sent_ == out_.reveal().size() && !channel_->unsent() && !channel_->ended();
     if (whole_) return take_answer();
     const http_errno why = HTTP_PARSER_ERRNO(&parser_);
-    if (why == HPE_CB_headers_complete) return end("its answer does not fit into 5 MiB");
+    if (why == HPE_CB_headers_complete) return end("the leader's response is larger than 5 MiB");
     if (why != HPE_OK)
-        return end(std::string("its answer is no HTTP: ") + http_errno_description(why));
-    if (channel_->ended()) end("it hung up");
+        return end(std::string("the leader's response is not valid HTTP: ") +
+                   http_errno_description(why));
+    if (channel_->ended()) end("the leader closed the connection");
 }
 
 void leader_link::take_answer() {
-    if (stage_ == stage::probing && !keeps_alive_) return end("it keeps no connection");
+    if (stage_ == stage::probing && !keeps_alive_)
+        return end("the leader does not keep the connection open");
     if (stage_ == stage::probing) return take(std::exchange(asked_, {}));
     forwarded_answer made = std::exchange(heard_, {});
     made.was = forwarded_answer::fate::answered;
@@ -227,8 +229,8 @@ void leader_link::take_answer() {
 
 void leader_link::look_at_clock(raftkit::instant now) {
     if (is_over() || now < deadline_) return;
-    end(stage_ == stage::asking ? "it did not answer in time (--request-ms)"
-                                : "it was not reached in time (--request-ms)");
+    end(stage_ == stage::asking ? "the leader did not answer in time (--request-ms)"
+                                : "the leader was not reached in time (--request-ms)");
 }
 
 void leader_link::end(const std::string& why) {

@@ -23,9 +23,9 @@ constexpr std::size_t form_bytes_max = 32 * 1024;
 // Anything but `names`, each at most once, is refused: a transfer that overlooked a misspelt id
 // would go to another node.
 std::string read_form(const request& asked, std::vector<std::string_view> names, request& into) {
-    std::string usage = std::string(asked.path()) + " takes";
+    std::string usage = std::string(asked.path()) + " accepts only";
     for (const std::string_view each : names) usage += " " + std::string(each) + "=...";
-    usage += " in the URL or as a form, each once, ";
+    usage += " in the URL or as form data, each at most once, ";
     if (asked.target.size() + asked.body.size() > form_bytes_max)
         return usage + "in at most " + std::to_string(form_bytes_max) + " bytes";
     into.target = asked.target + (asked.target == asked.path() ? "?" : "&") + asked.body;

@@ -61,13 +61,16 @@ void random_blob(sqlite3_context* call, int, sqlite3_value** arguments) {
 // SQLite gives a table whose largest row id is in use a random one next.
 void watch_row_ids(void*, int, const char*, const char*, sqlite3_int64 row) {
     if (running && row == std::numeric_limits<sqlite3_int64>::max())
-        running->refusal = "the largest row id is not for use: the next one would be random";
+        running->refusal =
+            "row id 9223372036854775807 is not allowed, because SQLite would pick the following "
+            "row ids at random";
 }
 
 bool take_steps(u64 count) {
     running->steps += count;
     if (running->steps < running->of.steps_max) return true;
-    running->refusal = "the statement takes too long";
+    running->refusal =
+        "the request exceeds the limit on SQLite steps: split the work into several requests";
     return false;
 }
 
@@ -92,7 +95,8 @@ bool among(const char* name, const std::string_view (&all)[Count]) {
 constexpr std::string_view other_everywhere[] = {
     "total_changes",  "sqlite_version",           "sqlite_source_id",
     "load_extension", "sqlite_compileoption_get", "sqlite_compileoption_used"};
-constexpr const char* function_refusal = "this function is not the same on every node";
+constexpr const char* function_refusal =
+    "this function is not allowed in a write, because its result can differ between nodes";
 constexpr std::string_view about_this_process[] = {"sqlite_stmt", "dbstat"};
 constexpr std::string_view kept_in_the_file[] = {"user_version", "application_id"};
 
@@ -100,15 +104,18 @@ bool begins_with(const char* name, std::string_view with) {
     return name != nullptr &&
            sqlite3_strnicmp(name, with.data(), static_cast<int>(with.size())) == 0;
 }
-constexpr const char* name_refusal = "names that begin with raftkit_ are the server's";
+constexpr const char* name_refusal = "names that begin with raftkit_ are reserved for sqlited";
 bool is_ours(const char* name) { return begins_with(name, "raftkit_"); }
 
 const char* refusal_of(int action, const char* first, const char* second) {
     switch (action) {
         case SQLITE_TRANSACTION:
-        case SQLITE_SAVEPOINT: return "a request is a transaction already";
+        case SQLITE_SAVEPOINT:
+            return "each request already runs as one transaction: leave out BEGIN, COMMIT, "
+                   "ROLLBACK and SAVEPOINT";
         case SQLITE_ATTACH:
-        case SQLITE_DETACH: return "other files are not replicated";
+        case SQLITE_DETACH:
+            return "ATTACH and DETACH are not allowed, because other files are not replicated";
         case SQLITE_CREATE_TEMP_TABLE:
         case SQLITE_CREATE_TEMP_INDEX:
         case SQLITE_CREATE_TEMP_TRIGGER:
@@ -119,10 +126,12 @@ const char* refusal_of(int action, const char* first, const char* second) {
         case SQLITE_FUNCTION: return among(second, other_everywhere) ? function_refusal : nullptr;
         case SQLITE_INSERT:
         case SQLITE_UPDATE:
-            if (first == std::string_view("sqlite_sequence")) return "this table is SQLite's";
+            if (first == std::string_view("sqlite_sequence"))
+                return "only SQLite may insert into or update sqlite_sequence";
             break;
         case SQLITE_READ:
-            return among(first, about_this_process) ? "this table is not the same on every node"
+            return among(first, about_this_process) ? "this table cannot be read in a write, "
+                                                      "because its content can differ between nodes"
                                                     : nullptr;
         case SQLITE_SELECT:
         case SQLITE_RECURSIVE:
@@ -168,7 +177,8 @@ void refuse_call(sqlite3_context* call, int, sqlite3_value**) {
 // refused before the log: names_addresses().
 int refuse_addresses(sqlite3* db) {
     const auto refuse = [](sqlite3_context* call, int, sqlite3_value**) {
-        sqlite3_result_error(call, "fts3_tokenizer() takes no address here: leave it out", -1);
+        sqlite3_result_error(call, "fts3_tokenizer() with two arguments is not allowed in a query",
+                             -1);
     };
     return sqlite3_create_function(db, "fts3_tokenizer", 2, SQLITE_UTF8, nullptr, refuse, nullptr,
                                    nullptr);

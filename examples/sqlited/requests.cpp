@@ -87,8 +87,9 @@ void execute(session& from, request& asked) {
     if (from.who.may() != role::admin && names_addresses(asked.body)) {
         return from.answer(
             400,
-            error_json("fts3_tokenizer() can make the server run any code, so SQL with that name "
-                       "in it needs the role admin. If it is mere text, give it as a value"));
+            error_json(
+                "fts3_tokenizer() can make the server run any code, so SQL that contains this name "
+                "requires the role admin. If the name is only data, send it as a parameter"));
     }
     from.host().values().refuse_inexact ? execute_if_exact(from, asked)
                                         : log_statements(from, asked);
@@ -96,9 +97,9 @@ void execute(session& from, request& asked) {
 
 struct found {
     int status = 503;
-    std::string json = error_json("this node stops");
+    std::string json = error_json("this node is shutting down");
 };
-found late_query() { return {504, error_json("the query takes longer than --request-ms")}; }
+found late_query() { return {504, error_json("the query did not finish within --request-ms")}; }
 
 // In one read transaction, on a thread of readers.
 found look_up(const database& in, const std::string& statements, raftkit::instant deadline) {
@@ -144,7 +145,7 @@ void at_level(session& from, const request& asked, const char* unless_said,
         return leave_to_leader(from, asked, from.host().status().leader);
     }
     if (level != "strong" && level != "linearizable")
-        return from.answer(400, error_json("level is none, weak or strong"));
+        return from.answer(400, error_json("level must be none, weak or strong"));
     from.host().confirm_leader(from.continuation(
         [asked, then = std::move(then)](session& to, error why, const std::string&) {
             if (why.code == errc::timed_out) return to.answer(504, late_query().json);
@@ -197,7 +198,8 @@ struct backup : std::enable_shared_from_this<backup> {
 void send_backup(session& from, const request& asked) {
     const auto send = [asked](session& to, error why, server::opened& done) {
         if (why) return answer_error(to, asked, why);
-        if (!done.reader) return to.answer(503, error_json("there is nothing yet"));
+        if (!done.reader)
+            return to.answer(503, error_json("this node has no state to back up yet"));
         to.begin_answer(done.reader->manifest().meta.bytes, "application/vnd.sqlite3");
         std::make_shared<backup>(to, std::move(*done.reader))->go_on();
     };
@@ -216,7 +218,7 @@ void snapshot(session& from, request& asked) {
     if (!trailing.empty()) {
         const auto [rest, why] = std::from_chars(trailing.data(), end, keep);
         if (why != std::errc() || rest != end)
-            return from.answer(400, error_json("trailing is a number of log entries"));
+            return from.answer(400, error_json("trailing must be a number of log entries"));
     }
     const auto report = [asked](session& to, error why, server::opened& done) {
         if (why) return answer_error(to, asked, why);
@@ -255,8 +257,9 @@ void compare(session& from, request& asked) {
 }
 
 std::string odd_length_text(u64 bytes) {
-    return "that is no SQLite database: its " + std::to_string(bytes) +
-           " bytes are no whole number of pages. It was cut off or copied as text: copy it again, "
+    return "the body is not a SQLite database: its " + std::to_string(bytes) +
+           " bytes are not a whole number of pages. The file was truncated or copied as text: copy "
+           "it again, "
            "and send it with curl --data-binary";
 }
 
@@ -264,7 +267,7 @@ std::string odd_length_text(u64 bytes) {
 void load(session& from, request& asked) {
     server& host = from.host();
     if (asked.taken == 0 && asked.body.empty())
-        return from.answer(400, error_json("there is no database in the body"));
+        return from.answer(400, error_json("the body is empty: send a SQLite database file"));
     if (asked.taken == 0 && host.leading()) {  // the others redirect, whatever it is
         if (const std::string why = why_no_database(asked.body); !why.empty()) {
             from.close_after_answer();  // the rest of the body may be on its way
@@ -367,7 +370,8 @@ void ready(session& from, request&) {
 void metrics(session& from, request&) {
     const machine_results& here = from.host().results();
     const std::string results =
-        "# HELP sqlited_results_info What SQLite gives here: it must be the same on all nodes.\n"
+        "# HELP sqlited_results_info The SQLite version and checksums of its results on this host. "
+        "The labels must be equal on all nodes.\n"
         "# TYPE sqlited_results_info gauge\n"
         "sqlited_results_info{sqlite=\"" +
         std::string(sqlite3_libversion()) + "\",math=\"" + here.math + "\",text=\"" + here.text +
@@ -454,11 +458,12 @@ void carry_out(session& from, request& asked) {
         methods += (methods.empty() ? "" : " and ") + std::string(each.method);
     }
     if (!methods.empty())
-        return from.answer(405, error_json("this path takes " + methods + ", not " + asked.method));
+        return from.answer(405,
+                           error_json("this path accepts " + methods + ", not " + asked.method));
     for (const route& each : routes)
         paths += " " + std::string(each.method) + " " + std::string(each.path) + ",";
     paths.back() = '.';
-    from.answer(404, error_json("there is no such path. There are" + paths));
+    from.answer(404, error_json("unknown path. The API has these endpoints:" + paths));
 }
 
 }  // namespace sqlited

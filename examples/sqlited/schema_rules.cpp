@@ -31,12 +31,17 @@ result<std::string> objection_to_row_ids(const connection& on) {
         const auto text = [&](int column) {
             return reinterpret_cast<const char*>(sqlite3_column_text(tables->get(), column));
         };
-        if (text(1) == nullptr) return std::string("a table hides its row ids behind columns");
+        if (text(1) == nullptr)
+            return std::string(
+                "a table has columns named rowid, _rowid_ and oid, so its row ids cannot be "
+                "checked: rename one of these columns");
         const auto last = on.number("SELECT count(*) FROM " + quoted(text(0)) + " WHERE " +
                                     text(1) + " = 9223372036854775807");
         if (!last) return last.why();
         if (*last != 0)
-            return std::string("a table has used the largest row id: the next would be random");
+            return std::string(
+                "a table contains row id 9223372036854775807, after which SQLite picks row ids at "
+                "random: give that row a smaller id");
     }
     if (step != SQLITE_DONE) return on.last_error();
     return std::string();
@@ -52,14 +57,15 @@ result<std::string> objection_to_schema(const connection& on) {
         "')) + (SELECT count(*) FROM sqlite_schema AS t, temp.pragma_foreign_key_list(t.name) AS k "
         "WHERE t.type = 'table' AND k.\"table\" LIKE 'raftkit\\_%' ESCAPE '\\')");
     if (!foreign) return foreign.why();
-    return std::string(*foreign == 0 ? "" : "names that begin with raftkit_ are the server's");
+    return std::string(*foreign == 0 ? ""
+                                     : "names that begin with raftkit_ are reserved for sqlited");
 }
 
 result<std::string> objection_to_file(const connection& on) {
     const auto damages = on.number(
         "SELECT count(*) FROM temp.pragma_integrity_check(1) WHERE integrity_check <> 'ok'");
     if (!damages) return damages.why();
-    if (*damages != 0) return std::string("the database is damaged");
+    if (*damages != 0) return std::string("the uploaded database is corrupt");
     const auto virtual_tables =
         on.number("SELECT count(*) FROM sqlite_schema WHERE type = 'table' AND rootpage = 0");
     if (!virtual_tables) return virtual_tables.why();

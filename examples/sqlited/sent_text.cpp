@@ -35,12 +35,15 @@ std::string with_plain_spaces(std::string_view body) {
 }
 
 std::string cause_of(const letter& of) {
-    if (of.kind == letter_kind::not_utf8) return "a byte that is no UTF-8: save the text as UTF-8";
+    if (of.kind == letter_kind::not_utf8)
+        return "a byte that is not valid UTF-8: save the text as UTF-8";
     if (of.bytes == "`") return "a backtick: leave out the ``` lines around pasted code";
-    if (of.is_quote() && of.bytes != "\"") return serving::shown(of.bytes) + ": JSON's quote is \"";
+    if (of.is_quote() && of.bytes != "\"")
+        return serving::shown(of.bytes) + ": JSON strings are quoted with \"";
     if (of.bytes == "\n" || of.bytes == "\r")
-        return "the end of a line within quotes: write \\n, or a space";
-    if (of.bytes == "/" || of.bytes == "#") return "the start of a comment: JSON has none";
+        return "a line break inside a string: write \\n, or a space";
+    if (of.bytes == "/" || of.bytes == "#")
+        return "the start of a comment: JSON does not allow comments";
     if (static_cast<unsigned char>(of.bytes[0]) < ' ')
         return "a tab or another control character: leave it out, or write it as an escape (\\t)";
     return of.bytes.size() > 1 ? serving::misleading(of.bytes) : "";
@@ -72,7 +75,7 @@ std::string why_no_json(std::string_view body) {
         cause = cause_of(each);
         if (each.kind == letter_kind::not_utf8) break;  // the parser notices one byte later
         if (after_comma && (each.bytes == "]" || each.bytes == "}"))
-            cause = "the end of a list: take the comma before it away";
+            cause = "the end of a list: remove the comma before it";
         if (!each.is_space() && each.bytes != "\n" && each.bytes != "\r")
             after_comma = each.bytes == ",";
         if (read < end && each.bytes == "\n") ++line, column = 0;
@@ -114,16 +117,17 @@ std::string with_cause(std::string answer) {
     std::string cause;
     for (const letter& each : serving::letters_of(text)) {
         if (each.bytes.size() == 1) continue;
-        cause = each.is_quote() ? "a typographic quote: SQL has ' around texts and \" around names"
-                                : serving::misleading(each.bytes);
+        cause = each.is_quote()
+                    ? "a typographic quote: SQL uses ' around strings and \" around names"
+                    : serving::misleading(each.bytes);
         if (!cause.empty()) break;
     }
     if (!cause.empty()) {
-        text += " (there is " + cause + ")";
+        text += " (the SQL contains " + cause + ")";
     } else if (unknown && has_accents(text)) {
         text +=
-            " (letters with accents must be as in the schema: the same case, and the same Unicode "
-            "form)";
+            " (accented letters must have the same case and the same Unicode form as in the "
+            "schema)";
     } else {
         return answer;
     }
@@ -133,24 +137,24 @@ std::string with_cause(std::string answer) {
 std::string why_no_database(std::string_view body) {
     constexpr std::string_view begin("SQLite format 3");
     if (body.starts_with(begin)) return {};
-    if (body.starts_with("\x1f\x8b")) return "this is compressed: send what gunzip makes of it";
+    if (body.starts_with("\x1f\x8b"))
+        return "the body is compressed with gzip: run gunzip on the file before you send it";
     if (body.starts_with("--") && body.substr(0, 4096).find("form-data") != body.npos)
-        return "this is a form: send the file itself, with curl --data-binary @FILE";
+        return "the body is a multipart form: send the file itself, with curl --data-binary @FILE";
     if (body.starts_with("PK\x03\x04"))
-        return "this is a ZIP archive or a spreadsheet, and no SQLite database: unpack it, or save "
-               "the table as CSV and make a database of that with sqlite3's .import";
+        return "the body is a ZIP archive or a spreadsheet, not a SQLite database: unpack it, or "
+               "save the table as CSV and build a database with sqlite3's .import";
     if (body.starts_with("\xff\xfe") || body.starts_with("\xfe\xff"))
-        return "this is text in UTF-16, and no SQLite database: save it as UTF-8, and make a "
-               "database of that with sqlite3's .read or .import";
+        return "the body is UTF-16 text, not a SQLite database: save it as UTF-8, and build a "
+               "database with sqlite3's .read or .import";
     const std::string_view first = body.substr(0, 4096);
     const bool text = std::none_of(first.begin(), first.end(), [](char each) {
         return static_cast<unsigned char>(each) < ' ' && each != '\n' && each != '\r' &&
                each != '\t';
     });
     if (text)
-        return "this is text, and no SQLite database: make one of it with sqlite3 NEW.sqlite, "
-               "whose "
-               ".read takes SQL and whose .import takes tables, and send that";
+        return "the body is text, not a SQLite database: build a database with sqlite3 NEW.sqlite "
+               "(.read for SQL, .import for CSV), and send that file";
     return {};  // SQLite says what is wrong with it
 }
 

@@ -48,7 +48,7 @@ std::string divergence_text(raftkit::node_id self, const comparison& found) {
     return "the database of node " + std::to_string(self.value) + " differs from that of node " +
            std::to_string(found.leader.value) + " at log index " + std::to_string(found.at.value) +
            ". Either one may be wrong, so keep both: save GET /db/backup of every member, and "
-           "follow \"Comparing replicas\" in sqlited's README";
+           "follow \"Comparing replicas\" in the manual (servers/sqlited.md)";
 }
 
 }  // namespace
@@ -363,17 +363,18 @@ void server::warn(const std::string& text) { host_->calls().warn(text); }
 std::string server::way_back_of(raftkit::node_id lost) const {
     const std::string id = std::to_string(lost.value);
     return "to bring node " + id +
-           " back, restart it with its original --data directory. Only if that is lost, send the "
-           "leader POST /nodes/remove?id=" +
-           id + ". Once that has succeeded, start node " + id +
+           " back, restart it with its original --data directory. Only if that directory is lost, "
+           "send the leader POST /nodes/remove?id=" +
+           id + ". Once the removal has succeeded, start node " + id +
            " with a new --data directory and --join " + serving::cluster_id_text(status().cluster) +
            ", then send " + options_.add_and_promote(id, peer_address(lost)) +
-           ". Without a leader, keep every directory and start the missing members";
+           ". If there is no leader, keep every data directory and start the missing members";
 }
 std::string server::removal_text() const {
     const std::string id = std::to_string(options_.id.value);
     return "node " + id + " was removed from the cluster, whose members are " +
-           serving::member_ids(*members()) + ": stop it, or to take it back send the leader " +
+           serving::member_ids(*members()) +
+           ". Stop the node, or add it again by sending the leader " +
            options_.add_and_promote(id, peer_address(options_.id));
 }
 bool server::removed() const { return host_->removed; }

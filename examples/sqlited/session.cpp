@@ -267,11 +267,12 @@ void session::go_on_with_request() {
         closing_ = true;
         asked_.method.clear();  // the request's before
         const bool large = why == HPE_CB_body;
-        answer(large ? 413 : 400,
-               error_json(large                  ? "a request's body may have 4 MiB, but a "
-                                                   "database for /db/load any size"
-                          : parser_.upgrade != 0 ? "CONNECT is for proxies, and this is none"
-                                                 : http_errno_description(why)));
+        answer(
+            large ? 413 : 400,
+            error_json(
+                large ? "the request body is larger than 4 MiB: only /db/load accepts a larger body"
+                : parser_.upgrade != 0 ? "CONNECT is not supported: sqlited is not a proxy"
+                                       : http_errno_description(why)));
     } else if (asked_.whole || (refused_.status == 0 && takes_pieces(asked_) &&
                                 asked_.body.size() >= piece_bytes)) {
         run_guarded([this] { carry_out(*this, asked_); });

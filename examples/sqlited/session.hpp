@@ -47,7 +47,7 @@ public:
     static constexpr const char* when_plain =
         "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\n"
         "Content-Length: 80\r\nConnection: close\r\n\r\n"
-        "{\"error\":\"this is the --tls-port, and the request is plain HTTP: ask https://\"}\n";
+        "{\"error\":\"this is the --tls-port, but the request is plain HTTP: use https://\"}\n";
 
     // For the server.
     void flush();

@@ -146,11 +146,15 @@ int run_one(sqlite3* db, const json& asked, std::string& out, std::size_t bytes_
 }
 
 std::string words_for(sqlite3* db, int why) {
-    if (why == SQLITE_MISUSE) return "one statement at a time: make a list of several";
+    if (why == SQLITE_MISUSE)
+        return "a string may contain only one SQL statement: send several statements as a list";
     if (why == SQLITE_MISMATCH) return invalid_value_text;
-    if (why == SQLITE_RANGE) return "a value for no parameter of the statement";
-    if (why == SQLITE_TOOBIG) return "the answer, or a value, is too large: ask for less at a time";
-    if (why == SQLITE_FULL) return "too many new pages at once, or a table has no ids left";
+    if (why == SQLITE_RANGE) return "a value does not match any parameter of the statement";
+    if (why == SQLITE_TOOBIG)
+        return "the result or a value is too large: request less data at a time";
+    if (why == SQLITE_FULL)
+        return "the request grows the database by too many pages, or a table has run out of row "
+               "ids";
     return sqlite3_errmsg(db);
 }
 
@@ -170,7 +174,9 @@ std::string check_statements(std::string_view text) {
     for (const json& each : asked) {
         const bool fits =
             each.is_string() || (each.is_array() && !each.empty() && each[0].is_string());
-        if (!fits) return "a statement is its text, or a list of its text and its values";
+        if (!fits)
+            return "each statement must be a string, or a list of a string followed by its "
+                   "parameter values";
     }
     return {};
 }

@@ -15,7 +15,7 @@ namespace sqlited {
 
 /// The error for a parameter that SQLite has no type for.
 inline constexpr const char* invalid_value_text =
-    "a value that is no number, text, null or {\"blob\": hex}";
+    "a value must be a number, a string, a boolean, null or {\"blob\": hex}";
 
 // Why this is no list of statements; empty if it is one.
 std::string check_statements(std::string_view json);

@@ -17,20 +17,21 @@ struct leader_at {
 // `hindrance`: why a request of a kind that is passed on was not; empty: it is of another kind.
 void redirect(session& to, const std::string& target, const std::string& address,
               const std::string& hindrance) {
-    std::string text = "another node leads: ask " + address + ", or follow redirects (curl " +
+    std::string text = "this node is not the leader: send the request to " + address +
+                       ", or follow redirects (curl " +
                        (to.who.needs_login() ? "--location-trusted)" : "-L)");
-    if (!hindrance.empty()) text += ". This node could not ask it for you: " + hindrance;
+    if (!hindrance.empty()) text += ". This node could not forward the request: " + hindrance;
     const std::string scheme = to.link().secured() ? "https://" : "http://";
     to.answer(307, error_json(text), "application/json",
               "Location: " + scheme + address + target + "\r\n");
 }
 
 std::string hindrance_of(session& from, const request& asked) {
-    if (asked.forwarded) return "the request comes from a node that took this one for the leader";
+    if (asked.forwarded) return "another node has already forwarded it";
     if (from.host().values().protection.ca_file.empty())
-        return "without --tls-ca-cert-file it can't verify the leader's certificate";
+        return "the leader's certificate cannot be verified without --tls-ca-cert-file";
     if (asked.target.size() + asked.body.size() > forwarder::request_bytes_max)
-        return "the request has more than 256 KiB";
+        return "the request is larger than 256 KiB";
     return {};
 }
 
@@ -58,12 +59,12 @@ void pass_back(session& to, const std::string& target, forwarding kind, const le
     }
     const std::string where = "node " + leader.id + " at " + leader.address;
     to.host().to_leader().warn("forwarding to " + where + " failed: " + got.why +
-                               ". Clients that ask the leader themselves don't need it");
+                               ". Clients that connect to the leader directly are not affected");
     if (got.was == fate::not_sent || kind == forwarding::of_query)
         return redirect(to, target, leader.address, got.why);
-    to.answer(504,
-              error_json("unknown outcome: the request was passed on to the leader, " + where +
-                         ", and " + got.why + ". Ask whether it was done before you repeat it"));
+    to.answer(504, error_json("unknown outcome: the request was forwarded to the leader, " + where +
+                              ", but " + got.why +
+                              ". Check whether the request took effect before you repeat it"));
 }
 
 void forward(session& from, const request& asked, forwarding kind, const leader_at& leader) {
@@ -91,16 +92,20 @@ void leave_to_leader(session& from, const request& asked, raftkit::node_id leade
     }
     if (!leader) {
         return from.answer(503,
-                           error_json("no leader is known. Try again in a moment; if that "
-                                      "lasts, /overview shows which members are missing" +
+                           error_json("no leader is known. Try again in a moment. If the error "
+                                      "persists, /overview shows which members are missing" +
                                       serving::first_start_note(host.values(), host.status())));
     }
     const leader_at there{std::to_string(leader.value), from.address_of(leader)};
     const bool secured = from.link().secured();
     if (there.address.empty()) {
-        return from.answer(503, error_json("node " + there.id + " leads: ask it (" +
-                                           (secured ? "--tls-client-peers" : "--client-peers") +
-                                           " does not say where its clients are)"));
+        return from.answer(
+            503,
+            error_json(
+                "node " + there.id +
+                " is the leader: send the request there. This node cannot redirect you, because " +
+                (secured ? "--tls-client-peers" : "--client-peers") +
+                " does not list the leader's address"));
     }
     const forwarding kind = rules_of(asked).passed_on;
     if (kind == forwarding::none || !secured || !from.who.needs_login())

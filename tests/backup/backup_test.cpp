@@ -17,7 +17,7 @@ TEST_CASE("what a stopped node was told is in the bucket, and an index is one of
     CHECK(here.run("printf 'a=1\\nb=1\\n' | backup serve bucket one").empty());
     const std::string state = here.run("printf %s $(backup restore bucket shelf 2>said)");
     REQUIRE(here.status == 0);
-    CHECK(here.run("cat said").starts_with("backup: up to entry "));
+    CHECK(here.run("cat said").starts_with("backup: restored up to entry "));
     CHECK(here.run("cat shelf/snap-*/section-*").find("b=1") != std::string::npos);
 
     // Two clusters begin with it, and have the same id. The longer one is given up.
@@ -35,7 +35,7 @@ TEST_CASE("a state that is there wins over the snapshot to begin with, and that 
     shell here;
     CHECK(here.run("echo a=1 | backup serve bucket one").empty());
     CHECK(here.run("echo a=2 | backup serve bucket one gone") ==
-          "backup: gone ignored: one has a state already\n");
+          "backup: the snapshot gone is ignored, because one already contains a state\n");
     CHECK(here.status == 0);
 }
 
@@ -46,7 +46,7 @@ TEST_CASE("a bucket that takes nothing is told once") {
         here.run("touch bucket\n" + backup_tests::serving_with("") +
                  "echo a=1 >&3; await 'test -s log'; sleep 2; echo a=2 >&3; stop");
     CHECK(here.status == 0);
-    CHECK(said.starts_with("backup: nothing is archived: "));
+    CHECK(said.starts_with("backup: archiving failed: "));
     CHECK(said.find('\n') == said.size() - 1);
 }
 
@@ -87,7 +87,7 @@ TEST_CASE("a credentials file that gives no keys says why, and no file is no err
     std::string utf16 = "\xff\xfe";
     for (const char each : std::string("[default]\r\naws_access_key_id = id\r\n"))
         utf16 += {each, '\0'};
-    CHECK(refusal(utf16).find("file keys is UTF-16, or no text. Save it as UTF-8") !=
+    CHECK(refusal(utf16).find("file keys is UTF-16 or is not a text file. Save it as UTF-8") !=
           std::string::npos);
     CHECK(refusal("[other]\naws_access_key_id = id\n")
               .find("file keys has no aws_access_key_id under [default]") != std::string::npos);

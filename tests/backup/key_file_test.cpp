@@ -64,8 +64,9 @@ TEST_CASE("neither a value nor a key is in a sealed bucket, and all comes back w
     CHECK(here.says("backup list bucket --key-file=keys", 0, "entries 1 to 1101, 1 snapshots"));
     CHECK(here.says("cat keys | backup --key-file /dev/fd/0 restore bucket shelf", 0, "shelf/"));
     CHECK(here.holds("shelf", "1100=canary-value"));
-    CHECK(here.says("inspect verify bucket --key-file keys", 0, ": sound"));
-    CHECK(here.says("inspect extract bucket files --key-file keys", 0, "its newest snapshot"));
+    CHECK(here.says("inspect verify bucket --key-file keys", 0, ": intact"));
+    CHECK(
+        here.says("inspect extract bucket files --key-file keys", 0, "using the newest snapshot"));
     CHECK(here.holds("files", "900=canary-value"));
     CHECK(here.says("inspect diff bucket shelf --key-file keys", 0, "chunks of"));
     const std::string newest_piece = "$(inspect list bucket | awk '/ log / && !n++ { print $NF }')";
@@ -78,10 +79,11 @@ TEST_CASE("neither a value nor a key is in a sealed bucket, and all comes back w
 TEST_CASE("without its key a bucket is not damaged: the message names the key and the way") {
     keeper here;
     CHECK(here.run("echo a=1 | backup serve bucket one --key-file keys").empty());
-    const std::string option = "sealed with key 1. Name the file that has this key with --key-file";
+    const std::string option =
+        "encrypted with key 1. Use --key-file to name the file that contains this key";
     CHECK(here.says("backup restore bucket shelf", 1, option));
-    CHECK(
-        here.says("backup list bucket", 1, ": sealed with key 1\nbackup: a snapshot is " + option));
+    CHECK(here.says("backup list bucket", 1,
+                    ": encrypted with key 1\nbackup: a snapshot is " + option));
     CHECK(here.says("inspect verify bucket", 3, option));
     CHECK(here.says("inspect list bucket", 0, "log                1  bucket/raftkit/"));
 
@@ -110,8 +112,8 @@ TEST_CASE("a past that is sealed does not go on unsealed when the option is forg
     keeper here;
     CHECK(here.run("echo a=1 | backup serve bucket one --key-file keys").empty());
     CHECK(
-        here.says(serving_with("") + "echo a=canary-value >&3; await 'grep -q archived log'; stop",
-                  0, "nothing is archived: a snapshot is sealed with key 1. Name the file"));
+        here.says(serving_with("") + "echo a=canary-value >&3; await 'grep -q archiving log'; stop",
+                  0, "archiving failed: a snapshot is encrypted with key 1. Use --key-file"));
     CHECK(here.says("backup serve bucket --keyfile keys </dev/null", 2, "usage: "));
     CHECK(!here.holds("bucket", "canary-value"));
 }
@@ -119,10 +121,10 @@ TEST_CASE("a past that is sealed does not go on unsealed when the option is forg
 TEST_CASE("a past that began without keys goes on with them, and restore says so") {
     keeper here;
     CHECK(here.run("echo a=1 | backup serve bucket one").empty());
-    CHECK(here.says("inspect verify bucket", 0, ": sound"));
+    CHECK(here.says("inspect verify bucket", 0, ": intact"));
     CHECK(here.run("echo b=canary-value | backup serve bucket one --key-file keys").empty());
-    CHECK(here.says("backup list bucket --key-file keys", 0, "sealed with key 1 in part"));
-    CHECK(here.says("backup restore bucket shelf --key-file keys", 0, "are not sealed"));
+    CHECK(here.says("backup list bucket --key-file keys", 0, "partly encrypted with key 1"));
+    CHECK(here.says("backup restore bucket shelf --key-file keys", 0, "are not encrypted"));
     CHECK(here.holds("shelf", "a=1.b=canary-value"));
     CHECK(!here.holds("bucket", "canary-value"));
 }
@@ -132,13 +134,15 @@ TEST_CASE("SIGHUP changes the key of a node that runs, and a bad file changes no
     const std::string said = here.run(
         serving + "echo a=1 >&3; await 'backup list bucket --key-file keys | grep -q entries'\n" +
         "cp keys good; echo " + second + "b >> keys; kill -HUP $node; await 'grep -q stay log'\n" +
-        "echo " + second + " >> good; mv good keys; kill -HUP $node; await 'grep -q seals log'\n" +
+        "echo " + second +
+        " >> good; mv good keys; kill -HUP $node; await 'grep -q reloaded log'\n" +
         "echo b=2 >&3; stop");
     CHECK(said ==
-          "backup: the keys stay as they were: the key file keys, line 2: the key has more than 64 "
+          "backup: reload failed, so the previous keys stay in use: the key file keys, line 2: the "
+          "key has more than 64 "
           "hex digits. Copy it again, or make a new one with openssl rand -hex 32\n"
-          "backup: keys read again: key 2 seals from now on\n");
-    CHECK(here.says("backup list bucket --key-file keys", 0, "sealed with keys 1, 2\n"));
+          "backup: keys reloaded: new data is encrypted with key 2\n");
+    CHECK(here.says("backup list bucket --key-file keys", 0, "encrypted with keys 1, 2\n"));
     CHECK(here.says("backup restore bucket shelf --key-file keys", 0, "shelf/"));
     CHECK(here.holds("shelf", "a=1.b=2"));
 }
@@ -148,8 +152,8 @@ TEST_CASE("an archive that lacks an old key waits for it, and loses nothing") {
     CHECK(here.run("echo a=1 | backup serve bucket one --key-file keys").empty());
     CHECK(here.says("cp keys all; echo " + second + " | tee -a all > keys\n" + serving +
                         "echo b=2 >&3; await 'grep -q needs log'; mv all keys; kill -HUP $node\n" +
-                        "await 'grep -q \"archived again\" log'; stop",
-                    0, "nothing is archived: a snapshot needs key 1, which is not in keys"));
+                        "await 'grep -q \"has resumed\" log'; stop",
+                    0, "archiving failed: a snapshot needs key 1, which is not in keys"));
     CHECK(!has(here.said, "no: "));
     CHECK(here.says("backup restore bucket shelf --key-file keys", 0, "shelf/"));
     CHECK(here.holds("shelf", "a=1.b=2"));
@@ -159,7 +163,8 @@ TEST_CASE("the drill passes with keys, and tries them on the real backup") {
     keeper here;
     CHECK(here.run("echo a=1 | backup serve bucket one --key-file keys").empty());
     CHECK(here.says("backup drill bucket drill --key-file keys", 0,
-                    "ok    the keys open the pasts that the bucket has\nok    all is sealed\n"));
+                    "ok    the keys decrypt the bucket's existing backup histories\nok    all "
+                    "archived data is encrypted\n"));
 }
 
 TEST_CASE("a key file that can't be used ends the program before anything is written") {

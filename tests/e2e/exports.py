@@ -67,7 +67,7 @@ def test_no_snapshot_yet():
     with Cluster(3, start=False) as lonely:
         node = lonely.nodes[0].start()
         status, _, why = inspect("export", node.data, place)
-        assert status == 3 and "no snapshot of now: " in why and "inspect list " + node.data in why, why
+        assert status == 3 and "did not provide a current snapshot: " in why and "inspect list " + node.data in why, why
 
 
 def test_stopped_node():
@@ -87,7 +87,7 @@ def test_stopped_node():
             assert status == 0 and "no server answers there" in remarks, remarks
             assert any("index %d, saved %s" % (index, time.strftime("%Y-%m-%dT", day)) in remarks
                        for day in (begun, time.gmtime())), remarks
-            assert "without %d entries of the log behind it" % (last - index) in remarks, remarks
+            assert "which lacks the last %d log entries" % (last - index) in remarks, remarks
         assert keys_of(place, node) == 20
 
 

@@ -838,10 +838,10 @@ def test_refused_changes_of_members():
         for path, form, wanted, words in (
                 ("add", "id=4", 400, "HOST:PORT"), ("remove", "", 400, "id: give"), ("remove", "id=0", 400, "id: give"),
                 ("add", "id=1&address=127.0.0.1:%d" % dead.peer, 409, "a member already"),
-                ("remove?id=1", "id=2", 400, "each once"), ("remove", "id=1&force=no", 400, "true or false"),
+                ("remove?id=1", "id=2", 400, "each at most once"), ("remove", "id=1&force=no", 400, "true or false"),
                 ("remove", "id=9", 409, "the members are 1,2,3"), ("promote", "id=1", 409, "already"),
-                ("transfer", '{"id": 2}', 400, "takes id="), ("transfer", "id=", 400, "takes id="),
-                ("transfer", "id=%ff", 400, "id: give"), ("transfer", "&" * 40000, 400, "at most"),
+                ("transfer", '{"id": 2}', 400, "accepts only id="), ("transfer", "id=", 400, "accepts only id="),
+                ("transfer", "id=%ff", 400, "id: give"), ("transfer", "&" * 40000, 400, "in at most"),
                 ("transfer", "id=9", 409, "no voter"), ("transfer", "id=%d" % leader.id, 409, "leads already"),
                 ("replace", "id=1", 400, "by: give"), ("replace", "id=1&by=4", 400, "HOST:PORT"),
                 ("replace", "id=9&by=4&address=127.0.0.1:%d" % dead.peer, 409, "9"), ("level", "level=1", 400, "level: give"),
@@ -1019,14 +1019,14 @@ def test_bad_requests():
         status, _, said = node.http("POST", "/db/exec", "[]")
         assert status == 404 and b"POST /db/execute, " in said, said
         status, _, said = node.http("PUT", "/db/query", "[]")
-        assert status == 405 and b"takes POST and GET, not PUT" in said, said
+        assert status == 405 and b"accepts POST and GET, not PUT" in said, said
         status, _, said = node.http("POST", "/db/execute", b'\xc2\xa0["SELECT \'\xc2\xa0\'"]\r\n')  # as it was pasted
         assert status == 200 and json.loads(said)["results"][0]["values"] == [["\xa0"]], said
         for path in ("/db/execute", "/db/query"):
             status, _, said = node.http("POST", path, '["SELECT\xa01"]'.encode())
             assert status == 400 and b"no-break space" in said, said
         status, _, said = node.http("POST", "/db/load", b"CREATE TABLE t(a);\n" * 100000)
-        assert status == 400 and b"this is text" in said, said
+        assert status == 400 and b"the body is text" in said, said
         for body in ("", "{", "{}", "[1]", "[[]]", "[[1]]", '["SELECT ?", 1]', "[" * 100000):
             assert node.http("POST", "/db/execute", body)[0] == 400, body[:20]
         for asked in (["SELECT ?", 1, 2], ["SELECT ?", [1]], ["SELECT ?", {"blob": "0g"}], ["SELECT 1; SELECT 2"]):

@@ -184,7 +184,7 @@ def test_curl():
         assert curl(there + "/status", "--anyauth", role="read")[:2] == (0, 200)
         assert curl(there + "/readyz", ca=Authority("other CA").pem)[:2] == (60, 0)
         code, status, said = curl(there.replace("https", "http") + "/status")
-        assert (code, status) == (0, 400) and "ask https://" in json.loads(said)["error"], said
+        assert (code, status) == (0, 400) and "use https://" in json.loads(said)["error"], said
         for headers, status in ((["Origin: " + there], 200), (["Origin: https://example.org"], 403),
                                 (["Origin: http://127.0.0.1"], 403), (["Host: example.org"], 200),
                                 (["Sec-Fetch-Site: same-site"], 403),
@@ -288,7 +288,7 @@ def test_strangers():
                 (basic("long", long[:-1]), 401, "no user with this name and password"),
                 (basic(cluster.passwords["read"], "a-read"), 401, "no user with this name"),
                 # Without the mark a drawn password may be base64 of something with a colon.
-                ("Authorization: Basic !" + cluster.passwords["read"], 401, "can't be read"),
+                ("Authorization: Basic !" + cluster.passwords["read"], 401, "is malformed"),
                 ("Authorization: Bearer a-read." + "x" * 5000, 401, "no user with this name")):
             got = node.http("GET /status", "none", headers=[login])
             assert got.status == status and words in got.text, got
@@ -430,15 +430,15 @@ def test_forwarding():
 
         for leaf, trusts, words in ((foreign.for_node(leader.id), ours, "no CA in"),
                                     (ours.for_node(leader.id, hosts=()), ours, "not for 127.0.0.1"),
-                                    (leader.leaf, foreign, "could not ask it")):
+                                    (leader.leaf, foreign, "could not forward")):
             with StandIn(leaf, trusts) as stand_in:
                 follower.is_told(leader, stand_in.address)
                 written(307, words)
                 assert stand_in.seen == []
         follower.says("forwarding to node %d" % leader.id, "no CA in")
-        for port, words in ((free_port(), "refused"), (leader.client, "could not ask it"),
-                            (other.tls, "took this one for the leader"),
-                            (follower.tls, "took this one for the leader")):
+        for port, words in ((free_port(), "refused"), (leader.client, "could not forward"),
+                            (other.tls, "has already forwarded it"),
+                            (follower.tls, "has already forwarded it")):
             follower.is_told(leader, "127.0.0.1:%d" % port)
             written(307, words)
         follower.is_told(leader, "localhost:%d" % leader.tls)
@@ -470,7 +470,7 @@ def test_forwarding():
                         waiting.append(pool.submit(written, 200))
                         wait_until(lambda: len(stand_in.seen) == count or waiting[-1].done(), what="the request")
                         assert not waiting[-1].done(), waiting[-1].result()
-                    written(307, "64 others")
+                    written(307, "64 other requests")
                 finally:
                     stand_in.awake.set()
                 for each in waiting:

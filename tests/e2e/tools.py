@@ -202,7 +202,7 @@ def test_inspect():
             assert status == 0 and "members    1=127.0.0.1:%d\n" % node.peer in summary, summary
             assert "log        entries 1 to " in summary and "damage     none" in summary, summary
             # Its own locks are nothing to tell of.
-            assert "lock" not in text and "not ours" not in text, text
+            assert "lock" not in text and "not created by raftkit" not in text, text
             if alive:
                 assert node.stop() == 0
         snap = os.path.join(node.data, "snap")
@@ -210,7 +210,7 @@ def test_inspect():
             os.mkdir(os.path.join(snap, name))
         text = inspect("show", node.data)[1]
         for name, what in (("staging-x", "being written"), ("trash-x", "removed"), ("snap-x.corrupt", "damaged"),
-                           ("x", "not ours")):
+                           ("x", "not created by raftkit")):
             assert "snap/%s: %s" % (name, what) in text, text
         manifest = os.path.join(snap, next(n for n in sorted(os.listdir(snap)) if n.startswith("snap-0")), "manifest.snap")
         with open(manifest, "r+b") as file:

@@ -52,7 +52,8 @@ TEST_CASE("the key of each snapshot is listed without a key file") {
     save(here, 6, 42, false);
     CHECK(here.run("inspect list store | awk '{ print $1, $(NF - 1) }'") ==
           "index key\n6 42\n3 41\n");
-    CHECK(has(here.run("inspect show store"), "sealed with key 41: --key-file opens it\n"));
+    CHECK(has(here.run("inspect show store"),
+              "encrypted with key 41: add --key-file to see its sections\n"));
     CHECK(has(here.run("inspect show store --key-file keys"), "section state-0 bytes=14 "));
     CHECK(here.status == 0);
 }
@@ -63,7 +64,7 @@ TEST_CASE("a sealed snapshot is read with the key file, and names that option wi
     for (const std::string command : {"verify store", "diff store store", "extract store files",
                                       "export store old --level 1"}) {
         CAPTURE(command);
-        CHECK(has(here.run("inspect " + command), "key 42. Name the file that has this key with"));
+        CHECK(has(here.run("inspect " + command), "key 42. Use --key-file to name the file"));
         CHECK(here.status == 3);
         (void)here.run("inspect " + command + " --key-file keys");
         CHECK(here.status == 0);
@@ -75,16 +76,17 @@ TEST_CASE("an export is plain with the key file, and stays sealed without it") {
     shell here;
     save(here, 6, 42, false);
     CHECK(has(here.run("inspect export store - --key-file keys"), "the state at 6"));
-    CHECK(has(here.run("inspect export store shut"), "stays sealed with key 42. With --key-file"));
+    CHECK(
+        has(here.run("inspect export store shut"), "stays encrypted with key 42. Add --key-file"));
     CHECK(!has(here.run("cat shut"), "the state"));
     CHECK(has(here.run("inspect import shut back && inspect verify back --key-file keys"),
-              ": sound, 14 bytes"));
+              ": intact, 14 bytes"));
 }
 
 TEST_CASE("a chunk that was changed, with right checksums, is damage for who has the key") {
     shell here;
     save(here, 6, 42, true);
-    CHECK(has(here.run("inspect verify store"), ": right checksums"));
+    CHECK(has(here.run("inspect verify store"), ": checksums match (not decrypted)"));
     const std::string said = here.run("inspect verify store --key-file keys");
     CHECK(here.status == 1);
     CHECK(said.starts_with("  DAMAGED store/snap-"));

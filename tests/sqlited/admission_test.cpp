@@ -77,7 +77,8 @@ TEST_CASE("removing a comment preserves the parameters") {
 
 TEST_CASE("a deeply nested parameter is rejected instead of being serialized") {
     const std::string nested = std::string(200'000, '[') + std::string(200'000, ']');
-    CHECK(contains(admit(R"(["SELECT 1; --", ["SELECT ?", )" + nested + "]]"), "no number, text"));
+    CHECK(contains(admit(R"(["SELECT 1; --", ["SELECT ?", )" + nested + "]]"),
+                   "must be a number, a string"));
 }
 
 TEST_CASE("a NUL byte in SQL or in a parameter's name is rejected") {

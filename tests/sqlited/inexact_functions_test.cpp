@@ -25,7 +25,7 @@ std::string said_to(const member& of, const Statements&... all) {
 }
 
 bool names(const std::string& said, const std::string& function, int statement) {
-    return said.starts_with("{\"error\":\"" + function + "() can have another result") &&
+    return said.starts_with("{\"error\":\"" + function + "() can return different results") &&
            said.find("--inexact-functions") != std::string::npos &&
            said.ends_with("\"statement\":" + std::to_string(statement) + "}");
 }

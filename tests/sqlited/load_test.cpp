@@ -52,9 +52,10 @@ TEST_CASE("a database is loaded through the log, whole and sound, or not") {
     const auto bytes = file_of(*image);
     const std::string file(raftkit::as_text(bytes));
     to.execute("CREATE TABLE old(a)");
-    CHECK(load(to, 1, file, 1).find("did not arrive whole") != std::string::npos);
-    CHECK(load(to, 2, std::string(9000, 'x')).find("no SQLite database") != std::string::npos);
-    CHECK(load(to, 3, "").find("no SQLite database") != std::string::npos);
+    CHECK(load(to, 1, file, 1).find("the upload is incomplete") != std::string::npos);
+    CHECK(load(to, 2, std::string(9000, 'x')).find("not a usable SQLite database") !=
+          std::string::npos);
+    CHECK(load(to, 3, "").find("not a usable SQLite database") != std::string::npos);
     CHECK(rows(*to.machine, "SELECT count(*) FROM old").find("[[0]]") != std::string::npos);
     CHECK(load(to, 4, file) == "{}");
     CHECK(rows(*to.machine, "SELECT a FROM t").find("loaded") != std::string::npos);
@@ -141,7 +142,7 @@ TEST_CASE("functions that differ between nodes also fail in the checks of a load
     folder place("load-functions");
     member here(place.path);
     CHECK(load(here, 1, file_with("CREATE TABLE t(a CHECK(total_changes() >= 0))")) == "{}");
-    CHECK(here.execute("INSERT INTO t VALUES(1)").find("not the same on every node") !=
+    CHECK(here.execute("INSERT INTO t VALUES(1)").find("result can differ between nodes") !=
           std::string::npos);
 }
 

@@ -64,7 +64,8 @@ TEST_CASE("functions that differ between nodes fail also where SQLite does not a
         member here(place.path);
         here.execute("CREATE TABLE t(a, b DEFAULT (" + call + "))");
         CHECK(here.execute("INSERT INTO t(a) VALUES(1)") ==
-              R"({"error":"this function is not the same on every node","statement":0})");
+              R"({"error":"this function is not allowed in a write, because its result can )"
+              R"(differ between nodes","statement":0})");
         CHECK(here.execute("INSERT INTO t VALUES(1, 2)").starts_with("{\"results\""));
     }
 }

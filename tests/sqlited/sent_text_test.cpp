@@ -33,12 +33,15 @@ TEST_CASE("spaces of other kinds around texts are spaces, and within texts they 
 
 TEST_CASE("what is no list of statements is refused with the place and the cause") {
     CHECK(taken("[\"SELECT 1\",\n \u201cSELECT 2\u201d]") ==
-          "refused: the body is not JSON at line 2, character 2, which is \u201c: JSON's quote is "
+          "refused: the body is not JSON at line 2, character 2, which is \u201c: JSON strings are "
+          "quoted with "
           "\". Send a "
           "list: [\"SELECT 1\", [\"SELECT ?\", 2]]");
-    CHECK(says(taken("['SELECT 1']"), "line 1, character 2, which is ': JSON's quote is \""));
-    CHECK(says(taken("[\"SELECT '\xe9'\"]"), "character 11, which is a byte that is no UTF-8"));
-    CHECK(says(taken("[\"SELECT\n1\"]"), "the end of a line within quotes"));
+    CHECK(says(taken("['SELECT 1']"),
+               "line 1, character 2, which is ': JSON strings are quoted with \""));
+    CHECK(says(taken("[\"SELECT '\xe9'\"]"),
+               "character 11, which is a byte that is not valid UTF-8"));
+    CHECK(says(taken("[\"SELECT\n1\"]"), "a line break inside a string"));
     CHECK(says(taken("SELECT 1"), "line 1, character 1. Send a list"));
     CHECK(says(taken("[\"SELECT 1\",\r\n]"), "line 2, character 1, which is the end of a list"));
     CHECK(says(taken(""), "the body is empty"));
@@ -62,12 +65,13 @@ TEST_CASE("an error of SQL names letters that look like others") {
     const auto said = [](const std::string& error) {
         return with_cause("{\"error\":\"" + error + "\",\"statement\":3}");
     };
-    CHECK(
-        said("near \\\"SELECT\u00a01\\\": syntax error") ==
-        "{\"error\":\"near \\\"SELECT\u00a01\\\": syntax error (there is a no-break space: type a "
-        "plain one)\",\"statement\":3}");
-    CHECK(says(said("no such column: \u20181\u2019"), "(there is a typographic quote: SQL has '"));
-    CHECK(says(said("no such column: \u20131"), "(there is a typographic dash: type -)"));
+    CHECK(said("near \\\"SELECT\u00a01\\\": syntax error") ==
+          "{\"error\":\"near \\\"SELECT\u00a01\\\": syntax error (the SQL contains a no-break "
+          "space: type a "
+          "plain one)\",\"statement\":3}");
+    CHECK(says(said("no such column: \u20181\u2019"),
+               "(the SQL contains a typographic quote: SQL uses '"));
+    CHECK(says(said("no such column: \u20131"), "(the SQL contains a typographic dash: type -)"));
     CHECK(says(said("no such table: cafe\u0301"), "the same Unicode form"));
     CHECK(says(said("no such table: caf\u00e9"), "the same Unicode form"));
     for (const char* each :
@@ -80,8 +84,8 @@ TEST_CASE("what is loaded in place of a database is called by its name") {
     using namespace std::string_literals;
     CHECK(why_no_database("SQLite format 3\0\x10"s).empty());
     CHECK(why_no_database("\x01\x02\x03"s).empty());  // SQLite's own words
-    CHECK(says(why_no_database("PRAGMA foreign_keys=OFF;\r\nBEGIN"), "this is text"));
-    CHECK(says(why_no_database("\ufeffa;b\n1;2\n"), "this is text"));
+    CHECK(says(why_no_database("PRAGMA foreign_keys=OFF;\r\nBEGIN"), "the body is text"));
+    CHECK(says(why_no_database("\ufeffa;b\n1;2\n"), "the body is text"));
     CHECK(says(why_no_database("\x1f\x8b\x08\0"s), "gunzip"));
     CHECK(says(why_no_database("--x\r\nContent-Disposition: form-data; name=\"f\"\r\n\r\nSQLite"),
                "--data-binary @FILE"));
