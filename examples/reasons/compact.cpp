@@ -25,6 +25,6 @@ measured work(const char* what) {
 
 int main() {
     const measured whole = work<never_saves>("without snapshots");
-    const measured short_one = work<saves>("snapshot every 32 MiB of log");
+    const measured short_one = work<saves>("snapshot every 32 MiB");
     return short_one.state == whole.state && short_one.log_bytes < whole.log_bytes ? 0 : 1;
 }

@@ -148,7 +148,8 @@ int run_one(sqlite3* db, const json& asked, std::string& out, std::size_t bytes_
 std::string words_for(sqlite3* db, int why) {
     if (why == SQLITE_MISUSE)
         return "a string may contain only one SQL statement: send several statements as a list";
-    if (why == SQLITE_MISMATCH) return invalid_value_text;
+    if (why == SQLITE_MISMATCH)
+        return std::string(invalid_value_text) + ", and a row id must be an integer";
     if (why == SQLITE_RANGE) return "a value does not match any parameter of the statement";
     if (why == SQLITE_TOOBIG)
         return "the result or a value is too large: request less data at a time";

@@ -17,8 +17,12 @@ import tarfile
 import threading
 import time
 
-from support import (DEADLINE, HERE, SHORT, SLOW, TIMED, Cluster, Node, NotRun, alone, folder, run, spawn, tests_of,
-                     wait_until)
+from protection import why_no_tls
+from support import (DEADLINE, HERE, SHORT, SLOW, TIMED, Cluster, Node, NotRun, alone, folder, port_block, run,
+                     spawn, tests_of, wait_until)
+
+ROOT = pathlib.Path(HERE).parents[1]
+MANUAL_PAGE = (ROOT / "include/raftkit/docs/servers/sqlited.md").read_text(encoding="utf-8")
 
 
 class SqlNode(Node):
@@ -88,7 +92,7 @@ class SqlCluster(Cluster):
         return seen[0]
 
     def compare(self):
-        """Compares the replicas as the README says, and returns each running node's result by id."""
+        """Compares the replicas as the manual says, and returns each running node's result by id."""
         status, started = self.leader().post("/db/compare", [])
         assert status == 200, started
 
@@ -113,6 +117,33 @@ def fill(node, rows, size=1000):
     for begin in range(0, rows, 500):
         node.execute("WITH RECURSIVE n(k) AS (SELECT 1 UNION ALL SELECT k + 1 FROM n WHERE k < %d) "
                      "INSERT INTO t(a) SELECT randomblob(%d) FROM n" % (min(500, rows - begin), size))
+
+
+def test_manual():
+    """the commands of the manual's page run from top to bottom, and print the responses that the page shows"""
+    if not shutil.which("curl"):
+        raise NotRun("curl was not found (apt install curl)")
+    blocks = re.findall("```sh\n(.*?)```", MANUAL_PAGE, re.S)
+    if why_no_tls(SqlNode.program):
+        blocks = [block for block in blocks if "--tls-port" not in block]
+    ports = {"610": str(port_block() // 10), "710": str(port_block() // 10)}  # A node's id is the last digit.
+    commands = re.sub("[67]10", lambda found: ports[found[0]], "".join(blocks))
+    # Only timeouts and the size of log segments differ from what a reader gets.
+    setup = """set -e
+        sqlited() {
+            [[ $1 != --new-user ]] || { "$SQLITED" "$@"; return; }
+            exec "$SQLITED" --election-ms %s --request-ms 30000 --segment-bytes 65536 "$@"
+        }
+        """ % TIMED
+    place = pathlib.Path(folder())
+    with open(place / "shell.log", "w") as output:
+        shell = spawn(["bash", "-c", setup + commands], cwd=place, stdin=subprocess.DEVNULL, stdout=output,
+                      stderr=output, start_new_session=True,
+                      env=dict(os.environ, SQLITED=os.path.abspath(SqlNode.program), no_proxy="127.0.0.1",
+                               PATH="%s:%s" % (ROOT / "examples", os.environ["PATH"])))
+    assert shell.wait(2 * DEADLINE) == 0
+    (shown,) = re.findall("```text\n(.*?)```", MANUAL_PAGE, re.S)
+    assert shown in (place / "shell.log").read_text()
 
 
 def test_first_start():
@@ -290,7 +321,7 @@ def test_compare():
 
 
 def test_repair_of_replicas_that_each_lack_rows():
-    """the README's repair keeps every acknowledged row when no replica has them all"""
+    """the manual's repair keeps every acknowledged row when no replica has them all"""
     with SqlCluster(options=["--segment-bytes", 16384]) as cluster:
         cluster.leader().execute("CREATE TABLE t(id INTEGER PRIMARY KEY)", "INSERT INTO t VALUES(1), (2), (3), (4)")
         for node in cluster.nodes:
@@ -351,9 +382,8 @@ def test_several_states_without_a_link():
 
 
 def test_settings():
-    """pragmas report the settings that the README lists, and its way to rebuild a table keeps child rows"""
-    with open(os.path.join(HERE, "../../examples/sqlited/README.md")) as manual:
-        listed = re.findall(r"^\| `PRAGMA (\w+)` \| `(\w+)`", manual.read(), re.M)
+    """pragmas report the settings that the manual lists, and its way to rebuild a table keeps child rows"""
+    listed = re.findall(r"^\| `PRAGMA (\w+)` \| `(\w+)`", MANUAL_PAGE, re.M)
     assert len(listed) == 6, listed
     with SqlCluster(1) as cluster:
         node = cluster.leader()
@@ -849,8 +879,7 @@ def test_refused_changes_of_members():
                 ("client-peers", "list=1=nowhere", 400, "HOST:PORT")):
             status, said = leader.order("/nodes/" + path, form)
             assert status == wanted and words in said, (path, form[:50], status, said)
-        with open(os.path.join(HERE, "../../examples/kvd/operating.md")) as guide:
-            paths = set(re.findall("/nodes/[a-z-]+", guide.read()))
+        paths = set(re.findall("/nodes/[a-z-]+", MANUAL_PAGE))
         assert len(paths) == 8, paths
         for path in paths:
             assert leader.http("POST", path, "id=%d" % alive.id, headers={"Origin": "http://other.example"})[0] == 403
