@@ -156,7 +156,8 @@ private:
 // False: something came back that was not there, or did not come back.
 template <class Bucket>
 result<bool> drill(const Bucket& bucket, const std::string& folder, const keys& with = {}) {
-    return drill_run<Bucket>(bucket, folder, with).run();
+    // The drill deletes its working directory, so it must not use the caller's directory itself.
+    return drill_run<Bucket>(bucket, folder + "/raftkit-drill", with).run();
 }
 
 }  // namespace backup

@@ -134,8 +134,8 @@ Commands:
       write a snapshot into DIRECTORY with the state at a log index, or at a time such as
       2026-01-31T12:00:00Z (default: the newest state)
   drill BUCKET DIRECTORY
-      test backup and restore with the bucket. Deletes DIRECTORY with all its contents, and
-      all objects under drill/ in the bucket
+      test backup and restore with the bucket. Creates and then deletes the directory
+      DIRECTORY/raftkit-drill, and the objects under drill/ in the bucket
 
 Options:
   --key-file FILE   encrypt and decrypt the bucket's contents with the keys in FILE, which has

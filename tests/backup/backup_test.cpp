@@ -39,6 +39,13 @@ TEST_CASE("a state that is there wins over the snapshot to begin with, and that 
     CHECK(here.status == 0);
 }
 
+TEST_CASE("the drill keeps the files that are already in its directory") {
+    shell here;
+    (void)here.run("mkdir work && echo precious >work/file && backup drill bucket work");
+    CHECK(here.status == 0);
+    CHECK(here.run("ls work; cat work/file") == "file\nprecious\n");
+}
+
 TEST_CASE("a bucket that takes nothing is told once") {
     shell here;
     // The sleep gives the node time for further attempts, which must not be reported again.
