@@ -49,7 +49,8 @@ while (($#)); do
             ;;
         -*) refuse "unknown option $1; see --help" ;;
         *)
-            [[ -z $dir ]] || refuse "unexpected argument $1: give only one directory, and separate list items with commas"
+            [[ -z $dir ]] ||
+                refuse "unexpected argument $1: give one directory, and use commas within a list"
             dir=$1
             ;;
     esac
@@ -66,7 +67,8 @@ label='[A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?'
 ((${#nodes[@]} == 0 || ${#hosts[@]})) ||
     refuse "--hosts is missing: give the addresses that clients use, such as 127.0.0.1,localhost"
 for id in "${nodes[@]}"; do
-    [[ $id =~ ^[1-9][0-9]{0,19}$ ]] || refuse "--nodes contains '$id': an id must be a positive integer"
+    [[ $id =~ ^[1-9][0-9]{0,19}$ ]] ||
+        refuse "--nodes contains '$id': an id must be a positive integer"
 done
 for client in "${clients[@]}"; do
     [[ $client =~ ^[A-Za-z0-9][A-Za-z0-9_-]{0,62}$ ]] ||

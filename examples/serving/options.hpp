@@ -68,7 +68,7 @@ struct options {
     std::string (*add_and_promote)(const std::string& id, const std::string& address) = nullptr;
     bool founds_on_request = false;
     /// The server's own request that founds a cluster, for use in messages.
-    const char* found_request = "the request to found it";
+    const char* found_request = "the bootstrap request";
 };
 
 struct option_row {
