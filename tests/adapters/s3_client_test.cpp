@@ -274,7 +274,7 @@ TEST_CASE("what S3 says will pass is asked again, and nothing else") {
          errc::ok},
         // The same server by a name that its address does not stand for.
         {refusal(307, "TemporaryRedirect", R"("Location": "http://localhost:PORT/snapshots/a")"),
-         errc::io, "outside of its own domain"},
+         errc::io, "outside its domain"},
         {refusal(403, "RequestTimeTooSkewed"), errc::io, "clocks"},
         {refusal(403, "AccessDenied"), errc::unauthentic, "AccessDenied"},
         {refusal(400, "ExpiredToken"), errc::unauthentic,
@@ -361,6 +361,6 @@ TEST_CASE("who can't be reached is named, without a password") {
     CHECK(why.code == errc::io);
     const std::string text = to_string(why);
     CAPTURE(text);
-    CHECK(text.starts_with("the object store can't be reached (" + address + "/snapshots: "));
-    CHECK(text.ends_with("Connection refused. Check its address and the network"));
+    CHECK(text.starts_with("the object store is unreachable (" + address + "/snapshots: "));
+    CHECK(text.ends_with("Connection refused. Check the endpoint and the network"));
 }

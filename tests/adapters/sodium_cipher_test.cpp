@@ -144,7 +144,7 @@ TEST_CASE("after a reload new snapshots get the key of the last line, and old on
     const error why = read_all(store);
     CHECK(why.code == errc::unauthentic);
     CHECK(why.detail == 9);
-    CHECK(says(why, "a snapshot needs key 9, which is not in " + keys.path + ". Add"));
+    CHECK(says(why, "a snapshot needs key 9, which is not in " + keys.path + ". Copy"));
 }
 
 TEST_CASE("another key of the same id opens nothing, and that is told from a missing one") {
@@ -156,7 +156,7 @@ TEST_CASE("another key of the same id opens nothing, and that is told from a mis
     encrypted stranger = around(inner, other.cipher());
     const error why = read_all(stranger);
     CHECK(why.code == errc::unauthentic);
-    CHECK(says(why, "key 7 in " + other.path + " does not open a snapshot"));
+    CHECK(says(why, "key 7 in " + other.path + " does not decrypt a snapshot"));
 }
 
 TEST_CASE("a reload that fails leaves the keys as they were") {
@@ -165,7 +165,7 @@ TEST_CASE("a reload that fails leaves the keys as they were") {
     keys.write(line(1, 'a') + line(2, 'b') + "3:abc");
     CHECK(says(cipher.reload().why(), keys.path + ", line 3: the key has fewer"));
     keys.write(line(1, 'c') + line(2, 'b'));
-    CHECK(says(cipher.reload().why(), "key 1 in " + keys.path + " is another than it was"));
+    CHECK(says(cipher.reload().why(), "key 1 in " + keys.path + " has changed"));
     fs::remove(keys.path);
     CHECK(says(cipher.reload().why(), "can't open " + keys.path));
     CHECK(cipher.key() == 1);
@@ -207,7 +207,7 @@ TEST_CASE("a key file is its owner's alone, but root may let a group read it") {
     const file_of_keys keys(line(1, 'a'));
     fs::permissions(keys.path, fs::perms{0644});
     CHECK(says(sodium_cipher::from_file(keys.path).why(),
-               keys.path + " (mode 0644) is open to others. Run chmod 600"));
+               keys.path + " (mode 0644) is accessible to other users. Run chmod 600"));
     fs::permissions(keys.path, fs::perms{0640});
     CHECK(bool(sodium_cipher::from_file(keys.path)) == (geteuid() == 0));
 }
@@ -222,14 +222,15 @@ TEST_CASE("keys come through a pipe, once, and from a file that has no name") {
     ::close(ends[1]);
     auto piped = sodium_cipher::from_file("/dev/fd/" + std::to_string(from.fd()));
     REQUIRE(piped);
-    CHECK(says(piped->reload().why(), "is a pipe, which can't be read again"));
+    CHECK(says(piped->reload().why(), "is a pipe, which cannot be read again"));
     CHECK(piped->key() == 4);
     CHECK(sodium_cipher::from_file("/dev/fd/" + std::to_string(nameless.fd())));
 }
 
 TEST_CASE("what is no key file is refused, also without an end, and a key is not repeated") {
-    CHECK(says(sodium_cipher::from_file("/dev/zero").why(), "/dev/zero has more than 64 KiB"));
+    CHECK(says(sodium_cipher::from_file("/dev/zero").why(), "/dev/zero is larger than 64 KiB"));
     CHECK(says(sodium_cipher::from_file(".").why(), ". is a directory"));
     CHECK(to_string(sodium_cipher::from_file(line(1, 'a')).why()) ==
-          "a key stands where the name of a key file is wanted. Put it into a file, and name that");
+          "a key was given instead of the path of a key file. Save the key in a file, and give the "
+          "path of that file");
 }

@@ -77,5 +77,5 @@ TEST_CASE("a port for clients reports its intermediate CA, also after it has exp
     CHECK(days_left(keys) == std::vector<i64>{5, 90});
     const std::vector<std::string> later = keys.warnings(tls::seconds_now() + 6 * day);
     REQUIRE(later.size() == 1);
-    CHECK(later.front().c_str() == Contains("node.pem ended "));
+    CHECK(later.front().c_str() == Contains("node.pem expired at "));
 }

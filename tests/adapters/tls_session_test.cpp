@@ -91,7 +91,7 @@ TEST_CASE("TLS 1.2 is refused between nodes, whoever dials, and spoken with clie
     const certificate leaf = issue({name_of_node(2)}, &here.ca);
     meeting called(here.keys(false)), dialling(here.keys(false), true), client(here.keys(true));
     CHECK_FALSE(called.showing(leaf, TLS1_2_VERSION).shakes());
-    CHECK(called.ours.failure().text.c_str() == Contains("this side speaks 1.3"));
+    CHECK(called.ours.failure().text.c_str() == Contains("This node supports TLS 1.3"));
     CHECK_FALSE(dialling.showing(leaf, TLS1_2_VERSION).shakes());
     CHECK(dialling.ours.failure().text.c_str() == Contains("protocol version"));
     CHECK(client.showing(leaf, TLS1_2_VERSION).shakes());
@@ -150,7 +150,7 @@ TEST_CASE("a client that wants to renegotiate is told so, and loses its connecti
     REQUIRE(SSL_renegotiate(client.theirs.get()) == 1);
     SSL_do_handshake(client.theirs.get());
     CHECK(client.ours.read(client.near, client.room).why().code == errc::io);
-    CHECK(client.ours.failure().text.c_str() == Contains("renegotiate"));
+    CHECK(client.ours.failure().text.c_str() == Contains("renegotiation"));
     CHECK_FALSE(client.ours.unsent());
 }
 
@@ -180,7 +180,7 @@ TEST_CASE("a client may change its key, but not without end") {
     REQUIRE(SSL_do_handshake(client.theirs.get()) == 1);
     CHECK(*after_new_keys(3) == 1);
     CHECK(after_new_keys(60).why().code == errc::io);
-    CHECK(client.ours.failure().text.c_str() == Contains("changes its key"));
+    CHECK(client.ours.failure().text.c_str() == Contains("updates its TLS key"));
 }
 
 TEST_CASE("half a ticket on its way does not save a connection whose CA is dropped") {

@@ -67,7 +67,7 @@ void check_refused(const wanted& what, bool by_other_ca, tls::fault cause, const
         const bool needs_usage = what.usage == (dials ? "serverAuth" : "clientAuth");
         if (cause == tls::fault::other_usage && !needs_usage) continue;
         CHECK(net.says(good, here));
-        CHECK(net.says(bad, "refuses this node"));
+        CHECK(net.says(bad, "rejected this node"));
         if (cause != tls::fault::other_name) CHECK(net.says(bad, there));
         CHECK(net.keys[1].refused(cause) > 0);
         CHECK(good.states + bad.states == "");
@@ -127,16 +127,17 @@ TEST_CASE("a wrong certificate is refused, whoever dials, and both sides say why
     const std::string own = name_of_node(2);
     check_refused(
         {own}, true, tls::fault::unknown_ca,
-        "is refused: no CA in node-1-ca.pem signed its certificate (issuer \"CN=old\"): add",
-        "unknown CA: its CA file lacks the issuer of node-2.pem");
+        "was rejected: no CA in node-1-ca.pem signed its certificate (issuer \"CN=old\"). Add",
+        "unknown CA: its CA file does not contain the issuer of node-2.pem");
     check_refused({.names = own, .from = -2 * day, .to = -day}, false, tls::fault::ended,
-                  "is refused: its certificate ended 20", "node-2.pem or its CA has ended");
-    check_refused({.names = own, .from = day}, false, tls::fault::not_begun, ": is a clock wrong?",
-                  "or has not begun by its clock");
+                  "was rejected: its certificate expired at 20",
+                  "node-2.pem or its CA has expired");
+    check_refused({.names = own, .from = day}, false, tls::fault::not_begun, ". Check the clocks",
+                  "or is not valid yet according to the peer's clock");
     check_refused({own, "serverAuth"}, false, tls::fault::other_usage, "lacks clientAuth",
-                  "lacks a usage");
+                  "lacks a required extendedKeyUsage");
     check_refused({own, "clientAuth"}, false, tls::fault::other_usage, "lacks serverAuth",
-                  "lacks a usage");
+                  "lacks a required extendedKeyUsage");
     for (const std::string name : {"node-3.orders", "node-2.tests", "*.orders", "node-*.orders"}) {
         check_refused({.names = "DNS:" + name, .subject = "node-2.orders"}, false,
                       tls::fault::other_name,
@@ -173,16 +174,18 @@ TEST_CASE("a chain leads to a CA of the file, and a CA that has ended is named")
     const certificate ended = issue({.from = -2 * day, .to = -day, .subject = "gone"}, nullptr);
     const auto keys = keys_of(net.files_of(3, issue({name_of_node(3)}, &ended), ended.pem()));
     CHECK(net.in.plain(keys.warnings().at(0)).c_str() ==
-          Contains("the CA \"CN=gone\" of node-3.pem ended"));
+          Contains("the CA \"CN=gone\" of node-3.pem expired"));
 }
 
 TEST_CASE("plain TCP and TLS alone don't meet, and each says what the other speaks") {
     cluster net;
     auto &secured = net.node(1), &plain = net.add(who(2), {}, tls::peers());
     net.join(secured, plain);
-    CHECK(net.says(secured,
-                   "a caller at 127.0.0.1 is refused: it speaks plain TCP, and mode::secure"));
-    CHECK(net.says(secured, "refuses this node: it hangs up on the first message of TLS"));
+    CHECK(net.says(
+        secured,
+        "an unidentified peer at 127.0.0.1 was rejected: it uses plain TCP, but mode::secure"));
+    CHECK(net.says(
+        secured, "rejected this node: it closed the connection at the start of the TLS handshake"));
     CHECK(secured.states + plain.states == "");
 }
 
@@ -226,7 +229,7 @@ TEST_CASE("with `both` a wrong certificate cuts nobody off, and TLS takes over o
                      tls::mode::both);
         net.join(one, two);
         REQUIRE(net.until([&] { return net.links(one) == "pp" && net.links(two) == "pp"; }));
-        CHECK(net.says(one, "(plain TCP is used meanwhile)"));
+        CHECK(net.says(one, "(falling back to plain TCP)"));
         check_arrives(net, one, 2, two, {100});
         net.files_of(2, net.good(2), net.ca.pem());
         REQUIRE(net.keys[2].load() == "");
@@ -280,18 +283,20 @@ TEST_CASE("files that are wrong are named with their remedy, and change nothing 
         {"node-1.key", other.key_pem(), 0600,
          "key_file node-1.key is not the key of cert_file node-1.pem"},
         {"node-1.key", key, 0644,
-         "key_file: node-1.key (mode 0644) is open to others. Run chmod 600"},
-        {"node-1.key", pem, 0600, "no key in it; it is a certificate: are the files swapped?"},
-        {"node-1.key", key.substr(0, 90), 0600, "the key in it is cut off"},
+         "key_file: node-1.key (mode 0644) is accessible to other users. Run chmod 600"},
+        {"node-1.key", pem, 0600,
+         "no private key found: the file is a certificate. Check whether the files are swapped"},
+        {"node-1.key", key.substr(0, 90), 0600, "the key is truncated"},
         {"node-1.key", own.key_pem("four"), 0600,
-         "it is encrypted: give its passphrase in passphrase"},
-        {"node-1.pem", "", 0644, "cert_file node-1.pem: no certificate in it; it is empty"},
-        {"node-1.pem", key, 0644, "it is a key: are the files swapped?"},
-        {"node-1.pem", "\x30\x82\x01\x02", 0644, "it looks like DER"},
-        {"node-1.pem", std::string("\xff\xfe-\0-\0", 6), 0644, "it is UTF-16"},
-        {"node-1.pem", pem + pem.substr(0, 200), 0644, "certificate 2 in it is cut off"},
-        {"node-1.pem", std::string(2u << 20, 'x'), 0644, "has more than 1024 KiB"},
-        {"node-1-ca.pem", "none", 0644, "ca_file node-1-ca.pem: no certificate in it; give a PEM"}};
+         "the key is encrypted. Supply its passphrase with passphrase"},
+        {"node-1.pem", "", 0644, "cert_file node-1.pem: no certificate found: the file is empty"},
+        {"node-1.pem", key, 0644, "the file is a private key. Check whether the files are swapped"},
+        {"node-1.pem", "\x30\x82\x01\x02", 0644, "the file looks like DER"},
+        {"node-1.pem", std::string("\xff\xfe-\0-\0", 6), 0644, "the file is UTF-16"},
+        {"node-1.pem", pem + pem.substr(0, 200), 0644, "certificate 2 in the file is truncated"},
+        {"node-1.pem", std::string(2u << 20, 'x'), 0644, "is larger than 1024 KiB"},
+        {"node-1-ca.pem", "none", 0644,
+         "ca_file node-1-ca.pem: no certificate found: expected a PEM"}};
     for (const row& each : rows) {
         const tls::files from = net.files_of(1, own, net.ca.pem());
         tls::credentials running = keys_of(from);
@@ -311,10 +316,10 @@ TEST_CASE(
         {issue({name_of_node(1)}, &net.other_ca), "no CA in node-1-ca.pem signed node-1.pem"},
         {issue({name_of_node(2)}, &net.ca),
          "node-1.pem is for node-2.orders, not for node-1.orders"},
-        {issue({name_of_node(1), "serverAuth"}, &net.ca), "node-1.pem is not for clients"},
+        {issue({name_of_node(1), "serverAuth"}, &net.ca), "node-1.pem is not valid for clients"},
         {issue({.names = name_of_node(1), .from = -2 * day, .to = -day}, &net.ca),
-         "node-1.pem ended"},
-        {issue({.names = name_of_node(1), .from = day}, &net.ca), "node-1.pem begins"}};
+         "node-1.pem expired"},
+        {issue({.names = name_of_node(1), .from = day}, &net.ca), "node-1.pem is not valid until"}};
     for (const auto& [wrong, said] : rows) {
         net.with(1, net.files_of(1, wrong, net.ca.pem()));
         CHECK(net.in.plain(net.keys[1].warnings().at(0)).c_str() == Contains(said));
@@ -338,9 +343,9 @@ TEST_CASE("the end of a certificate, or of its CA, is told 30 days before") {
         keys_of(net.files_of(1, issue({name_of_node(1)}, &ca), ca.pem() + net.ca.pem()));
     CHECK(keys.warnings(tls::seconds_now() + 19 * day).empty());
     CHECK(net.in.plain(keys.warnings(tls::seconds_now() + 36 * day + 60).at(0)).c_str() ==
-          Contains("certificate node-1-ca.pem ends in 13 days, 20"));
+          Contains("certificate node-1-ca.pem expires in 13 days (validity ends 20"));
     CHECK(net.in.plain(keys.warnings(tls::seconds_now() + 89 * day + 60).back()).c_str() ==
-          Contains("certificate node-1.pem ends in 23 hours"));
+          Contains("certificate node-1.pem expires in 23 hours"));
 }
 
 TEST_CASE("files as people save them, a passphrase and a pipe give the same credentials") {
@@ -399,20 +404,20 @@ TEST_CASE("a shared secret lets in who has it, and is exchanged in three steps")
         one.told.clear();
         auto& stranger = net.with(id, wrong);
         net.connect(stranger, 1, one);
-        CHECK(net.says(one, "it dials with no secret of secret-1"));
-        CHECK(net.says(stranger, "refuses this node"));
+        CHECK(net.says(one, "its shared secret is not in secret-1"));
+        CHECK(net.says(stranger, "rejected this node"));
         net.connect(one, id++, stranger);
         CHECK(net.says(one, wrong.cert_file.empty()
-                                ? "it does not have the first secret of secret-1"
-                                : "it has a certificate, and this node a shared"));
+                                ? "it does not have the first secret in secret-1"
+                                : "it uses a certificate, but this node uses a shared"));
         CHECK(stranger.states == "");
         net.nodes.back() = nullptr;
     }
     for (const auto& [text, said] : std::initializer_list<std::pair<std::string, const char*>>{
-             {"a:" + std::string(62, 'a'), "line 1: a secret is 32 to 64 random bytes"},
-             {std::string(64, 'a'), "line 1: write NAME:HEX"},
-             {secret_a + secret_a, "line 2: that name is there twice"},
-             {"# none\n", "no secret in it"}}) {
+             {"a:" + std::string(62, 'a'), "line 1: a secret must be 32 to 64 random bytes"},
+             {std::string(64, 'a'), "line 1: expected NAME:HEX"},
+             {secret_a + secret_a, "line 2: the name is already used"},
+             {"# none\n", "the file contains no secret"}}) {
         CHECK(tls::credentials(give(9, text)).load().c_str() == Contains(said));
     }
 }

@@ -56,14 +56,14 @@ TEST_CASE("to_string: every code says something of its own, without the name of 
 TEST_CASE("to_string: which file, why, and what to do") {
     const error why = detail::about({errc::io, EACCES, "io/files.open"}, "/srv/node-1/wal-1.log");
     CHECK(to_string(why) ==
-          "can't open /srv/node-1/wal-1.log: Permission denied. Give it to the user that this "
-          "program runs as");
+          "can't open /srv/node-1/wal-1.log: Permission denied. Grant access to the user that "
+          "runs this process");
     CHECK(to_string(error{errc::not_leader, 0, "core.propose", 3}) ==
-          "this node does not lead the cluster, node 3 does. Send it there");
+          "this node is not the leader. Send the request to the leader, node 3");
     CHECK(to_string(error{errc::invalid_option, 0, "entries.count: at least 1"}) ==
-          "an option or argument can't be used: entries.count: at least 1");
+          "invalid option or argument: entries.count must be at least 1");
     const error torn = detail::about_numbered({errc::corrupt, 0, "wal: a torn frame", 512}, "w-1");
-    CHECK(to_string(torn).starts_with("data is damaged in w-1: a torn frame. "));
+    CHECK(to_string(torn).starts_with("corruption detected in w-1: a torn frame. "));
     CHECK(to_string(error{errc::corrupt, 0, "my file: bad header"}) ==
           to_string(error{errc::corrupt, 0, "wal: my file: bad header"}));
 }

@@ -24,6 +24,7 @@ INDIRECT = [
     ("adapters/s3_client.hpp", r"s3_client\.", "io"),
     ("adapters/sodium_cipher.hpp", "key_file: ", "unauthentic"),
     ("adapters/tls_stream.hpp", "transport: ", "foreign"),
+    ("core/impl/configuration.hpp", "configuration: ", "invalid_option"),
     ("core/recovered.hpp", r"\w+ ", "corrupt"),
     ("io/files.hpp", r"io/files\.", FILE_CODES),
     ("io/poller.hpp", r"io/poller\.(add|change)", "io not_found"),
@@ -35,7 +36,7 @@ INDIRECT = [
     ("node/keyed_requests.hpp", "request$", REQUEST_CODES),
     ("node/member_replacement.hpp", "request$", REQUEST_CODES),
     ("node/member_replacement.hpp", "replace_member: begun", "outcome_unknown"),
-    ("node/pending.hpp", "propose", "outcome_unknown"),
+    ("node/pending.hpp", "propose($|: applied)", "outcome_unknown"),
     ("node/requests.hpp", "request$", REQUEST_CODES),
     ("node/requests.hpp", "change_members: committed", "outcome_unknown"),
     ("node/snapshots/ship.hpp", "sender: ", "timed_out"),
@@ -50,7 +51,7 @@ INDIRECT = [
     ("transport/tcp/reasons.hpp", "transport: (?!damaged|hangs)", "foreign"),
     ("transport/tcp/reasons.hpp", "transport: damaged", "corrupt"),
     ("transport/tcp/reasons.hpp", "transport: hangs", "too_large"),
-    ("transport/wire/notes.hpp", r"transport/wire\.", "corrupt"),
+    ("transport/wire/notes.hpp", r"transport/wire\.\w+$", "corrupt"),
 ]
 
 # These headers only copy a `where` that another header, or a third-party library, has made.
@@ -94,8 +95,8 @@ def literals_in(text):
 def scan(text, constants):
     """Returns the pairs of one header, and the constructions whose code or `where` is a variable."""
     def wheres_in(argument):
-        if re.search(r"[({]", re.sub(STRING, "", argument)):
-            return []  # A nested call or error is visited by itself.
+        if re.search(r"[({+]", re.sub(STRING, "", argument)):
+            return []  # A nested call or error is visited by itself, and a `where` is never a sum.
         return literals_in(argument) + [constants[word] for word in re.findall(r"\w+", re.sub(STRING, "", argument))
                                         if word in constants]
 
@@ -109,8 +110,8 @@ def scan(text, constants):
                     unexplained.append(arguments)
             continue
         codes = CODE.findall(arguments[at])
-        if name == "unknown_outcome":
-            codes = ["outcome_unknown"]  # Its first argument is the cause.
+        if name in ("unknown_outcome", "end_all"):
+            codes = ["outcome_unknown"]  # The first argument is the cause.
         wheres = [where for each in arguments[at + 1:] for where in wheres_in(each)]
         pairs.update((code, where) for code in codes for where in wheres)
         if wheres or bracket != "{" or at != 0 or len(arguments) < 3:

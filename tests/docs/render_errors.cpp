@@ -33,9 +33,17 @@ int main() {
         const raftkit::error why = raftkit::detail::about_numbered(
             {code_named(code), std::stoi(os), wheres.back().c_str(), std::stoull(detail)}, subject);
         used_rows.insert(raftkit::detail::find_placed_phrase(why));
+        used_rows.insert(raftkit::detail::find_plain_cause(why.where));
         std::cout << to_string(why) << '\n';
     }
-    for (const auto& row : raftkit::detail::placed_phrases) {
-        if (!used_rows.contains(&row)) std::cout << "unused: " << row.place << '\n';
+    for (const auto table : raftkit::detail::phrase_tables) {
+        for (const auto& row : table) {
+            if (!used_rows.contains(&row)) std::cout << "unused: " << row.place << '\n';
+        }
+    }
+    for (const auto table : raftkit::detail::cause_tables) {
+        for (const auto& row : table) {
+            if (!used_rows.contains(&row)) std::cout << "unused: " << row.where << '\n';
+        }
     }
 }

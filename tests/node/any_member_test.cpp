@@ -295,7 +295,7 @@ TEST_CASE("under a leader that speaks wire 1 a follower names it, and sends it n
     seeing_read asked(c, other);
     CHECK(ended(c, asked) == errc::not_leader);
     CHECK(asked.how.detail == lead);
-    CHECK(to_string(asked.how).find("runs an earlier release") != std::string::npos);
+    CHECK(to_string(asked.how).find("only protocol version 1") != std::string::npos);
     CHECK(c.status(other).leader_speaks == 1);
     CHECK(c.at(other).heard.notes.empty());
 }

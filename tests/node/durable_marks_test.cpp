@@ -116,7 +116,7 @@ TEST_CASE("a machine that comes back older than its log is refused, or repaired 
         if (!empty) c.at(2).disk.plant("machine/state", old);
         const error why = c.start(2).why();
         CHECK(why.code == errc::corrupt);
-        CHECK(to_string(why).find("the log was cut at durable_index()") != std::string::npos);
+        CHECK(to_string(why).find("compacted at its durable_index()") != std::string::npos);
         CHECK(to_string(why).find("corruption::repair") != std::string::npos);
         c.at(2).rules.corruption.on = true;
         c.must_start(2);
@@ -188,7 +188,7 @@ TEST_CASE("recover_offline takes a log without a snapshot only when told where t
     order.dry_run = false;
     const error why = recover_offline(disk.files(), order).why();
     CHECK(to_string(why).find("state_in_machine") != std::string::npos);
-    CHECK(to_string(why).find("damaged") == std::string::npos);
+    CHECK(to_string(why).find("corrupt") == std::string::npos);
     order.state_in_machine = true;
     const auto found = recover_offline(disk.files(), order);
     REQUIRE(found);

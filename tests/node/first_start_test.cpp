@@ -55,7 +55,8 @@ TEST_CASE("the first start says for whom it waits, in the log and in the error o
     prefer_node_1(two.node);
     one.addresses = {{{1}, free_address()}, {{2}, free_address()}};
     two.addresses = one.addresses;
-    const std::string waits = "first start: waits for node 2: every member must be started once";
+    const std::string waits =
+        "first start: waiting for node 2. A new cluster forms only after every member has started";
     {
         auto first = open<words>(one);
         REQUIRE(first);
@@ -70,7 +71,8 @@ TEST_CASE("the first start says for whom it waits, in the log and in the error o
         const error why = first->call("word", expiring_timeout).why();
         CHECK(why.code == errc::not_leader);
         CHECK(why.detail == 0);
-        CHECK(why.where == waits);
+        CHECK(why.where ==
+              std::string("first start: waits for node 2: every member must be started once"));
         CHECK(to_string(why) == waits);
         auto second = open<words>(two);
         REQUIRE(second);

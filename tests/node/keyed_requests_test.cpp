@@ -244,7 +244,7 @@ TEST_CASE("openbao #3899: beside the first release nothing depends on keys, or w
     CHECK(c.ask(lead, own).code == errc::ok);
     const error why = c.ask(lead, clients);
     CHECK(why.code == errc::busy);
-    CHECK(to_string(why).find("agreed") != std::string::npos);
+    CHECK(to_string(why).find("not enabled") != std::string::npos);
     // Who has met it may go back to it: the way stays open until somebody closes it.
     c.crash(3);
     c.at(3).heard.speaks_1 = false;

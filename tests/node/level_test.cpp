@@ -100,7 +100,8 @@ TEST_CASE("ra #490, #662: a level waits for every member, also a learner, or for
     REQUIRE(change(c, add_learner_4).code == errc::ok);
     const error old = raise(c);
     CHECK(old.code == errc::invalid_change);
-    CHECK(to_string(old).find("node 4 runs a program that does not know") != std::string::npos);
+    CHECK(to_string(old).find("node 4 runs a software version that does not support") !=
+          std::string::npos);
     REQUIRE(c.status(c.leader()).level_waits_for_count == 1);
     CHECK(c.status(c.leader()).level_waits_for[0] == node_id{4});
     exchange(c, 4, false);
@@ -257,6 +258,5 @@ TEST_CASE("a member that hears of commands which it does not know says so") {
     c.node(1).transport().inproc_transport::send_note({{2}, 0, newer});
     c.poll();
     REQUIRE(c.at(2).heard.rejections.size() == 1);
-    CHECK(to_string(c.at(2).heard.rejections[0]).find("commands up to number 4") !=
-          std::string::npos);
+    CHECK(to_string(c.at(2).heard.rejections[0]).find("command version 4") != std::string::npos);
 }

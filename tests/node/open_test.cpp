@@ -107,7 +107,7 @@ TEST_CASE("a log of the program's own is told of the first start, and knows its 
     std::string log;
     CHECK(loop_cluster::eventually([&] {
         log += errors.text();
-        return log.find("raftkit[1] first start: waits for node 2") != std::string::npos;
+        return log.find("raftkit[1] first start: waiting for node 2") != std::string::npos;
     }));
     CHECK(log.find("raftkit[1] first start: " + files.path + " is new\n") != std::string::npos);
 }
@@ -137,7 +137,8 @@ TEST_CASE("a new cluster begins with the snapshot that another one left") {
     next = alone(more.path + "/other");
     next.begin_with = files.path;
     CHECK(to_string(open<words>(next).why()) ==
-          "that directory is no snapshot, but " + saved->front() + " is. Name that one");
+          "the directory is not a snapshot, but it contains the snapshot " + saved->front() +
+              ". Give the path of that snapshot");
     next.begin_with = "/nowhere";
     CHECK(open<words>(next).why().code == errc::not_found);
 }
@@ -420,5 +421,5 @@ TEST_CASE("with exactly_once a key has one reply, also behind a snapshot and a r
         if (life == 1) REQUIRE(opened->snapshot(seconds(20)));
     }
     const auto without = open<words>(alone(files.path));
-    CHECK(to_string(without.why()).find("requests with keys") != std::string::npos);
+    CHECK(to_string(without.why()).find("idempotent requests") != std::string::npos);
 }

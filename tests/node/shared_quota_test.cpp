@@ -240,8 +240,8 @@ TEST_CASE("an install that waits for its turn says why on both sides, once a pro
     waits->run(seconds(5));
     CHECK(waits->waits_told(second, "") == 0);
     waits->run(seconds(20));
-    CHECK(waits->waits_told(second, "raise installs_max") == 2);
-    CHECK(waits->waits_told(waits->leader(), "can't take a snapshot now") == 2);
+    CHECK(waits->waits_told(second, "Raise installs_max") == 2);
+    CHECK(waits->waits_told(waits->leader(), "cannot accept a snapshot") == 2);
     work.open();
     CHECK(holds->run_until([&] { return holds->at(first).heard.restored == 1; }));
     CHECK(waits->run_until([&] { return waits->at(second).heard.restored == 1; }));

@@ -13,27 +13,30 @@ namespace tls::inner {
 inline std::string alert_text(int alert, const files& own) {
     const std::string said = SSL_alert_desc_string_long(alert);
     if (!own.secret_file.empty()) {
-        return "it does not have the first secret of " + own.secret_file +
-               ": add that line to its file before any node dials with it";
+        return "it does not have the first secret in " + own.secret_file +
+               ". Add that line to every node's file before any node uses it as its first secret";
     }
     switch (alert) {
         case SSL_AD_UNKNOWN_CA:
-            return "unknown CA: its CA file lacks the issuer of " + own.cert_file +
-                   ". Add that CA there, or renew the certificate";
+            return "unknown CA: its CA file does not contain the issuer of " + own.cert_file +
+                   ". Add the issuer to that CA file, or have the certificate reissued";
         case SSL_AD_CERTIFICATE_EXPIRED:
-            return own.cert_file + " or its CA has ended by its clock: renew it";
+            return own.cert_file +
+                   " or its CA has expired according to the peer's clock. Renew the certificate";
         case SSL_AD_BAD_CERTIFICATE:
             return own.cert_file +
-                   " is not for the name that it expects, or has not begun by its "
-                   "clock: its log says which";
+                   " does not have the name that the peer expects, or is not valid yet according "
+                   "to the peer's clock. The peer's log output has the details";
         case SSL_AD_UNSUPPORTED_CERTIFICATE:
             return own.cert_file +
-                   " lacks a usage (extendedKeyUsage): have one issued with "
-                   "serverAuth and clientAuth";
+                   " lacks a required extendedKeyUsage. Use a certificate with both serverAuth and "
+                   "clientAuth";
         case SSL_AD_HANDSHAKE_FAILURE:
-            return "it has no cipher in common with this side, or a shared secret and no "
-                   "certificate: its log says which";
-        default: return "it ends TLS with the alert \"" + said + "\": its log says why";
+            return "it has no cipher in common with this node, or it uses a shared secret instead "
+                   "of a certificate. The peer's log output has the details";
+        default:
+            return "it closed the connection with the TLS alert \"" + said +
+                   "\". The peer's log output has the details";
     }
 }
 
@@ -48,19 +51,21 @@ inline verdict verdict_of_errors(const files& own) {
             made = {fault::by_peer, alert_text(reason - SSL_AD_REASON_OFFSET, own)};
         } else if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
             made = {fault::no_certificate,
-                    "it shows no certificate: give it one that a CA in " + own.ca_file + " signed"};
+                    "it presented no certificate. Give it one that is signed by a CA in " +
+                        own.ca_file};
         } else if (!own.secret_file.empty() &&
                    (reason == SSL_R_BINDER_DOES_NOT_VERIFY || reason == SSL_R_NO_SHARED_CIPHER ||
                     reason == SSL_R_NO_SHARED_SIGNATURE_ALGORITHMS ||
                     reason == SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM)) {
-            made = {fault::other_secret, "it dials with no secret of " + own.secret_file +
-                                             ": give all members the same lines"};
+            made = {fault::other_secret, "its shared secret is not in " + own.secret_file +
+                                             ". Give all members the same secrets"};
         } else {
-            made = {fault::protocol,
-                    std::string("its TLS does not fit (") +
-                        (words != nullptr ? words : "no reason") + "): this side speaks " +
-                        (own.for_clients ? "1.2 and 1.3" : "1.3") +
-                        ", with AES-GCM or ChaCha20. Or the network changes bytes"};
+            made = {fault::protocol, std::string("TLS protocol error (") +
+                                         (words != nullptr ? words : "no reason given") +
+                                         "). This node supports TLS " +
+                                         (own.for_clients ? "1.2 and 1.3" : "1.3") +
+                                         " with AES-GCM or ChaCha20. If the peer does too, the "
+                                         "network may be corrupting data"};
         }
     }
     return made;

@@ -108,7 +108,7 @@ private:
 inline std::string context::make(const files& from, const inner::texts& read) {
     from_ = from;
     native_.reset(SSL_CTX_new(TLS_method()));
-    if (native_ == nullptr) return "OpenSSL can't start: check OPENSSL_CONF and its providers";
+    if (native_ == nullptr) return "can't initialize OpenSSL. Check OPENSSL_CONF and its providers";
     set_rules();
     if (from.secret_file.empty()) return take_certificates(read);
     SSL_CTX_set_psk_use_session_callback(native(), &use_secret);
@@ -166,7 +166,7 @@ inline std::string context::take_certificates(const inner::texts& read) {
     ERR_clear_error();
     if (fits == count)
         return key_file + " is not the key of " + certificate +
-               ": give the two that belong together";
+               ". Use a matching certificate and key";
     sk_X509_unshift(own_.get(), sk_X509_delete(own_.get(), fits));
     bool taken = SSL_CTX_use_certificate(native(), leaf()) == 1 &&
                  SSL_CTX_use_PrivateKey(native(), key.get()) == 1;
@@ -176,7 +176,7 @@ inline std::string context::take_certificates(const inner::texts& read) {
         const char* reason = ERR_reason_error_string(ERR_peek_last_error());
         ERR_clear_error();
         return certificate + " can't be used (" + (reason != nullptr ? reason : "no reason given") +
-               "): have one issued for a key of P-256, or of RSA with 2048 bits";
+               "). Use a certificate with a P-256 key or a 2048-bit RSA key";
     }
     if (from_.ca_file.empty()) return {};
     why = inner::read_certificates(read.ca.text().reveal(), authorities_);
@@ -211,10 +211,10 @@ inline int context::verify(X509_STORE_CTX* shown, void*) noexcept {
         going.found = judge(going.of->trusted(), X509_STORE_CTX_get0_cert(shown),
                             X509_STORE_CTX_get0_untrusted(shown), going.asked);
     } else {
-        going.found = {
-            fault::other_secret,
-            "it has a certificate, and this node a shared secret: give all the same kind",
-            X509_V_ERR_APPLICATION_VERIFICATION};
+        going.found = {fault::other_secret,
+                       "it uses a certificate, but this node uses a shared secret. Use the same "
+                       "method on all members",
+                       X509_V_ERR_APPLICATION_VERIFICATION};
     }
     X509_STORE_CTX_set_error(shown, going.found.code);
     return going.found ? 0 : 1;

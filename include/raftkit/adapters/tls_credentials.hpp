@@ -79,18 +79,19 @@ inline std::string credentials::missing() const {
         const bool alone = from.cert_file.empty() && from.key_file.empty() && !from.for_clients;
         return alone ? ""
                      : std::string(names.secret_file) +
-                           " is for nodes without certificates: " + "leave out either it or " +
-                           names.cert_file;
+                           " is only for connections between nodes that have no certificates. " +
+                           "Remove either that option or " + names.cert_file;
     }
     const bool judges = !from.for_clients || from.auth_clients != client_certificates::no;
     if (from.cert_file.empty())
-        return std::string(names.cert_file) + " is missing: give this node's certificate";
+        return std::string(names.cert_file) + " is missing. Set it to this node's certificate";
     if (from.key_file.empty())
-        return std::string(names.key_file) + " is missing: give the key of " + from.cert_file;
+        return std::string(names.key_file) + " is missing. Set it to the private key of " +
+               from.cert_file;
     if (from.ca_file.empty() && judges) {
         return std::string(names.ca_file) +
-               " is missing: give the CA that signs the certificates of " +
-               (from.for_clients ? "clients, or don't ask them for any" : "the members");
+               " is missing. Set it to the CA that signs the certificates of " +
+               (from.for_clients ? "clients, or turn off client certificates" : "the members");
     }
     return {};
 }
@@ -139,25 +140,25 @@ inline std::vector<std::string> credentials::warnings(i64 now) const {
         const i64 left = each.not_after - now, days = left / 86'400;
         if (days >= 30 || (left < 0 && wrong)) continue;
         const std::string remedy = each.intermediate.empty()
-                                       ? ": renew it; that needs no restart"
-                                       : ", with its intermediate CA " + each.intermediate +
-                                             ": renew that CA in the file; that needs no restart";
+                                       ? ". Renew it; no restart is needed"
+                                       : ", because of its intermediate CA " + each.intermediate +
+                                             ". Replace that CA in the file; no restart is needed";
         if (left < 0) {
-            all.push_back("certificate " + each.file + " ended " + time_text(each.not_after) +
+            all.push_back("certificate " + each.file + " expired at " + time_text(each.not_after) +
                           remedy);
             continue;
         }
         const std::string when =
             days > 1 ? std::to_string(days) + " days" : std::to_string(left / 3600) + " hours";
-        all.push_back("certificate " + each.file + " ends in " + when + ", " +
-                      time_text(each.not_after) + remedy);
+        all.push_back("certificate " + each.file + " expires in " + when + " (validity ends " +
+                      time_text(each.not_after) + ")" + remedy);
     }
     const EVP_PKEY* key = X509_get0_pubkey(used->leaf());
     if (key != nullptr && EVP_PKEY_get_bits(key) >= 4096) {
         all.push_back("the key of " + used->source().cert_file + " has " +
                       std::to_string(EVP_PKEY_get_bits(key)) +
-                      " bits, and each handshake stops this node for milliseconds: P-256 is as "
-                      "safe as is needed, and ten times as fast");
+                      " bits, so each handshake blocks this node for milliseconds. A P-256 key is "
+                      "secure enough and ten times as fast");
     }
     return all;
 }

@@ -78,26 +78,30 @@ inline held<BIO, BIO_free> reader_of(const secret& text) noexcept {
 }
 
 inline std::string what_it_is(std::string_view text, const char* convert) {
-    if (text.empty()) return "it is empty";
+    if (text.empty()) return "the file is empty";
     if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
-        return "it is UTF-16: save it as UTF-8";
+        return "the file is UTF-16. Save it as UTF-8";
     if (text[0] == '\x30' && text.find("-----BEGIN") == text.npos)
-        return std::string("it looks like DER or PKCS #12: convert it to PEM, as by ") + convert;
-    if (text.find("-----\\n") != text.npos) return "it has \\n where lines should end";
+        return std::string(
+                   "the file looks like DER or PKCS #12. Convert it to PEM, for example with ") +
+               convert;
+    if (text.find("-----\\n") != text.npos)
+        return "the file contains the characters \\n instead of line breaks";
     if (text.find("CERTIFICATE REQUEST-----") != text.npos)
-        return "it is a request: give what the CA made of it";
+        return "the file is a certificate signing request. Use the certificate that the CA issued "
+               "for it";
     if (text.find("PRIVATE KEY-----") != text.npos && text.find("CERTIFICATE-----") == text.npos)
-        return "it is a key: are the files swapped?";
+        return "the file is a private key. Check whether the files are swapped";
     if (text.find("CERTIFICATE-----") != text.npos)
-        return "it is a certificate: are the files swapped?";
-    return "give a PEM file, which has a line -----BEGIN";
+        return "the file is a certificate. Check whether the files are swapped";
+    return "expected a PEM file, which has a line -----BEGIN";
 }
 
 inline std::string read_certificates(std::string_view text, held_chain& into) {
     const secret pem = plain_pem(text);
     const auto from = reader_of(pem);
     into.reset(sk_X509_new_null());
-    if (from == nullptr || into == nullptr) return "there is no memory to read it";
+    if (from == nullptr || into == nullptr) return "out of memory while reading the file";
     ERR_clear_error();
     const auto no_terminal = [](char*, int, int, void*) { return -1; };
     while (X509* next = PEM_read_bio_X509_AUX(from.get(), nullptr, no_terminal, nullptr)) {
@@ -108,17 +112,17 @@ inline std::string read_certificates(std::string_view text, held_chain& into) {
     const int count = sk_X509_num(into.get());
     if (!whole) {
         return "certificate " + std::to_string(count + 1) +
-               " in it is cut off or damaged: copy the file again";
+               " in the file is truncated or corrupt. Copy the file again";
     }
     return count != 0 ? ""
-                      : "no certificate in it; " + what_it_is(text, "openssl x509 -inform der");
+                      : "no certificate found: " + what_it_is(text, "openssl x509 -inform der");
 }
 
 inline std::string read_key(std::string_view text, const files& from,
                             held<EVP_PKEY, EVP_PKEY_free>& into) {
     const secret pem = plain_pem(text);
     const auto reader = reader_of(pem);
-    if (reader == nullptr) return "there is no memory to read it";
+    if (reader == nullptr) return "out of memory while reading the file";
     std::string_view passphrase = from.passphrase.reveal();
     const auto tell = [](char* to, int room, int, void* known) {
         const std::string_view words = *static_cast<std::string_view*>(known);
@@ -129,13 +133,14 @@ inline std::string read_key(std::string_view text, const files& from,
     ERR_clear_error();
     if (into != nullptr) return {};
     if (text.find("ENCRYPTED") != text.npos) {
-        return std::string(passphrase.empty() ? "it is encrypted: give its passphrase in "
-                                              : "it is encrypted with another passphrase than ") +
+        return std::string(passphrase.empty()
+                               ? "the key is encrypted. Supply its passphrase with "
+                               : "the key cannot be decrypted with the passphrase from ") +
                from.names.passphrase;
     }
     if (text.find("PRIVATE KEY-----") != text.npos && text.find("-----\\n") == text.npos)
-        return "the key in it is cut off or damaged: copy the file again";
-    return "no key in it; " + what_it_is(text, "openssl pkey -inform der");
+        return "the key is truncated or corrupt. Copy the file again";
+    return "no private key found: " + what_it_is(text, "openssl pkey -inform der");
 }
 
 inline std::string read_secret(std::string_view line, shared_secret& into) {
@@ -145,12 +150,13 @@ inline std::string read_secret(std::string_view line, shared_secret& into) {
     const std::string_view name = detail::trimmed(line.substr(0, colon));
     if (colon == line.size() || name.empty() || name.size() > 32 ||
         name.find_first_not_of(letters) != name.npos)
-        return "write NAME:HEX, the name of up to 32 letters and digits";
+        return "expected NAME:HEX, where NAME has up to 32 letters and digits";
     const std::string_view digits = detail::trimmed(line.substr(colon + 1));
     // Whoever records a handshake can guess at a secret for as long as he likes.
     if (digits.size() < 64 || digits.size() > 128 || digits.size() % 2 != 0 ||
         digits.find_first_not_of(letters.substr(0, 22)) != digits.npos)
-        return "a secret is 32 to 64 random bytes in hex digits: take openssl rand -hex 32";
+        return "a secret must be 32 to 64 random bytes in hex. Generate one with openssl rand -hex "
+               "32";
     into = {std::string(name), secret::with_room(digits.size() / 2)};
     for (std::size_t at = 0; at < digits.size(); at += 2) {
         const auto digit = [&](std::size_t which) {
@@ -163,7 +169,7 @@ inline std::string read_secret(std::string_view line, shared_secret& into) {
 }
 
 inline std::string read_secrets(std::string_view text, std::vector<shared_secret>& into) {
-    if (text.find('\0') != text.npos) return "it is UTF-16, or no text: save it as UTF-8";
+    if (text.find('\0') != text.npos) return "the file is UTF-16 or binary. Save it as UTF-8";
     for (int number = 1; !text.empty(); ++number) {
         const std::string_view line = detail::take_entry(text);
         if (line.empty()) continue;
@@ -171,13 +177,16 @@ inline std::string read_secrets(std::string_view text, std::vector<shared_secret
         std::string why = read_secret(line, next);
         for (const shared_secret& each : into) {
             if (why.empty() && each.name == next.name)
-                why = "that name is there twice: give another";
+                why = "the name is already used by an earlier line. Choose a different name";
         }
-        if (into.size() == 16) why = "more than 16 secrets: drop those that no node dials with";
+        if (into.size() == 16)
+            why = "the file has more than 16 secrets. Remove those that no node uses";
         if (!why.empty()) return "line " + std::to_string(number) + ": " + why;
         into.push_back(std::move(next));
     }
-    return into.empty() ? "no secret in it: echo \"2026a:$(openssl rand -hex 32)\" makes one" : "";
+    return into.empty() ? "the file contains no secret. Generate one with echo \"2026a:$(openssl "
+                          "rand -hex 32)\""
+                        : "";
 }
 
 }  // namespace inner

@@ -121,7 +121,9 @@ inline bool covers(X509* leaf, const std::string& host) noexcept {
 // One for *.orders would speak for every member, and a common name is no name (RFC 9525).
 inline verdict judge_name(X509* leaf, const question& asked) {
     if (!asked.host.empty() && !covers(leaf, asked.host)) {
-        return {fault::other_name, asked.whose + " is not for " + asked.host + ": add that to it",
+        return {fault::other_name,
+                asked.whose + " is not valid for " + asked.host +
+                    ". Add that host to its subjectAltName",
                 X509_V_ERR_HOSTNAME_MISMATCH};
     }
     constexpr unsigned exactly = X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT;
@@ -130,7 +132,8 @@ inline verdict judge_name(X509* leaf, const question& asked) {
         return {};
     return {fault::other_name,
             asked.whose + " is for " + inner::names_in(leaf) + ", not for " + asked.name +
-                ": another node's file, or another " + asked.name_option,
+                ". Check that the certificate belongs to that node, has no wildcard, and matches " +
+                asked.name_option,
             X509_V_ERR_HOSTNAME_MISMATCH};
 }
 
@@ -139,13 +142,13 @@ inline verdict judge_dates(X509* one, const std::string& whose, i64 now) {
     const i64 ends = seconds_of(X509_get0_notAfter(one));
     if (now != 0 && now > ends) {
         return {fault::ended,
-                whose + " ended " + time_text(ends) + ": renew it; that needs no restart",
+                whose + " expired at " + time_text(ends) + ". Renew it; no restart is needed",
                 X509_V_ERR_CERT_HAS_EXPIRED};
     }
     if (now == 0 || now >= begins) return {};
     return {fault::not_begun,
-            whose + " begins " + time_text(begins) + ", here it is " + time_text(now) +
-                ": is a clock wrong?",
+            whose + " is not valid until " + time_text(begins) + ", and this host's time is " +
+                time_text(now) + ". Check the clocks",
             X509_V_ERR_CERT_NOT_YET_VALID};
 }
 
@@ -153,16 +156,17 @@ inline verdict judge_usage(X509* leaf, const question& asked) {
     if (asked.as_server && X509_check_purpose(leaf, X509_PURPOSE_SSL_SERVER, 0) != 1) {
         return {fault::other_usage,
                 asked.whose +
-                    " is not for servers (extendedKeyUsage lacks serverAuth): is it a "
-                    "client's? Have one issued with that usage",
+                    " is not valid for servers (extendedKeyUsage lacks serverAuth). Use a "
+                    "certificate with that usage",
                 X509_V_ERR_INVALID_PURPOSE};
     }
     if (!asked.as_client || X509_check_purpose(leaf, X509_PURPOSE_SSL_CLIENT, 0) == 1) return {};
-    return {fault::other_usage,
-            asked.whose +
-                " is not for clients (extendedKeyUsage lacks clientAuth), and nodes are "
-                "each other's clients, too: have a private CA issue one with that usage",
-            X509_V_ERR_INVALID_PURPOSE};
+    return {
+        fault::other_usage,
+        asked.whose +
+            " is not valid for clients (extendedKeyUsage lacks clientAuth). Nodes also connect to "
+            "each other as clients, so have a private CA issue a certificate with that usage",
+        X509_V_ERR_INVALID_PURPOSE};
 }
 
 namespace inner {
@@ -181,7 +185,7 @@ inline verdict verdict_of(X509_STORE_CTX* search, const question& asked) {
             return {fault::unknown_ca,
                     "no CA in " + asked.ca_file + " signed " + asked.whose + " (issuer " +
                         text_of(X509_get_issuer_name(leaf)) +
-                        "): add that CA there, or renew the certificate",
+                        "). Add the issuer to that CA file, or have the certificate reissued",
                     X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY};
         case X509_V_ERR_CERT_HAS_EXPIRED:
         case X509_V_ERR_CERT_NOT_YET_VALID:
@@ -198,7 +202,7 @@ inline verdict verdict_of(X509_STORE_CTX* search, const question& asked) {
     }
     return {fault::unsound,
             asked.whose + " can't be trusted (" + X509_verify_cert_error_string(code) +
-                "): have another one issued",
+                "). Have a new certificate issued",
             code == X509_V_OK ? X509_V_ERR_UNSPECIFIED : code};
 }
 
@@ -209,7 +213,7 @@ inline verdict judge(X509_STORE* trusted, X509* leaf, STACK_OF(X509) * others,
                      const question& asked) {
     const inner::held<X509_STORE_CTX, X509_STORE_CTX_free> search(X509_STORE_CTX_new());
     if (search == nullptr || X509_STORE_CTX_init(search.get(), trusted, leaf, others) != 1)
-        return {fault::unsound, "there is no memory to judge " + asked.whose,
+        return {fault::unsound, "out of memory while verifying " + asked.whose,
                 X509_V_ERR_OUT_OF_MEM};
     X509_VERIFY_PARAM* const how = X509_STORE_CTX_get0_param(search.get());
     X509_VERIFY_PARAM_set_flags(

@@ -224,8 +224,8 @@ inline result<void> session::secure(const tcp_socket& over) noexcept {
     const result<void> sent = send_out(over);  // an alert, too
     if (failed && dialled_ && shaken_bytes_ == 0 && !failure()) {
         fail({fault::plain,
-              "it hangs up on the first message of TLS, as one does that speaks "
-              "plain TCP alone: give it TLS, too"});
+              "it closed the connection at the start of the TLS handshake, so it probably uses "
+              "plain TCP. Enable TLS on that node"});
     }
     if (failed) return failed;
     if (!sent) return sent;
@@ -252,7 +252,8 @@ inline void session::count_new_key() noexcept {
     }
     if (++new_keys_ <= new_keys_a_second || ended_) return;
     fail({fault::protocol,
-          "it changes its key more than 16 times a second: have it do so by bytes sent"});
+          "it updates its TLS key more than 16 times a second. Configure it to update the key by "
+          "the number of bytes sent"});
     ended_ = {errc::io, 0, "tls: the connection is broken"};
     input_ = {};
 }
@@ -296,7 +297,9 @@ inline std::size_t session::decrypt(const tcp_socket& from, mutable_byte_span in
     }
     // Each wish to renegotiate is answered with a warning: who does not read would pile them up.
     if (!ended_ && out_.size() != unsent_before && SSL_version(ssl_.get()) < TLS1_3_VERSION) {
-        fail({fault::protocol, "it wants to renegotiate, which is refused: switch that off there"});
+        fail({fault::protocol,
+              "it requested TLS renegotiation, which is not supported. Disable renegotiation on "
+              "the peer"});
         ended_ = {errc::io, 0, "tls: the connection is broken"};
     }
     if (!ended_) return filled;
@@ -408,8 +411,8 @@ inline bool session::still_trusted() {
     } else if (!going_.used.name.empty() && std::find(now->secrets().begin(), now->secrets().end(),
                                                       going_.used) == now->secrets().end()) {
         fail({fault::other_secret,
-              "the secret " + going_.used.name + " of this connection is not in " +
-                  now->source().secret_file + " any more: it is dialled again"});
+              "the secret " + going_.used.name + " of this connection was removed from " +
+                  now->source().secret_file + ", so the connection will be re-established"});
     }
     return !failure();
 }

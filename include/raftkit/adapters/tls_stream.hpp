@@ -113,9 +113,9 @@ public:
             tls_ = nullptr;
             return {};
         }
-        tls_->fail({fault::plain, std::string("it speaks plain TCP, and ") +
+        tls_->fail({fault::plain, std::string("it uses plain TCP, but ") +
                                       all_->keys_.in_force()->source().names.only_tls +
-                                      " wants TLS: if it is a member, give it TLS, too"});
+                                      " requires TLS. If it is a member, enable TLS on it"});
         return done;
     }
 
@@ -170,7 +170,7 @@ inline std::optional<tcp_streams::failure> stream::failure() const {
     return tcp_streams::failure{
         places[static_cast<u8>(why.cause)],
         why.cause == fault::by_peer || (dialled_ && why.cause == fault::plain),
-        why.text + (falls_back ? " (plain TCP is used meanwhile)" : "")};
+        why.text + (falls_back ? " (falling back to plain TCP)" : "")};
 }
 
 using transport = tcp_streams::basic_tcp_transport<stream>;

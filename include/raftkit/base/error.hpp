@@ -9,8 +9,7 @@ RAFTKIT_NAMESPACE_BEGIN
 enum class errc : u16 {
     // done
     ok,
-    reply_lost,  // committed and applied, but its reply is inside a snapshot that replaced the
-                 // entry
+    reply_lost,  // committed and applied, but this node does not have the reply
     // certainly not done
     not_leader,  // detail: the leader's id, 0 if unknown
     leader_changed,
@@ -27,10 +26,10 @@ enum class errc : u16 {
     invalid_option,
     // a proposal that may or may not be committed; the cause is in `detail`
     outcome_unknown,
-    // never the end of a proposal
+    // Not done. Of these, only stale_session and restore_failed are the result of a log entry.
     timed_out,
     cancelled,
-    stale_session,
+    stale_session,  // an idempotent request was settled or has expired, and will never be executed
     no_snapshot,
     compacted,
     restore_failed,
@@ -45,8 +44,7 @@ enum class errc : u16 {
 enum class outcome : u8 { done, not_done, unknown };
 
 // A switch without default: a new code does not compile until somebody has decided what it means.
-// The last group never ends a proposal; for the requests that it does end (reads, snapshots, waits)
-// nothing was executed.
+// The last group mostly ends reads, snapshots and waits. Nothing was executed in any of its cases.
 constexpr outcome outcome_of(errc code) noexcept {
     switch (code) {
         case errc::ok:

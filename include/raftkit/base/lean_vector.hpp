@@ -174,7 +174,7 @@ private:
         }
     }
     [[gnu::cold, gnu::noinline]] void grow(std::size_t least) {
-        static_assert(__is_nothrow_constructible(T, T&&), "growing has no way back");
+        static_assert(__is_nothrow_constructible(T, T&&), "T must be nothrow move-constructible");
         const std::size_t wanted = least > room_ * 2 ? least : room_ * 2;
         RAFTKIT_ASSERT(wanted <= ~std::size_t{0} / 2 / sizeof(T));
         constexpr std::align_val_t align{alignof(T)};

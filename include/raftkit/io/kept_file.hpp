@@ -22,8 +22,8 @@ public:
         if (!got) return to_string(got.why());
         all.grew(got->bytes);
         if (got->bytes > bytes_max) {
-            return path + " has more than " + std::to_string(bytes_max >> 10) +
-                   " KiB: is it the right file?";
+            return path + " is larger than " + std::to_string(bytes_max >> 10) +
+                   " KiB. Check that it is the right file";
         }
         text_ = secret(all.reveal());
         once_ = !got->repeatable;

@@ -22,13 +22,15 @@ constexpr const char* text_of(refusal_reason reason) noexcept {
         case refusal_reason::other_cluster: return "it belongs to another cluster";
         case refusal_reason::other_group: return "it belongs to another group";
         case refusal_reason::wrong_target: return "the address belongs to another node";
-        case refusal_reason::other_incarnation: return "its data directory is not the one we knew";
-        case refusal_reason::own_id: return "it has our own id";
-        case refusal_reason::garbage: return "what it sent is damaged";
-        case refusal_reason::other_version: return "it speaks no version that we speak";
-        case refusal_reason::certificate: return "it can't prove who it is";
+        case refusal_reason::other_incarnation:
+            return "it has a different data directory than before";
+        case refusal_reason::own_id: return "it has the same id as this node";
+        case refusal_reason::garbage: return "it sent corrupt data";
+        case refusal_reason::other_version:
+            return "it has no protocol version in common with this node";
+        case refusal_reason::certificate: return "it could not be authenticated";
     }
-    return "a reason that this program does not know";
+    return "a reason code that this version does not know";
 }
 
 RAFTKIT_NAMESPACE_END

@@ -41,14 +41,18 @@ TEST_CASE(
         }
     };
     constexpr u64 name = u64{7} << 32;
-    check({name | 2, 1, {2}, 1}, {1, 1, {1}, 1}, 1, "another cluster name", "their cluster names");
-    check({2, 1, {2}, 1}, {1, 1, {1}, 1}, 1, "began with other members", "their first members");
-    check({1, 2, {2}, 1}, {1, 1, {1}, 1}, 1, "of another group", "of another group");
-    check({1, 1, {2}, 1}, {1, 1, {1}, 1}, 3, "takes this node for another", "another node answers");
-    check({1, 1, {2}, 0xbad0000}, {1, 1, {1}, 1}, 1, "came back without", "has lost its data");
+    check({name | 2, 1, {2}, 1}, {1, 1, {1}, 1}, 1, "a different cluster name",
+          "differ in cluster name");
+    check({2, 1, {2}, 1}, {1, 1, {1}, 1}, 1, "bootstrapped with different members",
+          "initial members");
+    check({1, 2, {2}, 1}, {1, 1, {1}, 1}, 1, "a different group", "a different group");
+    check({1, 1, {2}, 1}, {1, 1, {1}, 1}, 3, "expected a different node",
+          "a different node answered");
+    check({1, 1, {2}, 0xbad0000}, {1, 1, {1}, 1}, 1, "a different data directory than before",
+          "has lost its data");
     // Nobody is sent to repair a node that heals by itself.
     for (const std::string& each : {all.end()[-2], all.end()[-1]})
-        CHECK(has(each, "does not say that it asks to be taken back"));
+        CHECK(has(each, "logs \"asks to be taken back\""));
 }
 
 TEST_CASE(
@@ -68,8 +72,8 @@ TEST_CASE(
         return false;
     };
     REQUIRE(net.until([&] {
-        return runs_twice(a, "node 2 at 127.0.0.1") &&
-               (runs_twice(copy, "refuses this node") || runs_twice(original, "refuses this node"));
+        return runs_twice(a, "node 2 at 127.0.0.1") && (runs_twice(copy, "rejected this node") ||
+                                                        runs_twice(original, "rejected this node"));
     }));
     // From then on nobody takes anybody's place: who is refused only tries again.
     const std::string before = copy.states + original.states;

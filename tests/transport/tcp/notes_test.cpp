@@ -144,9 +144,10 @@ TEST_CASE("a hello of an unknown version is refused with a reason, and any reaso
     CHECK(frames_to(later) == "1.2 ");
     REQUIRE(a.refusals.size() == 1);
     CHECK(a.refusals[0].reason == refusal_reason::other_version);
-    CHECK(to_string(a.refusals[0].why).starts_with("a node at 127.0.0.1 runs a release"));
+    CHECK(to_string(a.refusals[0].why)
+              .starts_with("a node at 127.0.0.1 was rejected, because it has no protocol version"));
     const std::map<u8, std::string> texts{
-        {6, "too far apart"}, {5, "does not know"}, {77, "does not know"}};
+        {6, "no protocol version in common"}, {5, "does not know"}, {77, "does not know"}};
     for (const auto& [number, text] : texts) {
         a.refusals.clear();
         raw_peer refuses(a);

@@ -21,60 +21,66 @@ inline phrase phrase_of(errc code, bool numbered) noexcept {
         case errc::ok: return {"no error"};
         case errc::reply_lost:
             return {"the command was executed, but its reply is lost",
-                    "Don't send it again: read what it did"};
+                    "Do not send the command again. Read the state to see its effect"};
         case errc::not_leader:
             if (numbered)
-                return {"this node does not lead the cluster, node # does", "Send it there"};
-            return {"no node leads the cluster now, and nothing was executed",
-                    "Try again in a moment; if that lasts, see that more than half of the members "
-                    "run and reach each other"};
+                return {"this node is not the leader", "Send the request to the leader, node #"};
+            return {"this node knows of no leader, and nothing was executed",
+                    "Try again in a moment. If this persists, check that a majority of the voters "
+                    "are running and can reach each other"};
         case errc::leader_changed:
-            return {"another node leads the cluster since, and nothing was executed",
-                    "Send it again"};
+            return {"the leader changed, and nothing was executed", "Send the request again"};
         case errc::busy:
             return {"the node is busy, and nothing was executed", "Try again in a moment"};
-        case errc::too_large: return {"something is larger than its limit"};
+        case errc::too_large: return {"a size limit was exceeded"};
         case errc::invalid_change:
-            return {"the members can't be changed like this",
-                    "Ask for the members as they are now, and change those"};
+            return {"the membership change is invalid",
+                    "Read the current configuration, and apply your change to it"};
         case errc::change_in_progress:
-            return {"the members are being changed already", "Try again when that has ended"};
+            return {"another membership change is in progress", "Try again when it has finished"};
         case errc::not_started: return {"the node is still starting", "Try again in a moment"};
-        case errc::stopped: return {"the node has stopped", "Start it again, or ask another one"};
+        case errc::stopped:
+            return {"the node has stopped",
+                    "Restart the node, or send the request to another member"};
         case errc::fenced:
-            return {"the node is being repaired and must not serve yet", "Ask another one"};
+            return {"the node is being repaired and cannot serve requests yet",
+                    "Send the request to another member"};
         case errc::not_member:
-            return {"the node is no member of the cluster", "Ask another one, or add it again"};
+            return {"the node is not a member of the cluster",
+                    "Send the request to a member, or add the node to the cluster"};
         case errc::not_applied:
-            return {"the node's state is not as new as that yet", "Try again in a moment"};
-        case errc::not_found: return {"something is missing"};
-        case errc::invalid_option: return {"an option or argument can't be used"};
+            return {"the node has not applied the requested log index yet",
+                    "Try again in a moment"};
+        case errc::not_found: return {"not found"};
+        case errc::invalid_option: return {"invalid option or argument"};
         case errc::outcome_unknown:
-            return {"the command may have been executed or not",
-                    "Read what it would have changed before you send it again"};
+            return {"the command may or may not have been executed",
+                    "Read the state to find out before you send the command again"};
         case errc::timed_out:
-            return {"it took longer than it was given, and ended without effect",
-                    "Try again, or give it more time"};
-        case errc::cancelled: return {"it was cancelled"};
+            return {"the operation timed out and had no effect",
+                    "Try again, or use a longer timeout"};
+        case errc::cancelled: return {"the operation was cancelled"};
         case errc::stale_session:
-            return {"the session has ended, and the request was not executed", "Begin a new one"};
-        case errc::no_snapshot: return {"the node keeps no snapshots"};
+            return {"the request has expired and was not executed",
+                    "Send the command with a new request id"};
+        case errc::no_snapshot: return {"no snapshot is available"};
         case errc::compacted:
-            return {"the log no longer has these entries: a snapshot stands for them"};
+            return {
+                "the requested entries have been compacted and are only available in a snapshot"};
         case errc::restore_failed:
-            return {"a snapshot could not be restored, and the node has no state to serve"};
-        case errc::io: return {"reading or writing failed"};
+            return {"a snapshot could not be restored, so the node has no state to serve"};
+        case errc::io: return {"an I/O operation failed"};
         case errc::no_space:
             return {"there is no space left",
-                    "Nothing that was acknowledged is lost: make room on the disk"};
+                    "Free some disk space. No acknowledged write is lost"};
         case errc::corrupt:
-            return {"data is damaged[ in @]",
-                    "Keep the files, and check this host's disk and memory; other members, if "
-                    "there are any, may have an intact copy"};
+            return {"corruption detected[ in @]",
+                    "Keep the files, and check this host's disk and memory. Other members may have "
+                    "an intact copy"};
         case errc::incompatible:
-            return {"this can't be read", "Use the program that wrote it, in its version"};
-        case errc::foreign: return {"this belongs to another node or cluster"};
-        case errc::unauthentic: return {"this was made with another key, or forged"};
+            return {"unsupported data format", "Use the application version that wrote the data"};
+        case errc::foreign: return {"the data belongs to another node or cluster"};
+        case errc::unauthentic: return {"authentication failed"};
     }
     return {"an unknown error"};
 }
@@ -83,24 +89,24 @@ inline const char* remedy_of(int os, bool of_socket) noexcept {
     switch (os) {
         case EACCES:
         case EPERM:
-            return of_socket ? "Ports below 1024 need a privilege: choose another one"
-                             : "Give it to the user that this program runs as";
-        case EROFS: return "Mount that file system for writing, or use another one";
-        case ENOENT: return "Check the path";
-        case ENOTDIR: return "A part of that path is no directory: check it";
+            return of_socket ? "Ports below 1024 require privileges, so choose a higher port"
+                             : "Grant access to the user that runs this process";
+        case EROFS: return "Mount the file system read-write, or use a different one";
+        case ENOENT:
+        case ENOTDIR: return "Check the path";
         case ENOSPC:
-        case EDQUOT: return "Nothing that was acknowledged is lost: make room there";
+        case EDQUOT: return "Free some disk space. No acknowledged write is lost";
         case EIO:
-            return "The disk fails: see the system's log, and copy its data before replacing it";
+            return "The disk may be failing. Check the system log, and copy the data before you "
+                   "replace the disk";
         case EMFILE:
-        case ENFILE: return "Raise the limit of open files (ulimit -n, LimitNOFILE=)";
-        case EADDRINUSE:
-            return "Another program or node listens there: stop it, or choose another port";
-        case EADDRNOTAVAIL: return "This machine has no such address: listen on one that it has";
-        case ECONNREFUSED: return "Nobody listens there: start that node, or check the address";
+        case ENFILE: return "Raise the limit on open files (ulimit -n, LimitNOFILE=)";
+        case EADDRINUSE: return "Stop the process that is using this port, or choose another port";
+        case EADDRNOTAVAIL: return "Listen on an address that belongs to this host";
+        case ECONNREFUSED: return "Start that node, or check the address";
         case EHOSTUNREACH:
         case ENETUNREACH:
-        case ETIMEDOUT: return "Check that machine, the network and the firewalls between";
+        case ETIMEDOUT: return "Check the remote host, the network and any firewalls";
         default: return "";
     }
 }

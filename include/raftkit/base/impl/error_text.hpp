@@ -25,15 +25,43 @@ RAFTKIT_INLINE std::string_view without_part(std::string_view where) noexcept {
     return colon == where.npos ? std::string_view() : where.substr(colon + 2);
 }
 
-// Returns the first row of `placed_phrases` that matches the error, or null.
+// Returns the first row of `phrase_tables` that matches the error, or null.
 RAFTKIT_INLINE const placed_phrase* find_placed_phrase(const error& why) noexcept {
     const std::string_view where(why.where);
-    for (const placed_phrase& each : placed_phrases) {
-        if (each.only_if != nullptr && !each.only_if(why)) continue;
-        const bool word = each.place.find_first_of(":./ ") == where.npos;
-        if (word ? where == each.place : where.starts_with(each.place)) return &each;
+    for (const auto table : phrase_tables) {
+        for (const placed_phrase& each : table) {
+            if (each.only_if != nullptr && !each.only_if(why)) continue;
+            const bool word = each.place.find_first_of(":./ ") == where.npos;
+            if (word ? where == each.place : where.starts_with(each.place)) return &each;
+        }
     }
     return nullptr;
+}
+
+// Returns the row of `cause_tables` for `where`, or null. `where` may end with details in
+// parentheses that were added at run time, such as " (index 7)".
+RAFTKIT_INLINE const plain_cause* find_plain_cause(std::string_view where) noexcept {
+    for (const auto table : cause_tables) {
+        for (const plain_cause& each : table) {
+            if (!where.starts_with(each.where)) continue;
+            const std::string_view rest = where.substr(each.where.size());
+            if (rest.empty() || rest.starts_with(" (")) return &each;
+        }
+    }
+    return nullptr;
+}
+
+RAFTKIT_INLINE std::string text_of_cause(const plain_cause& row, std::string_view where) {
+    return std::string(row.text).append(where.substr(row.where.size()));
+}
+
+RAFTKIT_INLINE std::string reword_first_start(std::string_view where) {
+    std::string text(where);
+    for (const plain_cause& each : first_start_fragments) {
+        if (const std::size_t at = text.find(each.where); at != text.npos)
+            text.replace(at, each.where.size(), each.text);
+    }
+    return text;
 }
 
 class error_text {
@@ -49,12 +77,12 @@ public:
         if (known != nullptr) {
             wording = known->text;
         } else if (memory && where.find(" memory") != where.npos) {
-            wording = {"there is no memory left", "Give this program more, or let it hold less"};
+            wording = {"out of memory", "Give the process more memory, or reduce its memory use"};
         } else {
             words = true;
         }
         add(wording.what);
-        if (*wording.what == '\0') text_ = where;
+        if (*wording.what == '\0') text_ = reword_first_start(where);
         if (words) add_words(where);
         // That somebody else has it is said in better words than the system's.
         if (why_.os != 0 && why_.os != EAGAIN) text_.append(": ").append(std::strerror(why_.os));
@@ -67,6 +95,10 @@ public:
 
 private:
     void add_words(std::string_view where) {
+        if (const plain_cause* row = find_plain_cause(where)) {
+            if (*row->text != '\0') text_.append(": ").append(text_of_cause(*row, where));
+            return;
+        }
         // An option's name counts.
         if (why_.code != errc::invalid_option && begins_with_part(where))
             where = needs_words(why_.code) ? without_part(where) : "";
@@ -109,10 +141,12 @@ RAFTKIT_INLINE const char* kept_text(std::string_view text) noexcept {
 }
 
 RAFTKIT_INLINE std::string damage_words(const char* where) {
+    if (const plain_cause* row = find_plain_cause(where); row != nullptr && *row->text != '\0')
+        return text_of_cause(*row, where);
     std::string_view words(where);
     const bool sentence = words.find(": ") == words.npos && words.find(' ') != words.npos;
     if (!sentence && begins_with_part(words)) words = without_part(words);
-    return std::string(words.empty() ? "its contents are not what its checksum says" : words);
+    return std::string(words.empty() ? "the contents do not match their checksum" : words);
 }
 
 }  // namespace detail

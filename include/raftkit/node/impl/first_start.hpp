@@ -40,8 +40,10 @@ RAFTKIT_INLINE std::string cluster_id_in_hex(u64 cluster) {
            ". If this node's options are mistaken, correct them and use a new directory";
 }
 
-[[gnu::cold]] RAFTKIT_INLINE std::string first_start_text(const node_status& now,
-                                                          const join_steps& how) {
+// The `where` of a call that fails while the node waits. Programs may compare it, so its wording is
+// fixed; to_string() turns it into the message.
+[[gnu::cold]] RAFTKIT_INLINE std::string first_start_where(const node_status& now,
+                                                           const join_steps& how) {
     if (now.readiness == node_readiness::state::not_added) {
         // The leader adds a wiped voter that has asked to return without an operator's help.
         if (now.care.waits_for == member_care::wait::taken_back) return {};
@@ -65,9 +67,15 @@ RAFTKIT_INLINE std::string cluster_id_in_hex(u64 cluster) {
     return text + ": every member must be started once";
 }
 
+[[gnu::cold]] RAFTKIT_INLINE std::string first_start_text(const node_status& now,
+                                                          const join_steps& how) {
+    const std::string where = first_start_where(now, how);
+    return where.empty() ? where : to_string(error{errc::not_leader, 0, where.c_str()});
+}
+
 RAFTKIT_INLINE error explain_first_start(error why, const node_status& now) noexcept {
     if (why.code != errc::not_leader || why.detail != 0) return why;
-    const std::string text = first_start_text(now);
+    const std::string text = first_start_where(now, {});
     if (!text.empty()) why.where = kept_text(text);
     return why;
 }

@@ -77,11 +77,11 @@ void tcp_state<Stream>::tell_failure(const tcp_connection& which, node_id who) n
     if (!failed) return;
     ++counters_.refused;
     const std::string address = who ? address_of(who, which) : which.caller;
-    const std::string name = who ? "node " + std::to_string(who.value) : "a caller";
+    const std::string name = who ? "node " + std::to_string(who.value) : "an unidentified peer";
     explained_.push_back({{who, refusal_reason::certificate, failed->by_peer,
                            about_peer(errc::foreign, failed->place, who, address)},
                           name + (address.empty() ? "" : " at " + address) +
-                              (failed->by_peer ? " refuses this node: " : " is refused: ") +
+                              (failed->by_peer ? " rejected this node: " : " was rejected: ") +
                               failed->text});
 }
 
