@@ -1,5 +1,5 @@
 #pragma once
-// The row types of the message tables in this folder. base/README.md explains how a row is selected.
+// The row types of the message tables in this folder. base/README.md explains how rows are chosen.
 
 #include <string_view>
 
