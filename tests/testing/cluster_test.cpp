@@ -291,7 +291,7 @@ TEST_CASE("an assertion that fails in a run is told in words, with the few actio
     CHECK(says("raftkit: assertion failed: "));
     CHECK(says("\nreplay: RAFTKIT_SEED=" + std::to_string(seed) + "\n"));
     CHECK(says("\n1 of "));
-    CHECK(says(" actions are enough"));
+    CHECK(says(" actions reproduce the failure"));
     CHECK(says("the end of its trace:\n"));
     CHECK(says(" is killed\n"));
 }

@@ -153,7 +153,7 @@ TEST_CASE("some mistakes need a crash of the recovery, or the power cut behind i
     CHECK(enumerated(mistake::greedy_recovery, {.recoveries = 0}).ok());
     const crash_report eager = enumerated(mistake::eager_recovery);
     REQUIRE_FALSE(eager.ok());
-    CHECK(eager.first->outcome.find("a power cut took back what it reported") == 0);
+    CHECK(eager.first->outcome.find("a later power cut lost data that recovery had reported") == 0);
 }
 
 TEST_CASE("a workload that differs from run to run, or fails by itself, is no proof") {
@@ -163,7 +163,7 @@ TEST_CASE("a workload that differs from run to run, or fails by itself, is no pr
         return work(disk, mistake::none);
     };
     const auto check = [](sim_disk& disk, promise& now) { return look(disk, now, mistake::none); };
-    CHECK(enumerate({}, setup, wild, check).why().find("same calls") != std::string::npos);
+    CHECK(enumerate({}, setup, wild, check).why().find("not deterministic") != std::string::npos);
     const auto never = [](sim_disk&, promise&) -> std::string { return "never right"; };
     const auto sane = [](sim_disk& disk) { return work(disk, mistake::none); };
     const crash_report seen = enumerate({}, setup, sane, never);

@@ -18,9 +18,9 @@ TEST_CASE("a repair may lose entries, never a vote, and nobody repairs what is w
         each->check.crashed({2});
     }
     whole.check.repaired({2}, hard, {}, {});
-    CHECK(whole.says("repairs what nobody damaged"));
+    CHECK(whole.says("repairs a disk that was not corrupted"));
     other_vote.check.repaired({2}, {{1}, {3}, {}}, {}, {});
-    CHECK(other_vote.says("a repair left term 1 vote 3"));
+    CHECK(other_vote.says("a repair produced a state that the node never had: term 1 vote 3"));
     longer.check.repaired({2}, hard, {}, {{2}, {1}});
     CHECK(longer.says("last 2/1"));
 
@@ -60,15 +60,19 @@ TEST_CASE("a repair may leave the log as it once was, but not as an earlier repa
     CHECK(again.violation() == "");
     again.crashed({2});
     again.repaired({2}, hard, {}, {{1}, {2}});
-    CHECK(again.violation() == "I-5 node 2: a repair left term 2 vote 0 last 1/2");
+    CHECK(again.violation() ==
+          "I-5 node 2: a repair produced a state that the node never had: term 2 vote 0 last 1/2");
 
     safety mixed = superseded();
     mixed.repaired({2}, hard, {{1}, {2}}, {{2}, {1}});
-    CHECK(mixed.violation() == "I-5 node 2: a repair left term 2 vote 0 last 2/1");
+    CHECK(mixed.violation() ==
+          "I-5 node 2: a repair produced a state that the node never had: term 2 vote 0 last 2/1");
     safety longer = superseded();
     longer.repaired({2}, hard, {}, {{2}, {2}});
-    CHECK(longer.violation() == "I-5 node 2: a repair left term 2 vote 0 last 2/2");
+    CHECK(longer.violation() ==
+          "I-5 node 2: a repair produced a state that the node never had: term 2 vote 0 last 2/2");
     safety older_vote = superseded();
     older_vote.repaired({2}, {{1}, {}, {}}, {}, {{2}, {1}});
-    CHECK(older_vote.violation() == "I-5 node 2: a repair left term 1 vote 0 last 2/1");
+    CHECK(older_vote.violation() ==
+          "I-5 node 2: a repair produced a state that the node never had: term 1 vote 0 last 2/1");
 }

@@ -8,7 +8,7 @@ using namespace safety_play;
 
 TEST_CASE("I-1: who leads without being elected, and roles that no step leads to, are seen") {
     check_each({
-        {"leads from its start",
+        {"is the leader immediately after starting",
          [](play& now) {
              for (const u64 id : {1u, 2u}) now.hard(id, 1, 1);
              now.check.crashed({1});
@@ -21,28 +21,28 @@ TEST_CASE("I-1: who leads without being elected, and roles that no step leads to
              now.hard(2, 1, 1, false);
              now.look(1, role_kind::leader, 1, 1);
          }},
-        {"a leader that follows 2",
+        {"is the leader but follows node 2",
          [](play& now) {
              now.lead(1, 1);
              now.look(1, role_kind::leader, 1, 2);
          }},
-        {"leads on into another term",
+        {"remains the leader after its term changed",
          [](play& now) {
              now.lead(1, 1);
              for (const u64 id : {1u, 2u}) now.hard(id, 2, 1);
              now.look(1, role_kind::leader, 2, 1);
          }},
-        {"a candidate without a new term",
+        {"becomes a candidate without starting a new term",
          [](play& now) {
              now.lead(1, 1);
              now.look(1, role_kind::candidate, 1, 0);
          }},
-        {"follows node 3, no leader",
+        {"follows node 3, which is not the leader",
          [](play& now) {
              now.lead(1, 1);
              now.look(2, role_kind::follower, 1, 3);
          }},
-        {"acknowledges entries to node 3, no leader",
+        {"acknowledges entries to node 3, which is not the leader",
          [](play& now) {
              now.one_committed();
              now.send(2, 3, append_reply{{1}, {1}, {}, {}, 0});

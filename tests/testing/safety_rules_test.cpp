@@ -19,17 +19,17 @@ using namespace safety_play;
 
 TEST_CASE("I-1: what is said of votes, terms and offices before it is true is seen") {
     check_each({
-        {"a dead node sends",
+        {"sends a message while it is down",
          [](play& now) {
              now.check.crashed({2});
              now.send(2, 1, append_reply{});
          }},
-        {"asks for votes before its own is durable",
+        {"requests votes before its own vote is durable",
          [](play& now) {
              now.hard(1, 1, 1, false);
              now.send(1, 2, vote_request{{1}, {}, 1, false, false});
          }},
-        {"answers a vote in a term that is not durable",
+        {"answers RequestVote in a term that is not durable",
          [](play& now) {
              now.send(2, 1, vote_reply{{1}, 1, false, false});
          }},
@@ -47,7 +47,7 @@ TEST_CASE("I-1: what is said of votes, terms and offices before it is true is se
              now.hard(2, 1, 3);
              now.send(2, 3, vote_reply{{1}, 1, false, true});
          }},
-        {"leads a term twice",
+        {"becomes the leader twice in one term",
          [](play& now) {
              now.lead(1, 1);
              now.check.crashed({1});
@@ -60,9 +60,11 @@ TEST_CASE("I-1: what is said of votes, terms and offices before it is true is se
              now.hard(1, 1, 1, false);
              now.look(1, role_kind::leader, 1, 1);
          }},
-        {"timeout_now from no leader", [](play& now) { now.send(2, 1, timeout_now{{1}}); }},
-        {"an append from no leader", [](play& now) { now.send(2, 1, append_request{}); }},
-        {"answers an append in a term that is not durable",
+        {"sends TimeoutNow without being the leader",
+         [](play& now) { now.send(2, 1, timeout_now{{1}}); }},
+        {"sends AppendEntries without being the leader",
+         [](play& now) { now.send(2, 1, append_request{}); }},
+        {"answers AppendEntries in a term that is not durable",
          [](play& now) {
              now.send(2, 1, append_reply{{1}, {}, {}, {}, 0});
          }},
@@ -71,7 +73,7 @@ TEST_CASE("I-1: what is said of votes, terms and offices before it is true is se
              now.hard(2, 2, 0);
              now.hard(2, 1, 0);
          }},
-        {"an entry of a term above its own",
+        {"an entry has a higher term than the node",
          [](play& now) {
              now.hard(2, 1, 0);
              now.append(2, 1, 2, "a");
@@ -81,22 +83,22 @@ TEST_CASE("I-1: what is said of votes, terms and offices before it is true is se
 
 TEST_CASE("I-2: batches and appends that are no piece of their leader's log are seen") {
     check_each({
-        {"tickets do not rise",
+        {"the tickets of batches do not increase",
          [](play& now) {
              now.hard(1, 1, 1, false);
              now.tickets[1] = 0;
              now.hard(1, 1, 1, false);
          }},
-        {"a batch is durable that was never asked for",
+        {"a batch is reported durable although it was never submitted",
          [](play& now) { now.check.durable({1}, {1}); }},
-        {"a run's records are not consecutive",
+        {"the entries of a run are not consecutive",
          [](play& now) {
              now.lead(1, 1);
              run_view entry = now.entry(1, 1, as_bytes("a"));
              entry.first = {2};
              now.append(1, entry);
          }},
-        {"an entry below the base",
+        {"appends an entry at or below the log's base",
          [](play& now) {
              now.one_committed();
              now.hard(3, 1, 0);
@@ -104,7 +106,7 @@ TEST_CASE("I-2: batches and appends that are no piece of their leader's log are 
              now.reset(3, 1);
              now.append(3, 1, 1, "a");
          }},
-        {"terms fall along the log",
+        {"an entry has a lower term than the entry before it",
          [](play& now) {
              now.lead(1, 2);
              now.append(1, 1, 2, "a");
@@ -117,25 +119,25 @@ TEST_CASE("I-2: batches and appends that are no piece of their leader's log are 
              now.lead(1, 2);
              now.append(1, 1, 2, "b");
          }},
-        {"an append follows an unknown entry",
+        {"AppendEntries names an unknown previous entry",
          [](play& now) {
              now.lead(1, 1);
              now.send(1, 2, append_request{{1}, {{3}, {1}}, {}, {3}, 0, {}});
          }},
-        {"an append skips an entry",
+        {"AppendEntries skips an entry",
          [](play& now) {
              now.lead(1, 1);
              now.append(1, 1, 1, "a");
              now.append(1, 2, 1, "b");
              now.send(1, 2, append_request{{1}, {}, {}, {2}, 0, now.entry(2, 1, as_bytes("b"))});
          }},
-        {"an append differs from the log",
+        {"AppendEntries differs from the log",
          [](play& now) {
              now.lead(1, 1);
              now.append(1, 1, 1, "a");
              now.send(1, 2, append_request{{1}, {}, {}, {1}, 0, now.entry(1, 1, as_bytes("b"))});
          }},
-        {"an append names a last below its entries",
+        {"AppendEntries names a last index below its entries",
          [](play& now) {
              now.lead(1, 1);
              now.append(1, 1, 1, "a");
@@ -146,12 +148,12 @@ TEST_CASE("I-2: batches and appends that are no piece of their leader's log are 
 
 TEST_CASE("I-3, I-4, I-9: commit indexes that nobody made, or that are not owned, are seen") {
     check_each({
-        {"commits past its log",
+        {"commits past the end of its log",
          [](play& now) {
              now.lead(1, 1);
              now.commit(1, 1);
          }},
-        {"commits what it does not have",  // its log begins behind what damage has left of it
+        {"commits an entry that is not in its log",  // its log begins behind what damage has left of it
          [](play& now) {
              now.lead(1, 1);
              for (const u64 id : {2u, 3u}) now.follow(id, 1);
@@ -167,13 +169,13 @@ TEST_CASE("I-3, I-4, I-9: commit indexes that nobody made, or that are not owned
              for (const u64 id : {3u, 2u}) now.append(id, 3, 2, "c");
              now.commit(3, 3);
          }},
-        {"a commit index that no leader made",
+        {"has a commit index that no leader has reached",
          [](play& now) {
              now.seen[2].commit = now.seen[2].last = {1};
              now.check.observe({2}, now.seen[2]);
              now.check.check_commit({2});
          }},
-        {"calls another entry committed",
+        {"considers an entry committed that differs from the committed one",
          [](play& now) {
              now.lead(3, 1);
              now.append(3, 1, 1, "x");
@@ -185,12 +187,12 @@ TEST_CASE("I-3, I-4, I-9: commit indexes that nobody made, or that are not owned
              now.check.observe({3}, now.seen[3]);
              now.check.check_commit({3});
          }},
-        {"an append announces an uncommitted index",
+        {"AppendEntries announces an uncommitted index as committed",
          [](play& now) {
              now.lead(1, 1);
              now.send(1, 2, append_request{{1}, {}, {1}, {}, 0, {}});
          }},
-        {"commit_hint is past the log",
+        {"commit_hint is past the end of the log",
          [](play& now) {
              now.persist_hard(1, {{1}, {}, {1}});
          }},
@@ -206,13 +208,13 @@ TEST_CASE("I-3, I-4, I-9: commit indexes that nobody made, or that are not owned
              now.persist_hard(1, {{1}, {1}, {1}});
              now.persist_hard(1, {{1}, {1}, {}});
          }},
-        {"recovered a hint past the log",
+        {"recovered a commit_hint past the end of the log",
          [](play& now) {
              now.hard(1, 1, 1);
              now.check.crashed({1});
              now.check.recovered({1}, {{1}, {1}, {5}}, {}, {});
          }},
-        {"match of node 2 fell",
+        {"the match index of node 2 fell",
          [](play& now) {
              now.one_committed();
              now.seen[1].peer_count = 1;
@@ -224,7 +226,7 @@ TEST_CASE("I-3, I-4, I-9: commit indexes that nobody made, or that are not owned
              now.seen[1].peers[0].match = {};
              now.check.observe({1}, now.seen[1]);
          }},
-        {"match reaches next",
+        {"a peer's match index is not below its next index",
          [](play& now) {
              now.one_committed();
              now.seen[1].peer_count = 1;
@@ -237,14 +239,14 @@ TEST_CASE("I-3, I-4, I-9: commit indexes that nobody made, or that are not owned
 
 TEST_CASE("I-4, I-5, I-8: what machines and clients are told out of turn is seen") {
     check_each({
-        {"calls applied what its machine has not seen",
+        {"reports an entry as applied that its state machine has not received",
          [](play& now) {
              now.one_committed();
              now.seen[1].applied = {1};
              now.check.observe({1}, now.seen[1]);
              now.check.check_applied({1});
          }},
-        {"takes another state out of place",
+        {"replaces its state without a committed replacement entry",
          [](play& now) {
              now.one_committed();
              now.check.replaced({1}, {{1}, {1}}, 7, 7);
@@ -256,7 +258,7 @@ TEST_CASE("I-4, I-5, I-8: what machines and clients are told out of turn is seen
              now.commit(1, 2);
              for (const u64 index : {1u, 2u}) now.apply_command(1, index, 1, "a");
          }},
-        {"a committed entry is superseded",  // by a leader of an older term that came late
+        {"a committed entry is overwritten",  // by a leader of an older term that came late
          [](play& now) {
              for (const u64 id : {2u, 3u}) now.hard(id, 2, 3);
              now.lead(1, 3);
@@ -287,12 +289,12 @@ TEST_CASE("I-4, I-5, I-8: what machines and clients are told out of turn is seen
              now.persist(2, batch);
              now.check.observe({1}, now.seen[1]);
          }},
-        {"tables differ",
+        {"the deduplication tables differ",
          [](play& now) {
              now.check.remembers({1}, {1}, 7);
              now.check.remembers({2}, {1}, 8);
          }},
-        {"answers a command with another's reply",
+        {"answers a command with the reply to another command",
          [](play& now) {
              now.one_committed();
              now.check.acknowledged_command({1}, {1}, as_bytes("b"));

@@ -9,13 +9,13 @@ using namespace safety_play;
 
 TEST_CASE("I-6: snapshots that are no prefix, and installs that are told of too early, are seen") {
     check_each({
-        {"a snapshot of uncommitted entries", [](play& now) { now.snapshot(1, 1); }},
-        {"a snapshot of what its machine has not applied",
+        {"a snapshot covers uncommitted entries", [](play& now) { now.snapshot(1, 1); }},
+        {"a snapshot covers entries that the state machine has not applied",
          [](play& now) {
              now.one_committed();
              now.snapshot(1, 1, 0, snapshot_origin::captured);
          }},
-        {"one snapshot id names two contents",
+        {"two snapshots with the same id have different contents",
          [](play& now) {
              now.one_committed();
              now.snapshot(1, 1);
@@ -30,7 +30,7 @@ TEST_CASE("I-6: snapshots that are no prefix, and installs that are told of too 
          [](play& now) {
              now.check.restored({1}, {{1}, {1}});
          }},
-        {"a restore takes state back",
+        {"a restore moves the state backwards",
          [](play& now) {
              now.one_committed();
              now.apply(1, 1, 1, "a");
@@ -41,12 +41,12 @@ TEST_CASE("I-6: snapshots that are no prefix, and installs that are told of too 
              now.hard(2, 1, 0);
              now.say_installed(2, 1);
          }},
-        {"answers a snapshot in a term that is not durable",
+        {"answers InstallSnapshot in a term that is not durable",
          [](play& now) {
              now.one_committed();
              now.say_installed(3, 1);
          }},
-        {"acknowledges a snapshot before its log begins there",
+        {"acknowledges a snapshot before its log has been reset to it",
          [](play& now) {
              now.one_committed();
              now.hard(3, 1, 0);
@@ -58,7 +58,7 @@ TEST_CASE("I-6: snapshots that are no prefix, and installs that are told of too 
              now.one_committed();
              now.say_installed(2, 1);
          }},
-        {"acknowledges a snapshot that its machine does not have",
+        {"acknowledges a snapshot that its state machine has not restored",
          [](play& now) {
              now.one_committed();
              now.snapshot(2, 1);
@@ -69,31 +69,32 @@ TEST_CASE("I-6: snapshots that are no prefix, and installs that are told of too 
 
 TEST_CASE("I-7: changes of the members that come too early, or can't be read, are seen") {
     check_each({
-        {"a membership entry does not parse",
+        {"a membership entry cannot be decoded",
          [](play& now) {
              now.lead(1, 1);
              now.append(1, now.entry(1, 1, as_bytes("nobody"), entry_kind::membership));
          }},
-        {"a change before a commit of its term",
+        {"changes the configuration before committing an entry of its term",
          [](play& now) {
              now.lead(1, 1);
              now.change(1, 1, 1);
          }},
-        {"no legal step from voters=1,2,3 to voters=1,2",
+        {"illegal configuration change from voters=1,2,3 to voters=1,2",
          [](play& now) {
              now.one_committed();
              configuration fewer = voters();
              fewer.members.pop_back();
              now.change(1, 2, 1, fewer, false);
          }},
-        {"no legal step from voters=1,2,3 to voters=1,2 old=1,2",
+        {"illegal configuration change from voters=1,2,3 to voters=1,2 old=1,2",
          [](play& now) {
              now.one_committed();
              configuration fewer = voters();
              fewer.members.pop_back();
              now.change(1, 2, 1, fewer);
          }},
-        {"a membership entry has voters=1,2 old=1,2 and elsewhere voters=1,2,3 old=1,2,3",
+        {"a membership entry has voters=1,2 old=1,2 on this node, but another node has "
+         "voters=1,2,3 old=1,2,3",
          [](play& now) {
              now.one_committed();
              now.change(1, 2, 1);
@@ -101,7 +102,7 @@ TEST_CASE("I-7: changes of the members that come too early, or can't be read, ar
              fewer.members.pop_back();
              now.change(2, 2, 1, fewer);
          }},
-        {"two uncommitted configurations",
+        {"the log has two uncommitted configurations",
          [](play& now) {
              now.one_committed();
              now.change(1, 2, 1);
@@ -112,13 +113,13 @@ TEST_CASE("I-7: changes of the members that come too early, or can't be read, ar
 
 TEST_CASE("I-10: a log that is given up for nothing is seen") {
     check_each({
-        {"compaction of unapplied entries",
+        {"compacts unapplied entries",
          [](play& now) {
              now.one_committed();
              now.snapshot(1, 1);
              now.check.compacting({1}, {{{1}, {1}}, voters()});
          }},
-        {"compaction to an entry that it does not have",
+        {"compacts up to an entry that is not in its log",
          [](play& now) {
              now.one_committed();
              now.snapshot(3, 1);
@@ -146,13 +147,13 @@ TEST_CASE("I-10: a log that is given up for nothing is seen") {
              now.one_committed();
              now.reset(3, 1);
          }},
-        {"a reset drops what follows a matching entry",
+        {"a reset discards a log that matches the snapshot",
          [](play& now) {
              now.one_committed();
              now.snapshot(2, 1);
              now.reset(2, 1);
          }},
-        {"a reset takes state back",
+        {"a reset moves the state backwards",
          [](play& now) {
              now.one_committed();
              for (const u64 id : {1u, 2u}) now.append(id, 2, 1, "b");

@@ -16,7 +16,7 @@ TEST_CASE("I-1: a second leader of a term, a second vote and a vote that is not 
     two.lead(1, 1);
     CHECK(two.check.ok());
     two.lead(3, 1);
-    CHECK(two.says("a second leader of a term that node 1 leads (term 1)"));
+    CHECK(two.says("becomes the leader although node 1 was elected in the same term (term 1)"));
 
     play twice;
     twice.hard(3, 1, 1);
@@ -51,13 +51,13 @@ TEST_CASE("I-2: logs that differ at one position, gaps and foreign entries are s
     play gap;
     gap.lead(1, 1);
     gap.append(1, 2, 1, "a");
-    CHECK(gap.says("a gap in the log"));
+    CHECK(gap.says("the log has a gap"));
 
     play invented;
     invented.lead(1, 1);
     invented.follow(2, 1);
     invented.append(2, 1, 1, "a");
-    CHECK(invented.says("was not made by its leader"));
+    CHECK(invented.says("was not created by the leader of its term"));
 }
 
 TEST_CASE("I-3: a leader without a committed entry, and counting of an old term, are seen") {
@@ -73,7 +73,7 @@ TEST_CASE("I-3: a leader without a committed entry, and counting of an old term,
     counts.append(2, 1, 1, "a");
     counts.lead(1, 3);
     counts.commit(1, 1);
-    CHECK(counts.says("commits an entry of an older term by counting"));
+    CHECK(counts.says("commits an entry of an older term by counting replicas"));
 }
 
 TEST_CASE("I-4: what is applied is committed, in order and the same everywhere") {
@@ -87,13 +87,13 @@ TEST_CASE("I-4: what is applied is committed, in order and the same everywhere")
     play other;
     other.one_committed();
     other.apply(2, 1, 1, "b");
-    CHECK(other.says("applies another entry"));
+    CHECK(other.says("applies an entry that differs"));
 
     play twice;
     twice.one_committed();
     twice.apply(1, 1, 1, "a");
     twice.apply(1, 1, 1, "a");
-    CHECK(twice.says("applies out of order"));
+    CHECK(twice.says("applies an entry out of order"));
 
     play states;
     states.one_committed();
@@ -109,7 +109,7 @@ TEST_CASE("I-5: acknowledging or committing what is not durable, and losing it, 
     claims.append(1, 1, 1, "a");
     claims.append(2, 1, 1, "a", false);
     claims.check.sending({2}, {{1}, 0, append_reply{{1}, {1}, {}, {}, 0}});
-    CHECK(claims.says("acknowledges what is not durable"));
+    CHECK(claims.says("acknowledges entries that are not durable"));
 
     play alone;
     alone.lead(1, 1);
@@ -135,7 +135,7 @@ TEST_CASE("I-5: writing an entry again that is already there is seen") {  // kno
     play again;
     again.one_committed();
     again.append(2, 1, 1, "a");
-    CHECK(again.says("written again"));
+    CHECK(again.says("rewrites an entry"));
 }
 
 TEST_CASE("I-6, I-10: snapshots of the wrong term or members, and compaction past them, are seen") {
@@ -145,7 +145,7 @@ TEST_CASE("I-6, I-10: snapshots of the wrong term or members, and compaction pas
     meta.members = voters();
     meta.id = {{{1}, {9}}, 5};
     term.check.published({1}, meta);
-    CHECK(term.says("a snapshot with a wrong term"));
+    CHECK(term.says("a snapshot has the wrong term"));
 
     play members;
     members.one_committed();
@@ -153,13 +153,13 @@ TEST_CASE("I-6, I-10: snapshots of the wrong term or members, and compaction pas
     meta.members.members.pop_back();
     meta.origin = snapshot_origin::installed;
     members.check.published({1}, meta);
-    CHECK(members.says("a snapshot carries"));
+    CHECK(members.says("a snapshot has the configuration"));
 
     play past;
     past.one_committed();
     past.apply(1, 1, 1, "a");
     past.check.compacting({1}, {{{1}, {1}}, voters()});
-    CHECK(past.says("compaction past the newest durable snapshot"));
+    CHECK(past.says("compacts past the newest durable snapshot"));
 }
 
 TEST_CASE(
@@ -189,7 +189,7 @@ TEST_CASE("I-9: what only rises and fell is seen") {
     fell.one_committed();
     fell.seen[1].commit = {0};
     fell.check.observe({1}, fell.seen[1]);
-    CHECK(fell.says("commit fell"));
+    CHECK(fell.says("commit index fell"));
 
     play match;
     match.lead(1, 1);
@@ -200,7 +200,7 @@ TEST_CASE("I-9: what only rises and fell is seen") {
     match.seen[1].peers[0].match = {1};
     match.seen[1].peers[0].next = {2};
     match.check.observe({1}, match.seen[1]);
-    CHECK(match.says("match is more than the peer holds"));
+    CHECK(match.says("a peer's match index exceeds what the peer has stored"));
 }
 
 TEST_CASE("I-9: what is applied before it is durable at the node is seen") {
@@ -209,7 +209,7 @@ TEST_CASE("I-9: what is applied before it is durable at the node is seen") {
     early.follow(3, 1);
     early.append(3, 1, 1, "a", false);
     early.apply(3, 1, 1, "a");
-    CHECK(early.says("applies what is not durable here"));
+    CHECK(early.says("applies an entry that is not durable on this node"));
 }
 
 TEST_CASE("I-7: a core that goes by another configuration than its log's newest is seen") {
@@ -221,7 +221,7 @@ TEST_CASE("I-7: a core that goes by another configuration than its log's newest 
     other.members.pop_back();
     falls_behind.check.check_in_force({1}, other);
     CHECK(falls_behind.says("I-7"));
-    CHECK(falls_behind.says("instead of"));
+    CHECK(falls_behind.says("uses the configuration voters=1,2 instead of"));
 }
 
 TEST_CASE(
@@ -235,14 +235,17 @@ TEST_CASE(
         return wrong.check.violation();
     };
     CHECK(seen([](core::status&) {}).empty());
-    CHECK(seen([](core::status& now) { now.applied = {2}; }).find("applied past commit") !=
+    CHECK(seen([](core::status& now) {
+              now.applied = {2};
+          }).find("the applied index exceeds commit") != std::string::npos);
+    CHECK(seen([](core::status& now) { now.last = {0}; }).find("the commit index exceeds last") !=
           std::string::npos);
-    CHECK(seen([](core::status& now) { now.last = {0}; }).find("commit past last") !=
-          std::string::npos);
-    CHECK(seen([](core::status& now) { now.stable = {9}; }).find("stable past last") !=
-          std::string::npos);
-    CHECK(seen([](core::status& now) { now.first = {2}; }).find("a gap after the snapshot") !=
-          std::string::npos);
+    CHECK(seen([](core::status& now) {
+              now.stable = {9};
+          }).find("the durable index exceeds the last index") != std::string::npos);
+    CHECK(seen([](core::status& now) {
+              now.first = {2};
+          }).find("there is a gap between the snapshot and the log") != std::string::npos);
 }
 
 TEST_CASE("I-12: more bytes under way to a peer than the window allows are seen") {
@@ -261,7 +264,7 @@ TEST_CASE("I-12: more bytes under way to a peer than the window allows are seen"
     CHECK(floods.check.ok());
     floods.seen[1].peers[0].inflight_bytes = 17'000;
     floods.check.observe({1}, floods.seen[1]);
-    CHECK(floods.says("more under way than allowed"));
+    CHECK(floods.says("the data in flight to a peer exceeds the limit"));
 }
 
 TEST_CASE("I-12: more in the memory of a core than its limits allow is seen") {
@@ -280,11 +283,13 @@ TEST_CASE("I-12: more in the memory of a core than its limits allow is seen") {
         return now.check.violation();
     };
     CHECK(seen(0, 100'050, 1'300'000).empty());
-    CHECK(seen(0, 105'000, 0).find("more is uncommitted than allowed") != std::string::npos);
-    CHECK(seen(0, 0, 1'500'000).find("its tail is longer than allowed") != std::string::npos);
+    CHECK(seen(0, 105'000, 0).find("the uncommitted entries exceed their size limit") !=
+          std::string::npos);
+    CHECK(seen(0, 0, 1'500'000).find("the in-memory log exceeds its size limit") !=
+          std::string::npos);
     // What it found when it came to lead was no decision of its own.
     CHECK(seen(300'000, 300'050, 0).empty());
-    CHECK(seen(300'000, 305'000, 0).find("more is uncommitted") != std::string::npos);
+    CHECK(seen(300'000, 305'000, 0).find("the uncommitted entries exceed") != std::string::npos);
 }
 
 TEST_CASE("I-14: nothing is sent or acknowledged after a failed write") {
@@ -292,7 +297,7 @@ TEST_CASE("I-14: nothing is sent or acknowledged after a failed write") {
     sends.one_committed();
     sends.check.failed({2});
     sends.check.sending({2}, {{1}, 0, append_reply{{1}, {1}, {}, {}, 0}});
-    CHECK(sends.says("sends after a failed write"));
+    CHECK(sends.says("sends a message after a failed write"));
 
     play failed;
     failed.one_committed();
@@ -310,7 +315,7 @@ TEST_CASE("I-8: a stale read and a position from the past are seen, overlapping 
     const index_t later = clients.begin();
     CHECK(later == index_t{5});
     clients.read_ended(later, {4});
-    CHECK(clients.violation().find("a stale read") != std::string::npos);
+    CHECK(clients.violation().find("stale read") != std::string::npos);
     real_time writers;
     writers.write_ended({}, {5});
     writers.write_ended({5}, {5});
@@ -331,14 +336,14 @@ TEST_CASE("I-11: a cluster that is not at rest is told why") {
             {{{1}, &leader, &members, {4}}, {{2}, &follower, &members, machine}});
     };
     CHECK(unrest({4}).empty());
-    CHECK(unrest({3}) == "node 2: applied 3, the leader has 4");
+    CHECK(unrest({3}) == "node 2: applied index 3, the leader has 4");
     follower.last = {3};
-    CHECK(unrest({4}) == "node 2: last 3, the leader has 4");
+    CHECK(unrest({4}) == "node 2: last index 3, the leader has 4");
     follower.last = {4};
     leader.joint = true;
-    CHECK(unrest({4}) == "the configuration stays joint");
+    CHECK(unrest({4}) == "the cluster is still in a joint configuration");
     leader.role = role_kind::follower;
-    CHECK(unrest({4}) == "nobody leads");
+    CHECK(unrest({4}) == "there is no leader");
 }
 
 TEST_CASE("who reports only some nodes is not blamed for what the others did") {
@@ -354,5 +359,5 @@ TEST_CASE("who reports only some nodes is not blamed for what the others did") {
     check.hears_all();
     now.leader = {3};
     check.observe({1}, now);
-    CHECK(check.violation() == "I-1 node 1: follows node 3, no leader (term 1)");
+    CHECK(check.violation() == "I-1 node 1: follows node 3, which is not the leader (term 1)");
 }

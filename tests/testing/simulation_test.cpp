@@ -322,21 +322,22 @@ TEST_CASE("an apply that depends on more than its command is named") {
     for (const flaw each : {flaw::clock, flaw::global, flaw::address}) {
         says(of_table(each, 3, options), false,
              {"The states after command \"key", "(applied the whole log)",
-              "Look at: apply must depend", "run seed 3"});
+              "Hint: apply() must depend", "run seed 3"});
     }
 }
 
 TEST_CASE("mistakes in snapshot and restore are told apart") {
-    says(of_table(flaw::omits_counter), false, {"The replies to", "Look at: the snapshot must"});
-    says(of_table(flaw::omits_item), false, {"into a new machine", "Look at: the snapshot must"});
-    says(of_table(flaw::merges), false, {"over an older state", "Look at: restore must replace"});
+    says(of_table(flaw::omits_counter), false, {"The replies to", "Hint: The snapshot must"});
+    says(of_table(flaw::omits_item), false,
+         {"into a new state machine", "Hint: The snapshot must"});
+    says(of_table(flaw::merges), false, {"over an older state", "Hint: restore() must replace"});
     says(of_table(flaw::unreadable), false, {"is no table"});
     says(of_table(flaw::unwritable), false, {"to save a snapshot", "table is stuck"});
 }
 
 TEST_CASE("parts that do not sync lose what they acknowledged") {
-    says(of_table(flaw::forgets_log), false, {"Acknowledged writes are lost", "command \"key"});
-    says(of_table(flaw::forgets_vote), false, {"A vote is lost"});
+    says(of_table(flaw::forgets_log), false, {"Acknowledged writes were lost", "command \"key"});
+    says(of_table(flaw::forgets_vote), false, {"A vote was lost"});
     says(of_table(flaw::log_unsynced), false, {"loses power", "must sync"});
     says(of_table(flaw::store_unsynced), false, {"loses power", "must sync"});
 }
@@ -348,8 +349,8 @@ TEST_CASE("a broken invariant is named with its command") {
 TEST_CASE("a run without progress or without effect is no pass") {
     says(of_table(flaw::deaf), false, {"No progress", "no leader"});
     says(of_table(flaw::no_chunks), false, {"No progress", "to install a snapshot"});
-    says(of_table(flaw::restless), false, {"No rest"});
-    says(of_table(flaw::inert), false, {"Nothing happened"});
+    says(of_table(flaw::restless), false, {"Busy loop"});
+    says(of_table(flaw::inert), false, {"The workload had no effect"});
 }
 
 TEST_CASE("wrong options are reported") {
@@ -379,7 +380,7 @@ TEST_CASE("a full machine gets the time only if it or the options ask for it") {
 
 TEST_CASE("a durable machine must store its index together with its state") {
     says(of_stored_count(flaw::none), true, {});
-    says(of_stored_count(flaw::index_ahead), false, {"own files", "Look at: durable_index()"});
+    says(of_stored_count(flaw::index_ahead), false, {"own files", "Hint: durable_index()"});
 }
 
 TEST_CASE("the padding of a reply is not compared") {
@@ -401,7 +402,7 @@ TEST_CASE("a state machine in exactly_once gets retries, or the report says why 
     CHECK(report.text.find("Not checked: retries") == std::string::npos);
     // The Transport of simulate() has no send_note.
     says(simulate<tickets>(1, flaw::none, some_key, quiet(0)), true,
-         {"Not checked: retries, because none got a reply"});
+         {"Not checked: retries, because no retry received a reply"});
     says(simulate<exactly_once<dirty_tickets<with_union>>>(1, flaw::none, some_key, quiet(0)), true,
          {"Not checked: retries, because the reply type may have padding"});
 }

@@ -181,7 +181,7 @@ TEST_CASE("a trace is judged by the rules of simulated runs") {
     const std::string other = third_elected + state(3, "leader", 2, 3, 0, 0) + entry(3, 2, 1, 2);
     CHECK(broken_by(other + promise("ack", 2, 3, 2).number("match", u64{1}).text()) ==
           "line 25: I-5 a promise names what is durable: "
-          "node 2: acknowledges entries that the leader does not have at 1");
+          "node 2: acknowledges entries that the leader does not have at index 1");
 
     std::string twice = one_entry() + promise("grant", 2, 1, 1).text() + "\n";
     for (const char* event : {"crash", "empty", "start"}) twice += of(event, 2).text() + "\n";
@@ -197,11 +197,11 @@ TEST_CASE("a trace is judged by the rules of simulated runs") {
     CHECK(broken_by(one_entry() + state(1, "leader", 1, 1, 1, 1) + saved.text() + "\n" +
                     reset.text()) ==
           "line 19: I-5 only uncommitted entries that differ are superseded: "
-          "node 2: a reset drops what follows a matching entry at 1");
+          "node 2: a reset discards a log that matches the snapshot at index 1");
 
     trace_line nowhere = of("publish", 2).number("index", u64{0}).number("term", u64{5});
     nowhere.number("nonce", u64{5}).word("origin", "received");
-    CHECK(broken_by(one_entry() + nowhere.text()).find("a snapshot with a wrong term 5") !=
+    CHECK(broken_by(one_entry() + nowhere.text()).find("a snapshot has the wrong term 5") !=
           std::string::npos);
 
     // Elected, deposed and gone before anybody looked; what it made as a leader is there.
@@ -211,21 +211,21 @@ TEST_CASE("a trace is judged by the rules of simulated runs") {
                     state(3, "candidate", 2, 0, 0, 0) + vote(3, 1, 2, 3) + vote(2, 3, 2, 3) +
                     entry(3, 2, 1, 2) + state(3, "follower", 3, 0, 1, 0))
               .find("a leader lacks a committed entry") != std::string::npos);
-    CHECK(broken_by(one_entry() + entry(3, 1, 1, 1)).find("a term above its own") !=
+    CHECK(broken_by(one_entry() + entry(3, 1, 1, 1)).find("a higher term than the node") !=
           std::string::npos);
 }
 
 TEST_CASE("members that stand twice in a line, or nowhere, are refused") {
     trace_line boot("boot");
     boot.list("voters", {1, 2}).list("old", {}).list("learners", {2});
-    CHECK(judged(boot.text()).what == "member 2 stands there twice");
+    CHECK(judged(boot.text()).what == "member 2 is listed twice");
     trace_line change("persist");
     change.number("node", u64{1}).number("ticket", u64{3}).number("first", u64{2});
     change.list("terms", {1}).list("kinds", {1}).list("sums", {5});
     CHECK(judged(one_entry() + change.text()).what ==
-          "node 1: a membership entry that is not spelt out, 2/1");
+          "node 1: no members line precedes the membership entry 2/1");
     change.fields()[5].list = {257};
-    CHECK(judged(one_entry() + change.text()).what == "node 1: an entry of no known kind, 257");
+    CHECK(judged(one_entry() + change.text()).what == "node 1: unknown entry kind 257");
 }
 
 // What real nodes tell of themselves: two lives of node 1, and node 2 that hears of its leader.

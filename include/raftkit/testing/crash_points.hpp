@@ -57,7 +57,7 @@ struct crash_report {
     std::string why() const {
         if (!first) return {};
         const std::string call = first->cut.call > calls
-                                     ? "after all " + std::to_string(calls) + " calls"
+                                     ? "end of the workload (" + std::to_string(calls) + " calls)"
                                      : "call " + std::to_string(first->cut.call) + " of " +
                                            std::to_string(calls) + ", " + name_of(first->at.call) +
                                            " of " + first->at.path;
@@ -84,9 +84,11 @@ template <class Setup, class Steps, class Check, class GoOn>
 class crash_enumerator {
     using promise = std::invoke_result_t<Steps&, sim_disk&>;
     static_assert(std::is_copy_constructible_v<promise>,
-                  "steps(sim_disk&) must return what it promises, as a value");
+                  "raftkit: steps(sim_disk&) must return a copyable value that records what was "
+                  "acknowledged");
     static_assert(std::is_same_v<std::invoke_result_t<Check&, sim_disk&, promise&>, std::string>,
-                  "check(sim_disk&, promise&) must return std::string: \"\" or what is wrong");
+                  "raftkit: check(sim_disk&, promise&) must return a std::string: empty on "
+                  "success, otherwise a description of the failure");
 
 public:
     crash_enumerator(const crash_plan& plan, Setup& setup, Steps& steps, Check& check, GoOn& go_on)
@@ -173,10 +175,10 @@ private:
         const u64 recovering = disk.calls();
         std::string why = check_(disk, made);
         calls = disk.calls() - recovering;
-        if (why.empty()) why = keeps(disk, made, "what it reported after the crash");
+        if (why.empty()) why = keeps(disk, made, "data that recovery had reported");
         if (why.empty()) why = go_on_(disk, made);
         if (why.empty() && !std::is_same_v<GoOn, const goes_nowhere>)
-            why = keeps(disk, made, "what it went on with");
+            why = keeps(disk, made, "data that was acknowledged after recovery");
         return why;
     }
 
@@ -185,7 +187,7 @@ private:
         disk.power_cut({.survive_per_million = 0, .names = power_cut_odds::names_fate::lost});
         std::string why = check_(disk, made);
         if (disk.crashed()) disk.process_crash();
-        return why.empty() ? why : std::string("a power cut took back ") + what + ": " + why;
+        return why.empty() ? why : std::string("a later power cut lost ") + what + ": " + why;
     }
 
     // Each run must make the calls of the first one, or the enumeration proves nothing.
@@ -200,7 +202,7 @@ private:
     }
 
     static constexpr const char* different =
-        "the workload does not make the same calls each time it runs";
+        "the workload is not deterministic: its disk calls differ from run to run";
 
     const crash_plan plan_;
     Setup& setup_;

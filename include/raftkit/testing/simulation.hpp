@@ -25,10 +25,11 @@ inline std::atomic<bool> waited_for_clock{false};
 /// Returns the "Not checked" line for an exactly_once state machine whose retries were not tested.
 inline const char* why_no_retries(bool has_pointer, bool opaque) noexcept {
     if (has_pointer)
-        return "retries, which fail with reply_lost because the reply type contains a pointer";
+        return "retries, because the reply type contains a pointer, so every retry fails with "
+               "reply_lost";
     if (opaque) return "retries, because the reply type may have padding that cannot be cleared";
-    return "retries, because none got a reply; they need a Transport with send_note, and replies "
-           "that fit into once::bounds";
+    return "retries, because no retry received a reply. Retries need a Transport with send_note, "
+           "and replies that fit within once::bounds";
 }
 
 // Requires: `all` has an argument of every role but `invariant`.
@@ -83,12 +84,14 @@ simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
 template <class Machine, class Workload, class... Arguments>
 simulation_report simulation(u64 seed, Workload workload, Arguments... given) {
     static_assert(std::invocable<Workload&, prng&>,
-                  "raftkit: a workload is a function `std::string (raftkit::prng&)`");
+                  "raftkit: the workload must be callable as `std::string (raftkit::prng&)`");
     static_assert((simulated::role_of<Arguments>.has_value() && ...),
-                  "raftkit: after the workload, simulation() takes simulation_options and "
-                  "use::machine, storage, transport, snapshots, policies, view and invariant");
+                  "raftkit: each argument after the workload must be a simulation_options or the "
+                  "result of use::machine, use::storage, use::transport, use::snapshots, "
+                  "use::policies, use::view or use::invariant");
     static_assert(!(simulated::is_repeated<Arguments, Arguments...> || ...),
-                  "raftkit: simulation() takes each kind of argument once, except use::invariant");
+                  "raftkit: an argument of simulation() is repeated; only use::invariant may be "
+                  "passed more than once");
     inproc_hub hub;
     return simulated::simulate<Machine>(
         seed, workload, given..., simulation_options(),

@@ -11,5 +11,5 @@ TEST_CASE("I-11: a node that turns in a circle while nothing is asked of it is f
     swarm drawn = draw_swarm(5);
     CHECK(cluster(drawn).run().ok);
     drawn.defect = sabotage::restless;
-    CHECK(cluster(drawn).run().why.find("turns in a circle") != std::string::npos);
+    CHECK(cluster(drawn).run().why.find("busy loop") != std::string::npos);
 }

@@ -49,10 +49,13 @@ struct crooked_codec : codec::sealed<paper_cipher> {
 constexpr conform_support::defect_case<wrong> cases[] = {
     {wrong::grows, "is longer than it says", "a chunk is encoded within room()"},
     {wrong::remembers, "needs the chunk before", "any chunk decodes without the others"},
-    {wrong::cuts_off, "cuts off what does not fit", "what does not fit is an error"},
-    {wrong::runs_over, "writes behind its room", "damage does no harm"},
-    {wrong::trusts_all, "opens forged chunks", "a forged chunk does not open"},
-    {wrong::moves, "opens chunks of another section", "a chunk opens at its place alone"},
+    {wrong::cuts_off, "cuts off what does not fit",
+     "decode() fails if the output buffer is too small"},
+    {wrong::runs_over, "writes behind its room",
+     "decode() stays within its buffer on corrupt input"},
+    {wrong::trusts_all, "opens forged chunks", "decode() rejects a modified chunk"},
+    {wrong::moves, "opens chunks of another section",
+     "a chunk decodes only at its own chunk_place"},
 };
 
 }  // namespace

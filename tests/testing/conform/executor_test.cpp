@@ -175,17 +175,17 @@ TEST_CASE("the executor with a thread conforms") {
 
 TEST_CASE("what is wrong about an executor without a thread is caught by name") {
     static constexpr defects turns[] = {
-        {defect::callers_stack, "runs on the caller's stack", "a job does not end inside run()"},
+        {defect::callers_stack, "runs on the caller's stack", "a job does not run inside run()"},
         {defect::loses_one, "loses a job", "each job is finished once"},
         {defect::twice, "runs a job twice", "each job is finished once"},
-        {defect::last_first, "runs the newest first", "jobs are finished in their order"},
+        {defect::last_first, "runs the newest first", "jobs are finished in submission order"},
         {defect::with_an_error, "gives an error",
          "a job is run without an error and without a reply"},
         {defect::with_a_reply, "gives a reply",
          "a job is run without an error and without a reply"},
         {defect::two_at_once, "runs two at once", "no two jobs run at once"},
         {defect::forgets_reruns, "forgets what a job's end submits",
-         "a job may be run again from its own end"},
+         "a job may be resubmitted from its own finish()"},
         {defect::strange_thread, "runs it in a strange thread",
          "a job runs in its caller's thread"},
     };
@@ -199,23 +199,26 @@ TEST_CASE("an executor of manual drives that puts its jobs off is caught by name
     conform_support::findings seen;
     conform::check_executor(crooked_places(defect::leaves_it_for_later, executor_kind::inside),
                             executor_kind::inside, seen);
-    CHECK(seen.broken == conform_support::names{"a job has ended when run() returns"});
+    CHECK(seen.broken == conform_support::names{"a job has finished when run() returns"});
 }
 
 TEST_CASE("what is wrong about an executor with a thread is caught by name") {
     static constexpr defects threads[] = {
-        {defect::callers_thread, "runs in the caller's thread", "a job runs beside its caller"},
-        {defect::callers_stack, "runs on the caller's stack", "a job runs beside its caller"},
+        {defect::callers_thread, "runs in the caller's thread",
+         "a job runs in another thread than its caller"},
+        {defect::callers_stack, "runs on the caller's stack",
+         "a job runs in another thread than its caller"},
         {defect::two_at_once, "runs two at once", "no two jobs run at once"},
         {defect::loses_one, "loses a job", "each job is finished once"},
-        {defect::last_first, "runs the newest first", "jobs are finished in their order"},
+        {defect::last_first, "runs the newest first", "jobs are finished in submission order"},
         {defect::with_an_error, "gives an error",
          "a job is run without an error and without a reply"},
         {defect::forgets_reruns, "forgets what a job's end submits",
-         "a job may be run again from its own end"},
-        {defect::after_the_end, "runs after its end", "nothing runs after the end of its executor"},
+         "a job may be resubmitted from its own finish()"},
+        {defect::after_the_end, "runs after its end",
+         "no job runs after the executor is destroyed"},
         {defect::forgets_the_rest, "forgets what waits",
-         "what waits at the end is run, or finished as stopped"},
+         "on destruction, pending jobs are run or finished with errc::stopped"},
     };
     conform_support::check_each_is_caught(threads, [](defect how, auto& report) {
         conform::check_executor(crooked_places(how, executor_kind::thread), executor_kind::thread,

@@ -78,22 +78,19 @@ private:
 };
 
 constexpr conform_support::defect_case<defect> cases[] = {
-    {loses_the_last_byte, "loses the last byte", "what was put comes back, whatever its size"},
-    {forgets_in_copies, "has no copies", "a copy of a client reads the same"},
-    {ignores_offsets, "ignores offsets", "a part can be read"},
+    {loses_the_last_byte, "loses the last byte", "get() returns what put() stored, for any size"},
+    {forgets_in_copies, "has no copies", "a copy of the client reads the same objects"},
+    {ignores_offsets, "ignores offsets", "get() reads a byte range"},
     {wants_whole_parts, "gives whole parts only",
-     "a part that goes beyond the end is what there is"},
-    {fails_at_the_end, "fails at the end",
-     "at the end and behind it there is nothing, and no error"},
-    {writes_over, "writes over what was there",
-     "a name has what was put last, and nothing of what it had"},
-    {finds_what_is_gone, "finds what is gone", "what was erased is not_found"},
-    {refuses_to_erase_twice, "refuses to erase twice", "erasing what is not there is no error"},
-    {lists_backwards, "lists backwards",
-     "names are listed page by page, in the order of their bytes"},
-    {lists_everything, "lists everything", "a listing has only what begins like that"},
-    {begins_anew, "begins anew", "a listing goes on behind a name"},
-    {lists_for_ever, "lists what was erased", "what was erased is not listed for ever"},
+     "get() truncates a range that extends past the end"},
+    {fails_at_the_end, "fails at the end", "get() at or past the end succeeds with 0 bytes"},
+    {writes_over, "writes over what was there", "put() replaces the whole object"},
+    {finds_what_is_gone, "finds what is gone", "get() of an erased object fails with not_found"},
+    {refuses_to_erase_twice, "refuses to erase twice", "erase() of a missing object succeeds"},
+    {lists_backwards, "lists backwards", "list() returns names page by page in byte order"},
+    {lists_everything, "lists everything", "list() returns exactly the names with the prefix"},
+    {begins_anew, "begins anew", "list() continues after a given name"},
+    {lists_for_ever, "lists what was erased", "erased objects eventually disappear from list()"},
 };
 
 }  // namespace
@@ -122,9 +119,9 @@ TEST_CASE("a simulated bucket complains of what a real one might refuse") {
     CHECK(client.get("never", 0, some).why().code == errc::not_found);
     CHECK(bucket.complaint() == "");
     CHECK(client.get("never", 0, {}).why().code == errc::not_found);
-    CHECK(bucket.complaint() == "asks for nothing: never");
+    CHECK(bucket.complaint() == "get() was called with an empty buffer: never");
     sim_bucket strict;
     strict.object_bytes_max = 3;
     CHECK(sim_objects(strict).put("a b", some).why().code == errc::too_large);
-    CHECK(strict.complaint() == "a name that some buckets refuse: a b");
+    CHECK(strict.complaint() == "some object stores reject this name: a b");
 }

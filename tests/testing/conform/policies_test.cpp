@@ -198,12 +198,13 @@ TEST_CASE("the kit's throttles and its clock conform") {
 
 TEST_CASE("what is wrong about a trigger is caught by name") {
     static constexpr cases growing[] = {
-        {wrong::every_second_time, "counts its questions", "a question asked twice has one answer"},
+        {wrong::every_second_time, "counts its questions",
+         "repeating a call gives the same result"},
         {wrong::every_second_one, "differs from object to object",
-         "a replay of the facts gives the same verdicts"},
+         "two triggers that receive the same calls give the same results"},
         {wrong::mute, "has no cause", "a verdict names a cause"},
-        {wrong::sleeps_in_the_past, "sleeps in the past", "nobody is woken for the past"},
-        {wrong::never_due, "is never due", "a log that grows for a year is saved"},
+        {wrong::sleeps_in_the_past, "sleeps in the past", "wake_at() returns a time in the future"},
+        {wrong::never_due, "is never due", "a snapshot becomes due when the log grows for a year"},
     };
     check_each_is_caught(growing, [](wrong how, auto& report) {
         try_trigger(how, trigger_promise::grows_due, report);
@@ -212,25 +213,26 @@ TEST_CASE("what is wrong about a trigger is caught by name") {
         conform_support::findings closing, asked_for;
         try_trigger(how, trigger_promise::due_at_close, closing);
         CHECK(closing.broken ==
-              conform_support::names{"a node that closes is saved, and no other"});
+              conform_support::names{"a snapshot is due only when the node closes"});
         try_trigger(how, trigger_promise::by_request_only, asked_for);
-        CHECK(asked_for.broken.contains("a trigger for requests is never due") ==
+        CHECK(asked_for.broken.contains("a by_request_only trigger is never due") ==
               (how == wrong::always_due));
     }
 }
 
 TEST_CASE("what is wrong about a compaction policy is caught by name") {
     static constexpr cases all[] = {
-        {wrong::every_second_time, "counts its questions", "a question asked twice has one answer"},
-        {wrong::falls, "goes backwards", "what may go is not wanted back unless a peer falls back"},
+        {wrong::every_second_time, "counts its questions",
+         "repeating a call gives the same result"},
+        {wrong::falls, "goes backwards", "keep_from() decreases only when slowest_match does"},
         {wrong::keeps_what_all_have, "keeps more the nearer the slowest peer comes",
-         "what may go is not wanted back unless a peer falls back"},
-        {wrong::greedy, "compacts what is not there", "an empty log is kept whole"},
+         "keep_from() decreases only when slowest_match does"},
+        {wrong::greedy, "compacts what is not there", "keep_from() of an empty log is at most 1"},
         {wrong::greedy, "compacts what is not there",
-         "what is kept begins at the end of the log at the latest"},
+         "keep_from() is at most the last index plus 1"},
         {wrong::strange, "leaves out the entry behind a snapshot",
-         "what is kept begins at the end of the log at the latest"},
-        {wrong::sleeps_in_the_past, "sleeps in the past", "nobody is woken for the past"},
+         "keep_from() is at most the last index plus 1"},
+        {wrong::sleeps_in_the_past, "sleeps in the past", "wake_at() returns a time in the future"},
     };
     check_each_is_caught(
         all, [](wrong how, auto& report) { conform::compaction(report, crooked_compaction{how}); });
@@ -238,23 +240,26 @@ TEST_CASE("what is wrong about a compaction policy is caught by name") {
 
 TEST_CASE("what is wrong about retention, conflict and corruption is caught by name") {
     static constexpr cases kept[] = {
-        {wrong::every_second_time, "counts its questions", "a question asked twice has one answer"},
+        {wrong::every_second_time, "counts its questions",
+         "repeating a call gives the same result"},
         {wrong::greedy, "keeps nothing", "a new snapshot is kept"},
         {wrong::forgets_the_end, "wants back what is gone",
-         "what may go is not wanted back as it gets older"},
+         "once keeps() is false for a snapshot, it stays false"},
     };
     check_each_is_caught(
         kept, [](wrong how, auto& report) { conform::retention(report, crooked_retention{how}); });
     static constexpr cases met[] = {
-        {wrong::every_second_time, "counts its questions", "a question asked twice has one answer"},
-        {wrong::strange, "answers nonsense", "a clash has one of the known ends"},
+        {wrong::every_second_time, "counts its questions",
+         "repeating a call gives the same result"},
+        {wrong::strange, "answers nonsense", "decide() returns a valid clash_verdict"},
     };
     check_each_is_caught(met, [](wrong how, auto& report) {
         conform::install_conflict(report, crooked_conflict{how});
     });
     static constexpr cases damaged[] = {
-        {wrong::every_second_time, "counts its questions", "a question asked twice has one answer"},
-        {wrong::strange, "answers nonsense", "damage is refused or repaired"},
+        {wrong::every_second_time, "counts its questions",
+         "repeating a call gives the same result"},
+        {wrong::strange, "answers nonsense", "decide() returns refuse or repair"},
         {wrong::greedy, "repairs though it said it never would",
          "a policy without `repairs` repairs nothing"},
     };
@@ -266,15 +271,15 @@ TEST_CASE("what is wrong about retention, conflict and corruption is caught by n
 TEST_CASE("what is wrong about a throttle or a clock is caught by name") {
     static constexpr cases slow[] = {
         {wrong::greedy, "looks back", "nothing is admitted in the past"},
-        {wrong::never_due, "never lets go", "a mebibyte goes within the hour"},
-        {wrong::falls, "takes back what it said", "what is admitted never goes back"},
+        {wrong::never_due, "never lets go", "a request of up to 1 MiB is admitted within an hour"},
+        {wrong::falls, "takes back what it said", "the times that admit() returns never decrease"},
     };
     check_each_is_caught(slow, [](wrong how, auto& report) {
         conform::throttle(report, [how] { return crooked_throttle{how}; });
     });
     static constexpr cases late[] = {
         {wrong::falls, "jumps back", "a clock never goes back"},
-        {wrong::stands_still, "stands still", "a clock goes on"},
+        {wrong::stands_still, "stands still", "a clock advances"},
     };
     check_each_is_caught(late, [](wrong how, auto& report) {
         i64 read = 0;

@@ -75,20 +75,21 @@ struct restarting_places : plain_places {
 };
 
 constexpr conform_support::defect_case<defect> cases[] = {
-    {defect::no_term, "stores no term", "after a restart the state is that of durable_index()"},
+    {defect::no_term, "stores no term", "after a restart the state matches durable_index()"},
     {defect::index_lags, "stores its index now and then",
-     "after a restart the state is that of durable_index()"},
-    {defect::keeps_nothing, "begins anew", "a durable machine keeps its state over a restart"},
+     "after a restart the state matches durable_index()"},
+    {defect::keeps_nothing, "begins anew",
+     "a durable state machine keeps its state across a restart"},
     {defect::restores_no_index, "keeps its index in a restore",
-     "after a restore and a restart durable_index() is the snapshot's"},
+     "after a restore and a restart, durable_index() is the snapshot's position"},
     {defect::restores_no_state, "keeps its state in a restore",
-     "a restored state outlives a restart"},
+     "a restored state survives a restart"},
     {defect::writes_through, "is overwritten under its old index",
      "a restore without commit() leaves the old state, or an empty one"},
     {defect::syncs_index_alone, "syncs its index before its state",
-     "after a power cut the state is that of durable_index()"},
+     "after a power cut the state matches durable_index()"},
     {defect::reports_unsynced, "reports what is not synced",
-     "a power cut takes nothing that durable_index() has reported"},
+     "durable_index() does not decrease in a power cut"},
 };
 
 }  // namespace

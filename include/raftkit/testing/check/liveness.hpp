@@ -41,16 +41,18 @@ public:
             const bool newer = leader == nullptr || leader->status->term < each.status->term;
             if (newer) leader = &each;
         }
-        if (leader == nullptr) return "nobody leads";
+        if (leader == nullptr) return "there is no leader";
         const core::status& top = *leader->status;
-        if (!top.serving_reads) return named(*leader) + " leads but does not serve reads";
-        if (top.commit != top.last) return named(*leader) + " leads but does not commit its log";
-        if (top.joint) return "the configuration stays joint";
-        if (top.transfer_target) return "a transfer does not end";
+        if (!top.serving_reads) return named(*leader) + " is the leader but does not serve reads";
+        if (top.commit != top.last)
+            return named(*leader) + " is the leader but has not committed its whole log";
+        if (top.joint) return "the cluster is still in a joint configuration";
+        if (top.transfer_target) return "a leadership transfer is still in progress";
         if (top.uncommitted_bytes != 0 && leader->machine_applied == top.last) {
-            return "bytes stay counted as uncommitted";  // known bug 26
+            return "uncommitted_bytes is not 0 although every entry is applied";  // known bug 26
         }
-        if (half_ && top.term.value > term_.value + 1) return "elections go on";
+        if (half_ && top.term.value > term_.value + 1)
+            return "elections continue after the faults have ended";
         for (const observed_node& each : nodes) {
             if (leader->members->find(each.id) == nullptr) continue;
             if (std::string why = behind(each, *leader); !why.empty()) return why;
@@ -70,16 +72,17 @@ private:
             return named(follower) + ": " + what + " " + std::to_string(has) + ", the leader has " +
                    std::to_string(wants);
         };
-        if (is.fenced) return named(follower) + " stays behind its fence";
-        if (is.needs_install) return named(follower) + " gets no snapshot";
+        if (is.fenced) return named(follower) + " is still fenced";
+        if (is.needs_install) return named(follower) + " is still waiting for a snapshot";
         if (is.term != top.term) return lags("term", is.term.value, top.term.value);
-        if (is.last != top.last) return lags("last", is.last.value, top.last.value);
-        if (is.commit != top.commit) return lags("commit", is.commit.value, top.commit.value);
+        if (is.last != top.last) return lags("last index", is.last.value, top.last.value);
+        if (is.commit != top.commit) return lags("commit index", is.commit.value, top.commit.value);
         if (follower.machine_applied != top.commit) {
-            return lags("applied", follower.machine_applied.value, top.commit.value);
+            return lags("applied index", follower.machine_applied.value, top.commit.value);
         }
         if (follower.id != leader.id && is.leader != leader.id) {
-            return named(follower) + " follows " + std::to_string(is.leader.value);
+            return named(follower) + " believes that the leader is node " +
+                   std::to_string(is.leader.value);
         }
         return {};
     }

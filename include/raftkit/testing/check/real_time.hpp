@@ -22,16 +22,19 @@ public:
 
     void write_ended(index_t began, index_t at) {
         if (at <= began && violation_.empty()) {
-            violation_ = "I-8 a write got a position that was taken when it began: " +
-                         std::to_string(at.value) + " <= " + std::to_string(began.value);
+            violation_ =
+                "I-8 a write's index is not above an index that was acknowledged before the write "
+                "began: " +
+                std::to_string(at.value) + " <= " + std::to_string(began.value);
         }
         if (ended_ < at) ended_ = at;
         ++writes;
     }
     void read_ended(index_t began, index_t at) {
         if (at < began && violation_.empty()) {
-            violation_ = "I-8 a stale read: saw " + std::to_string(at.value) + ", " +
-                         std::to_string(began.value) + " had been answered when it began";
+            violation_ = "I-8 stale read: the read saw index " + std::to_string(at.value) +
+                         ", but index " + std::to_string(began.value) +
+                         " had been acknowledged before it began";
         }
         if (ended_ < at) ended_ = at;
         ++reads;

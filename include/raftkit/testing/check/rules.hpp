@@ -193,7 +193,7 @@ protected:
     bool hears_all_ = false;
 
 private:
-    static std::string place_of(index_t at) { return at ? " at " + words(at) : ""; }
+    static std::string place_of(index_t at) { return at ? " at index " + words(at) : ""; }
     static std::string place_of(term_t at) { return " (term " + words(at) + ")"; }
     static std::string place_of(ticket at) { return " (ticket " + words(at) + ")"; }
     static std::string place_of(u64 bytes) { return " (" + std::to_string(bytes) + " bytes)"; }

@@ -100,12 +100,12 @@ inline void safety::persisting(node_id who, const persist_batch& wanted) {
         for (const entry_view entry : entries) {
             const index_t index = entry.at.index;
             if (entry.at != log_id{expected, entries.term}) {
-                broken(raft_rule::gapless, who, "a run's records are not consecutive", index);
+                broken(raft_rule::gapless, who, "the entries of a run are not consecutive", index);
             }
             if (entry.kind == entry_kind::membership) {
                 result<configuration> members = decode_configuration(entry.body);
                 if (!members)
-                    return broken(raft_rule::changes, who, "a membership entry does not parse",
+                    return broken(raft_rule::changes, who, "a membership entry cannot be decoded",
                                   index);
                 spell_members(who, entry.at, std::move(*members));
             }
@@ -138,8 +138,9 @@ inline void safety::check_members(node_id who, const char* of, index_t at,
     const configuration& truth = committed_members(at);
     if (truth == members) return;
     broken(raft_rule::snapshots, who,
-           std::string(of) + " carries " + words(members) + " of " + words(members.index) +
-               " instead of " + words(truth) + " of " + words(truth.index),
+           std::string(of) + " has the configuration " + words(members) + " from index " +
+               words(members.index) + " instead of " + words(truth) + " from index " +
+               words(truth.index),
            at);
 }
 
@@ -147,7 +148,8 @@ inline void safety::check_contents(node_id who, const snapshot_meta& meta) {
     check_members(who, "a snapshot", meta.id.at.index, meta.members);  // known bug 37
     const auto [known, fresh] = contents_.try_emplace(meta.id, meta.digest);
     if (!fresh && known->second != meta.digest) {
-        broken(raft_rule::snapshots, who, "one snapshot id names two contents", meta.id.at.index);
+        broken(raft_rule::snapshots, who, "two snapshots with the same id have different contents",
+               meta.id.at.index);
     }
 }
 
@@ -166,10 +168,12 @@ inline void safety::limit(const core::options& numbers) noexcept {
 inline void safety::observe(node_id who, const core::status& now) {
     // Whether its last words of that kind reached the disk, only a node that starts can tell.
     if (!nodes_[who].seen) nodes_[who].durable.joined = now.joined;
-    if (now.stable > now.last) broken(raft_rule::bounds, who, "stable past last", now.stable);
+    if (now.stable > now.last)
+        broken(raft_rule::bounds, who, "the durable index exceeds the last index", now.stable);
     // Who lost his snapshots waits for one of the leader's.
     if (now.first > now.snapshot.next() && !now.needs_install)
-        broken(raft_rule::compaction, who, "a gap after the snapshot", now.first);
+        broken(raft_rule::compaction, who, "there is a gap between the snapshot and the log",
+               now.first);
     check_memory(who, now);
     if (now.role == role_kind::leader) check_peers(who, now);
     raft_rules::observe(who, now);
@@ -198,34 +202,38 @@ inline void safety::check_peers(node_id who, const core::status& now) {
             const bool member = was.role != member_role::none && peer.role != member_role::none;
             if (peer.match < was.match && member && !holder.held) {
                 broken(raft_rule::rises, who,
-                       "match of node " + words(peer.id) + " fell from " + words(was.match) +
-                           " to " + words(peer.match));
+                       "the match index of node " + words(peer.id) + " fell from " +
+                           words(was.match) + " to " + words(peer.match));
             }
             break;
         }
         if (peer.id == who) continue;
         if (peer.match >= peer.next)
-            broken(raft_rule::bounds, who, "match reaches next", peer.match);
+            broken(raft_rule::bounds, who, "a peer's match index is not below its next index",
+                   peer.match);
         if (peer.inflight_bytes > inflight_bytes_max_)
-            broken(raft_rule::limits, who, "more under way than allowed", peer.inflight_bytes);
+            broken(raft_rule::limits, who, "the data in flight to a peer exceeds the limit",
+                   peer.inflight_bytes);
         if (holder.durable.hard.term > now.term) continue;  // a later leader may have cut it
         if (peer.match >                                    // known bugs 21, 22
             std::max({holder.durable.log.last_index(), holder.newest_snapshot(), holder.held})) {
-            broken(raft_rule::bounds, who, "match is more than the peer holds", peer.match);
+            broken(raft_rule::bounds, who, "a peer's match index exceeds what the peer has stored",
+                   peer.match);
         }
     }
 }
 
 inline void safety::check_memory(node_id who, const core::status& now) {
     if (now.tail_bytes > tail_bytes_max_)
-        broken(raft_rule::limits, who, "its tail is longer than allowed", now.tail_bytes);
+        broken(raft_rule::limits, who, "the in-memory log exceeds its size limit", now.tail_bytes);
     if (now.role != role_kind::leader) return;
     ghost_node& node = nodes_[who];
     const bool began =
         !node.seen || node.seen->role != role_kind::leader || node.seen->term != now.term;
     if (began) node.inherited_bytes = now.uncommitted_bytes;
     if (now.uncommitted_bytes > std::max(uncommitted_bytes_max_, node.inherited_bytes + 4096)) {
-        broken(raft_rule::limits, who, "more is uncommitted than allowed", now.uncommitted_bytes);
+        broken(raft_rule::limits, who, "the uncommitted entries exceed their size limit",
+               now.uncommitted_bytes);
     }
 }
 

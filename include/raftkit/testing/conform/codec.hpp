@@ -170,22 +170,27 @@ void codec(Report&& report, const Codec& given, codec_promise promise = codec_pr
         report(name, ok, ok ? "" : why);
     };
     detail::codec_checks<Codec> checks(given);
-    say("a chunk is encoded within room()", checks.encodes, "an error, or more bytes than room()");
+    say("a chunk is encoded within room()", checks.encodes,
+        "encode() failed or produced more bytes than room()");
     if (!checks.encodes) {
         RAFTKIT_NOT_CHECKED(report, "decoding", "encode() failed");
         return;
     }
-    say("any chunk decodes without the others", checks.decodes_alone(), "an error, or other bytes");
-    say("what does not fit is an error", checks.respects_room(), "it is not, or it overflows");
+    say("any chunk decodes without the others", checks.decodes_alone(),
+        "decode() failed or returned different bytes");
+    say("decode() fails if the output buffer is too small", checks.respects_room(),
+        "decode() succeeded or wrote past the buffer");
     bool unharmed = true;
     const bool refuses = checks.survives_damage(unharmed);
-    say("damage does no harm", unharmed, "decode() leaves its room, or says so");
+    say("decode() stays within its buffer on corrupt input", unharmed,
+        "decode() wrote past the buffer or returned a size larger than the buffer");
     if (promise != codec_promise::authentic) {
         RAFTKIT_NOT_CHECKED(report, "forged and misplaced chunks", "no codec_promise::authentic");
         return;
     }
-    say("a forged chunk does not open", refuses, "one did");
-    say("a chunk opens at its place alone", checks.binds_places(), "it opens elsewhere");
+    say("decode() rejects a modified chunk", refuses, "a modified chunk was accepted");
+    say("a chunk decodes only at its own chunk_place", checks.binds_places(),
+        "a chunk was accepted for another snapshot, section or chunk number");
 }
 
 }  // namespace conform

@@ -135,10 +135,11 @@ private:
             }
             if (!once) break;
         }
-        say("each job is finished once", once, "finish() was not called exactly once a run");
-        say("jobs are finished in their order", ordered, "finish() was called out of order");
+        say("each job is finished once", once,
+            "finish() was not called exactly once for each run()");
+        say("jobs are finished in submission order", ordered, "finish() was called out of order");
         say("a job is run without an error and without a reply", clean,
-            "finish() was given something");
+            "finish() received an error or a reply");
     }
 
     // Writers and stores are not made for two threads.
@@ -147,7 +148,8 @@ private:
         batch all(many);
         for (job& each : all.jobs) on.run(each);
         (void)wait_for(all, many);
-        say("no two jobs run at once", !all.board.overlapped, "one began before another ended");
+        say("no two jobs run at once", !all.board.overlapped,
+            "a job started before the previous one had finished");
     }
 
     void a_job_runs_where_it_should() {
@@ -160,16 +162,18 @@ private:
         const bool elsewhere = all.jobs[0].elsewhere || all.jobs[1].elsewhere;
         switch (kind_) {
             case executor_kind::inside:
-                return say("a job has ended when run() returns", inside && all.board.ended == 2,
-                           "it has not");
+                return say("a job has finished when run() returns", inside && all.board.ended == 2,
+                           "the job had not finished");
             case executor_kind::turns:
                 // Whether a thread was quicker than this look at it says nothing.
-                say("a job does not end inside run()", !inside || elsewhere, "it does");
-                return say("a job runs in its caller's thread", !elsewhere, "in another one");
+                say("a job does not run inside run()", !inside || elsewhere,
+                    "the job finished before run() returned");
+                return say("a job runs in its caller's thread", !elsewhere,
+                           "the job ran in another thread");
             case executor_kind::thread:
-                return say("a job runs beside its caller",
+                return say("a job runs in another thread than its caller",
                            all.jobs[0].elsewhere && all.jobs[1].elsewhere,
-                           "in the caller's thread");
+                           "the job ran in the caller's thread");
         }
     }
 
@@ -187,7 +191,8 @@ private:
         settle_doubles();
         bool five = ended;
         for (const job& each : all.jobs) five = five && each.runs == 5;
-        say("a job may be run again from its own end", five, "it was lost, or ran too often");
+        say("a job may be resubmitted from its own finish()", five,
+            "the job was lost or ran too often");
     }
 
     void nothing_runs_after_the_end() {
@@ -197,13 +202,14 @@ private:
         places_.end();
         const int ended = all.board.ended;
         for (int turn = 0; turn < 20; ++turn) places_.wait();
-        say("nothing runs after the end of its executor", ended == all.board.ended, "a job did");
+        say("no job runs after the executor is destroyed", ended == all.board.ended,
+            "a job ran afterwards");
         bool once = true;
         for (const job& each : all.jobs) {
             once = once && each.runs == 1 && (!each.why || each.why.code == errc::stopped);
         }
-        say("what waits at the end is run, or finished as stopped", once,
-            "it was forgotten, or got another error");
+        say("on destruction, pending jobs are run or finished with errc::stopped", once,
+            "a job was dropped or received a different error");
     }
 
     Places& places_;

@@ -74,10 +74,11 @@ private:
             const std::vector<std::byte> bytes = some(size);
             same = same && client_.put(name, bytes) && read(client_, name, 0, size + 1) == bytes;
         }
-        say("what was put comes back, whatever its size", same, "an error, or other bytes");
+        say("get() returns what put() stored, for any size", same,
+            "a call failed or get() returned different bytes");
         Client copy = client_;
-        say("a copy of a client reads the same", read(copy, name, 0, large) == some(large),
-            "an error, or other bytes");
+        say("a copy of the client reads the same objects",
+            read(copy, name, 0, large) == some(large), "get() failed or returned different bytes");
         (void)client_.erase(name);
     }
 
@@ -86,15 +87,16 @@ private:
         const std::vector<std::byte> bytes = some(1000);
         (void)client_.put(name, bytes);
         const std::vector<std::byte> middle(bytes.begin() + 100, bytes.begin() + 350);
-        say("a part can be read", read(client_, name, 100, 250) == middle, "other bytes");
+        say("get() reads a byte range", read(client_, name, 100, 250) == middle,
+            "get() failed or returned different bytes");
         const std::vector<std::byte> rest(bytes.begin() + 900, bytes.end());
-        say("a part that goes beyond the end is what there is",
-            read(client_, name, 900, 250) == rest, "an error, or other bytes");
+        say("get() truncates a range that extends past the end",
+            read(client_, name, 900, 250) == rest, "get() failed or returned different bytes");
         std::array<std::byte, 10> any{};
         const result<u64> at_end = client_.get(name, 1000, any),
                           behind = client_.get(name, 5000, any);
-        say("at the end and behind it there is nothing, and no error",
-            at_end && *at_end == 0 && behind && *behind == 0, "an error, or bytes");
+        say("get() at or past the end succeeds with 0 bytes",
+            at_end && *at_end == 0 && behind && *behind == 0, "get() failed or returned bytes");
         (void)client_.erase(name);
     }
 
@@ -102,8 +104,8 @@ private:
         const std::string name = prefix_ + "again";
         (void)client_.put(name, some(1000));
         const bool put = bool(client_.put(name, some(30)));
-        say("a name has what was put last, and nothing of what it had",
-            put && read(client_, name, 0, 1000) == some(30), "an error, or older bytes");
+        say("put() replaces the whole object", put && read(client_, name, 0, 1000) == some(30),
+            "a call failed or get() returned old bytes");
         (void)client_.erase(name);
     }
 
@@ -112,9 +114,10 @@ private:
         std::array<std::byte, 10> any{};
         (void)client_.put(name, some(30));
         const bool erased = bool(client_.erase(name));
-        say("what was erased is not_found",
-            erased && client_.get(name, 0, any).why().code == errc::not_found, "another answer");
-        say("erasing what is not there is no error", bool(client_.erase(name)), "it is one");
+        say("get() of an erased object fails with not_found",
+            erased && client_.get(name, 0, any).why().code == errc::not_found,
+            "erase() failed or get() gave a different result");
+        say("erase() of a missing object succeeds", bool(client_.erase(name)), "erase() failed");
     }
 
     void names_are_listed_in_order() {
@@ -125,18 +128,20 @@ private:
         for (std::size_t at = wanted.size(); at > 0; --at)
             (void)client_.put(wanted[at - 1], some(3));
         (void)client_.put(prefix_ + "lisu", some(3));
-        say("names are listed page by page, in the order of their bytes",
-            lists(prefix_ + "list/", wanted), "others, or in another order");
-        say("a listing has only what begins like that",
+        say("list() returns names page by page in byte order", lists(prefix_ + "list/", wanted),
+            "list() returned different names or a different order");
+        say("list() returns exactly the names with the prefix",
             lists(prefix_ + "list/b/", {wanted[3], wanted[4]}) &&
                 lists(prefix_ + "list/c", {wanted[5]}),
-            "it has more, or lacks something");
+            "list() returned extra names or omitted some");
         const result<names> behind = client_.list(prefix_ + "list/", wanted[2]);
-        say("a listing goes on behind a name",
-            behind && !behind->empty() && behind->front() == wanted[3], "it begins elsewhere");
+        say("list() continues after a given name",
+            behind && !behind->empty() && behind->front() == wanted[3],
+            "the page began with a different name");
         (void)client_.erase(prefix_ + "lisu");
         for (const std::string& each : wanted) (void)client_.erase(each);
-        say("what was erased is not listed for ever", lists(prefix_, {}), "it is");
+        say("erased objects eventually disappear from list()", lists(prefix_, {}),
+            "list() still returned an erased object after 100 attempts");
     }
 
     Client& client_;

@@ -120,26 +120,26 @@ trigger_seen live_with(Make& make) {
 template <class Report, class Make>
 void trigger(Report&& report, Make&& make, trigger_promise promise = trigger_promise::grows_due) {
     const detail::trigger_seen seen = detail::live_with(make);
-    report("a question asked twice has one answer", seen.repeats,
-           "due() differs at the same facts and instant");
-    report("a replay of the facts gives the same verdicts", seen.replays,
-           "due() depends on something else than facts, instant and earlier questions");
+    report("repeating a call gives the same result", seen.repeats,
+           "due() gave different results for the same arguments");
+    report("two triggers that receive the same calls give the same results", seen.replays,
+           "due() depends on something other than its arguments and earlier calls");
     report("a verdict names a cause", seen.means_it, "due() gave an empty cause");
-    report("nobody is woken for the past", seen.wakes_ahead,
-           "wake_at() after due() is not later: the node would spin");
+    report("wake_at() returns a time in the future", seen.wakes_ahead,
+           "after due(), wake_at() was not later than the current time, so the node would spin");
     if constexpr (!timed_trigger<decltype(make())>)
         RAFTKIT_NOT_CHECKED(report, "timed snapshots", "no wake_at()");
     switch (promise) {
         case trigger_promise::grows_due:
-            return report("a log that grows for a year is saved", seen.due_growing != 0,
-                          "due() never was");
+            return report("a snapshot becomes due when the log grows for a year",
+                          seen.due_growing != 0, "due() never requested a snapshot");
         case trigger_promise::due_at_close:
-            return report("a node that closes is saved, and no other",
+            return report("a snapshot is due only when the node closes",
                           seen.due_closing != 0 && seen.due_growing == 0,
-                          "due() at another time, or never");
+                          "due() requested a snapshot at another time, or never");
         case trigger_promise::by_request_only:
-            return report("a trigger for requests is never due",
-                          seen.due_growing + seen.due_closing == 0, "due() was");
+            return report("a by_request_only trigger is never due",
+                          seen.due_growing + seen.due_closing == 0, "due() requested a snapshot");
     }
 }
 
@@ -178,16 +178,17 @@ void compaction(Report&& report, const Policy& given) {
             before = from;
         }
     }
-    report("a question asked twice has one answer", repeats,
-           "keep_from() differs at the same facts");
-    report("an empty log is kept whole", keeps_all_of_nothing,
-           "keep_from() is behind an empty log");
-    report("what may go is not wanted back unless a peer falls back", rises, "keep_from() fell");
-    report("what is kept begins at the end of the log at the latest", within,
-           "keep_from() is behind the next entry");
+    report("repeating a call gives the same result", repeats,
+           "keep_from() gave different results for the same argument");
+    report("keep_from() of an empty log is at most 1", keeps_all_of_nothing,
+           "keep_from() returned a higher index");
+    report("keep_from() decreases only when slowest_match does", rises,
+           "keep_from() decreased although no peer fell back");
+    report("keep_from() is at most the last index plus 1", within,
+           "keep_from() returned a higher index");
     if constexpr (timed_compaction<Policy>) {
-        report("nobody is woken for the past", ahead,
-               "wake_at() is not later: the node would spin");
+        report("wake_at() returns a time in the future", ahead,
+               "wake_at() was not later than the current time, so the node would spin");
     } else {
         RAFTKIT_NOT_CHECKED(report, "timed compaction", "no wake_at()");
     }
@@ -217,9 +218,11 @@ void retention(Report&& report, const Policy& policy) {
             kept = keeps;
         }
     }
-    report("a question asked twice has one answer", repeats, "keeps() differs at the same facts");
-    report("a new snapshot is kept", newest, "keeps() refuses the newest");
-    report("what may go is not wanted back as it gets older", falls, "keeps() came back");
+    report("repeating a call gives the same result", repeats,
+           "keeps() gave different results for the same arguments");
+    report("a new snapshot is kept", newest, "keeps() returned false for the newest snapshot");
+    report("once keeps() is false for a snapshot, it stays false", falls,
+           "keeps() became true again as the snapshot aged");
 }
 
 // What happens when an install meets a save: one of the three, and the same for the same two.
@@ -235,8 +238,10 @@ void install_conflict(Report&& report, const Policy& policy) {
         repeats = repeats && verdict == policy.decide(clash);
         known = known && verdict <= clash_verdict::run_both;
     }
-    report("a question asked twice has one answer", repeats, "decide() differs at the same facts");
-    report("a clash has one of the known ends", known, "decide() names none");
+    report("repeating a call gives the same result", repeats,
+           "decide() gave different results for the same argument");
+    report("decide() returns a valid clash_verdict", known,
+           "the value is not an enumerator of clash_verdict");
 }
 
 // `repairs` is what a node is compiled for, so a policy that says it never repairs must not.
@@ -252,9 +257,11 @@ void corruption(Report&& report, const Policy& policy) {
             honest = honest && (verdict == damage_verdict::refuse || Policy::repairs);
         }
     }
-    report("a question asked twice has one answer", repeats, "decide() differs at the same facts");
-    report("damage is refused or repaired", known, "decide() names neither");
-    report("a policy without `repairs` repairs nothing", honest, "decide() says repair");
+    report("repeating a call gives the same result", repeats,
+           "decide() gave different results for the same argument");
+    report("decide() returns refuse or repair", known,
+           "the value is not an enumerator of damage_verdict");
+    report("a policy without `repairs` repairs nothing", honest, "decide() returned repair");
 }
 
 // A throttle answers with an instant that never falls, never lies before now, and always comes.
@@ -281,9 +288,12 @@ void throttle(Report&& report, Make&& make) {
             if (random.chance(500'000)) now = std::max(now, go);
         }
     }
-    report("what is admitted never goes back", rises, "admit() fell");
-    report("nothing is admitted in the past", not_before_now, "admit() is before now");
-    report("a mebibyte goes within the hour", comes, "admit() is an hour away or never");
+    report("the times that admit() returns never decrease", rises,
+           "admit() returned an earlier time than the previous call");
+    report("nothing is admitted in the past", not_before_now,
+           "admit() returned a time before `now`");
+    report("a request of up to 1 MiB is admitted within an hour", comes,
+           "admit() returned `never` or a time at least an hour away");
     if constexpr (!log_watching_throttle<decltype(make())>)
         RAFTKIT_NOT_CHECKED(report, "yielding to the log", "no log_synced()");
 }
@@ -300,8 +310,8 @@ void clock(Report&& report, Now&& now, Wait&& wait) {
         rises = rises && read >= last;
         last = read;
     }
-    report("a clock never goes back", rises, "it did");
-    report("a clock goes on", last > began, "it stands still");
+    report("a clock never goes back", rises, "a reading was earlier than the previous one");
+    report("a clock advances", last > began, "the time did not change");
 }
 
 }  // namespace conform

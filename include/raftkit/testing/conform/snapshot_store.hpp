@@ -132,14 +132,15 @@ result<contents> read_all(Reader& from, u32 bytes_max) {
             if (!got) return got.why();
             const byte_span part = got->bytes.bytes();
             if (part.size() != std::min<u64>(bytes_max, size - bytes.size()))
-                return error{errc::io, 0, "a short read"};
+                return error{errc::io, 0, "read() returned the wrong number of bytes"};
             const u64 offset = bytes.size();
             bytes.insert(bytes.end(), part.begin(), part.end());
             const bool ends = bytes.size() == size;
             const bool last = ends && section + 1 == from.manifest().sections.size();
             if (got->section != section || got->offset != offset || got->end_of_section != ends ||
                 got->end != last) {
-                return error{errc::io, 0, "a chunk says another place or end than it is"};
+                return error{errc::io, 0,
+                             "read() returned a chunk with the wrong position or end flags"};
             }
         } while (bytes.size() < size);
     }

@@ -99,7 +99,8 @@ private:
         of.apply_upto(more, range_cut::whole);
         outcome made{of.fingerprint(), of.replies_from(1), of.succeeds};
         say("the suite's commands change the state", fresh != before && before != made.print,
-            "they don't, so nothing would be checked: see command() and fingerprint()");
+            "the state did not change, so the suite cannot check anything; fix command() or "
+            "fingerprint()");
         return made;
     }
     // Replicas apply an entry at different times, one that restarts perhaps days later: a machine
@@ -113,10 +114,10 @@ private:
         user later(places_);
         later.apply_upto(more, range_cut::whole);
         say("the same commands give the same state", first.print == later.fingerprint(),
-            "it differs: by chance, or by the time at which they are applied");
+            "the states differ; apply() may depend on a random number or a clock");
         say("the same commands give the same replies", first.replies == later.replies_from(1),
-            "they differ: by chance, or by the time at which they are applied");
-        say("apply succeeds", first.succeeds && later.succeeds, "it returned an error");
+            "the replies differ; apply() may depend on a random number or a clock");
+        say("apply succeeds", first.succeeds && later.succeeds, "apply() returned an error");
     }
 
     // Replicas cut their log as batches happen to come.
@@ -130,16 +131,18 @@ private:
             state = state && cut.fingerprint() == whole.fingerprint();
             replies = replies && cut.replies_from(1) == whole.replies_from(1);
         }
-        say("the cut of ranges does not matter to the state", state, "an entry was lost or added");
-        say("the cut of ranges does not matter to the replies", replies, "they differ");
+        say("the state does not depend on how commands are batched", state,
+            "the states differ; apply() may skip or repeat an entry");
+        say("the replies do not depend on how commands are batched", replies, "the replies differ");
     }
 
     void replies_answer_their_entries() {
         user of(places_);
         of.apply_upto(more, range_cut::anywhere);
-        say("replies come in the order of their entries, one each", of.replies_ordered,
-            "one came late or twice");
-        say("replies are for entries of the range", of.replies_within, "one is for another");
+        say("replies are in log order, at most one for each entry", of.replies_ordered,
+            "a reply was out of order or duplicated");
+        say("replies are only for entries of the current batch", of.replies_within,
+            "a reply named an index outside the batch");
     }
 
     void capture_changes_nothing() {
@@ -148,15 +151,15 @@ private:
         other.apply_upto(some, range_cut::whole);
         for (int i = 0; i < 3; ++i) {
             auto image = one.capture();
-            if (i == 0) say("capture() succeeds", bool(image), "it failed");
+            if (i == 0) say("capture() succeeds", bool(image), "capture() failed");
             if (i == 1 && image) (void)read_image(*image, 64);
         }
         one.apply_upto(more, range_cut::whole);
         other.apply_upto(more, range_cut::whole);
-        say("captures change nothing, read or dropped",
+        say("capture() does not change the state",
             one.fingerprint() == other.fingerprint() &&
                 one.replies_from(1) == other.replies_from(1),
-            "the machine is another one afterwards");
+            "the state or later replies differ after a capture");
     }
 
     void an_image_stays_as_it_was() {
@@ -170,8 +173,8 @@ private:
             const auto bytes = read_image(*image, 4096);
             same = bytes && *bytes == then.bytes;
         }
-        say("an image is what the machine was at its capture", same,
-            "it knows of later entries, or lost earlier ones");
+        say("an image holds the state at the time of capture()", same,
+            "the image changed when later commands were applied");
         meanwhile.apply_upto(some, range_cut::whole);
         auto slow = meanwhile.capture();
         bool still_same = false;
@@ -183,7 +186,7 @@ private:
             }
             still_same = reading.ended() && reading.bytes() == then.bytes;
         }
-        say("an image stays what it is while it is read", still_same, "an apply changed it");
+        say("an image does not change while it is read", still_same, "apply() changed the image");
     }
 
     void images_are_independent() {
@@ -204,7 +207,8 @@ private:
             same = going && later.bytes() == second_still.bytes &&
                    earlier.bytes() == first_still.bytes;
         }
-        say("images know nothing of each other", same, "one spoilt the other");
+        say("two images are independent of each other", same,
+            "reading two images alternately failed or returned different bytes");
     }
 
     void the_size_of_chunks_does_not_matter() {
@@ -216,29 +220,31 @@ private:
             written =
                 written && install(of, then.bytes, size, some) && of.fingerprint() == then.print;
         }
-        say("an image fills chunks of any size", read, "other bytes, or an error");
-        say("a restore takes chunks of any size", written, "another state, or an error");
+        say("an image can be read in chunks of any size", read,
+            "reading failed or returned different bytes");
+        say("a restore accepts chunks of any size", written,
+            "the restore failed or produced a different state");
     }
 
     void an_empty_state_is_a_state() {
         const still empty = still_at(0);
         user of(places_);
         of.apply_upto(some, range_cut::whole);
-        say("a machine at its beginning is restored as such",
+        say("a snapshot of the initial state can be restored",
             install(of, empty.bytes, 64, 0) && of.fingerprint() == empty.print,
-            "something is left, or it failed");
+            "the restore failed or left part of the old state");
     }
 
     void a_restore_replaces_everything() {
         const still then = still_at(some);
         user fresh(places_), dirty(places_);
-        say("a snapshot is restored into a machine at its beginning",
+        say("a snapshot can be restored into a new state machine",
             install(fresh, then.bytes, 100, some) && fresh.fingerprint() == then.print,
-            "another state, or an error");
+            "the restore failed or produced a different state");
         dirty.apply_upto(all, range_cut::whole);
         say("a restore replaces the whole state",
             install(dirty, then.bytes, 100, some) && dirty.fingerprint() == then.print,
-            "something of the old state is left");
+            "the restore failed or left part of the old state");
         auto again = dirty.capture();
         bool same = false;
         if (again) {
@@ -247,7 +253,8 @@ private:
             same =
                 bytes && install(second, *bytes, 100, some) && second.fingerprint() == then.print;
         }
-        say("the snapshot of a restored machine restores the same", same, "another state");
+        say("a snapshot of a restored state machine restores the same state", same,
+            "the restore failed or produced a different state");
     }
 
     // What the image leaves out shows only later.
@@ -257,10 +264,12 @@ private:
         whole.apply_upto(all, range_cut::whole);
         const bool installed = install(restored, then.bytes, 4096, some);
         restored.apply_upto(all, range_cut::whole);
-        say("a restored machine goes on to the same state",
-            installed && restored.fingerprint() == whole.fingerprint(), "to another one");
-        say("a restored machine gives the same replies",
-            installed && restored.replies_from(some + 1) == whole.replies_from(some + 1), "others");
+        say("a restored state machine reaches the same state on later commands",
+            installed && restored.fingerprint() == whole.fingerprint(),
+            "the states differ; the snapshot may omit a field");
+        say("a restored state machine gives the same replies",
+            installed && restored.replies_from(some + 1) == whole.replies_from(some + 1),
+            "the replies differ; the snapshot may omit a field");
     }
 
     void deltas_follow_their_image() {
@@ -282,7 +291,7 @@ private:
         say("an image and the deltas after it restore the last state",
             told && install(restored, sections, 64, all) &&
                 restored.fingerprint() == of.fingerprint(),
-            "another state, or an error");
+            "the restore failed or produced a different state");
     }
 
     void a_restore_happens_in_commit_alone() {
@@ -292,15 +301,16 @@ private:
         twin.apply_upto(some - 40, range_cut::whole);
         auto writer = of.restore();
         const bool filled = writer && fill_writer(*writer, then.bytes, 64);
-        say("a machine is left alone until commit()",
-            filled && of.fingerprint() == twin.fingerprint(), "it changed, or write() failed");
+        say("a restore does not change the state before commit()",
+            filled && of.fingerprint() == twin.fingerprint(),
+            "the state changed or write() failed");
         of.apply_upto(more, range_cut::whole);  // it goes on meanwhile
         twin.apply_upto(more, range_cut::whole);
-        say("applies go on beside a restore", of.fingerprint() == twin.fingerprint(),
-            "they do something else then");
+        say("apply() works normally while a restore is in progress",
+            of.fingerprint() == twin.fingerprint(), "the commands produced a different state");
         if (filled) writer->commit();
-        say("commit() swaps, whatever was applied beside the restore",
-            filled && of.fingerprint() == then.print, "another state");
+        say("commit() replaces the state, including commands applied during the restore",
+            filled && of.fingerprint() == then.print, "the state differs from the snapshot");
 
         user kept(places_);
         kept.apply_upto(more, range_cut::whole);
@@ -308,8 +318,8 @@ private:
             auto dropped = kept.restore();
             if (dropped) (void)fill_writer(*dropped, then.bytes, 64);
         }
-        say("a writer that is dropped leaves the machine as it was",
-            kept.fingerprint() == twin.fingerprint(), "it changed");
+        say("a restore writer that is destroyed without commit() leaves the state unchanged",
+            kept.fingerprint() == twin.fingerprint(), "the state changed");
     }
 
     void an_image_may_be_read_in_another_thread() {
@@ -334,7 +344,8 @@ private:
         of.apply_upto(all, range_cut::anywhere);
         beside.join();
         say("an image may be read and destroyed in another thread",
-            started && reading.bytes == then.bytes, "other bytes, or no thread");
+            started && reading.bytes == then.bytes,
+            "the image had different bytes, or the thread could not be started");
     }
 
     void a_writer_may_be_filled_in_another_thread() {
@@ -342,7 +353,7 @@ private:
         user of(places_);
         of.apply_upto(more, range_cut::whole);
         auto begun = of.restore();
-        say("restore() succeeds", bool(begun), "it failed");
+        say("restore() succeeds", bool(begun), "restore() failed");
         if (!begun) return;
         struct filler {
             restore_writer_of<machine>* writer;
@@ -361,7 +372,7 @@ private:
         if (filling.filled) begun->commit();
         say("a restore writer may be filled in another thread",
             started && filling.filled && of.fingerprint() == then.print,
-            "another state, an error, or no thread");
+            "the restore failed or produced a different state, or the thread could not be started");
     }
 
     void what_a_machine_says_of_itself() {
@@ -377,9 +388,11 @@ private:
             }
         }
         if constexpr (durable_machine<machine>)
-            say("durable_index() is not ahead of what was applied", behind, "it is");
+            say("durable_index() never exceeds the applied index", behind,
+                "durable_index() named an entry that was not applied yet");
         if constexpr (positioned_image<image_of<machine>>)
-            say("an image is not of a later entry than was applied", placed, "it is");
+            say("an image's at() never exceeds the applied index", placed,
+                "capture() failed or at() named an entry that was not applied yet");
     }
 
     Places& places_;

@@ -87,12 +87,12 @@ private:
         const bool empty = found && !found->found && found->last == log_id{} &&
                            found->base.at == log_id{} && found->hard == hard_state{} &&
                            !found->fence && found->term_runs.empty();
-        say("a fresh place holds nothing", empty, "open() reports a log");
-        say("a fresh place draws an incarnation", found && (found->self.incarnation >> 16) != 0,
-            "it is 0");
+        say("a new storage is empty", empty, "open() failed or reported existing data");
+        say("a new storage generates an incarnation", found && (found->self.incarnation >> 16) != 0,
+            "open() failed, or the upper 48 bits of the incarnation are 0");
         const loaded none = fresh.load(1, 5);
-        say("a load of nothing is an error", none.status.code == errc::not_found,
-            "no error, or another");
+        say("load() from an empty log fails with not_found", none.status.code == errc::not_found,
+            "load() succeeded or returned a different error");
     }
     void entries_come_back() {
         {
@@ -101,20 +101,21 @@ private:
             ok = ok && first.append(storage_run(1, 1, 3, 10)) &&
                  first.append(storage_run(4, 1, 2, 11)) && first.append(storage_run(6, 3, 1, 12)) &&
                  first.append(storage_membership(7, 3, 5));
-            say("a batch becomes durable", ok, "no persisted{}, or an error");
+            say("a batch becomes durable", ok, "the batch failed or was never acknowledged");
             say("entries are loaded as they were written", first.holds(1, {10, 10, 10, 11, 11, 12}),
-                "they differ");
-            say("a load may begin anywhere", first.holds(5, {11, 12}), "they differ");
+                "load() failed or returned different entries");
+            say("a load may begin anywhere", first.holds(5, {11, 12}),
+                "load() failed or returned different entries");
         }
-        after_restart("a restart finds last, term runs and memberships", "they differ",
-                      [](const recovered_log& found, user&) {
+        after_restart("a restart finds the last entry, the term runs and the memberships",
+                      "open() reported different values", [](const recovered_log& found, user&) {
                           return found.last == log_id{{7}, {3}} &&
                                  found.term_runs == std::vector<log_id>{{{1}, {1}}, {{6}, {3}}} &&
                                  found.members.size() == 1 &&
                                  found.members[0].index == index_t{7} &&
                                  found.members[0].members == storage_members(5).members;
                       });
-        after_restart("a restart finds the entries", "they differ",
+        after_restart("a restart finds the entries", "load() failed or returned different entries",
                       [](const recovered_log&, user& again) {
                           return again.holds(1, {10, 10, 10, 11, 11, 12, 0});
                       });
@@ -129,9 +130,10 @@ private:
                 vote.hard = &hard;
                 ok = ok && first.persist(vote);
             }
-            say("votes become durable", ok, "no persisted{}, or an error");
+            say("votes become durable", ok, "a batch failed or was never acknowledged");
         }
-        after_restart("a restart finds the newest term and its vote", "another one",
+        after_restart("a restart finds the newest term and its vote",
+                      "open() reported a different term or vote",
                       [](const recovered_log& found, user&) {
                           return found.hard.term == term_t{5} && found.hard.voted_for == node_id{2};
                       });
@@ -153,7 +155,7 @@ private:
             reset.reset = &base;
             return first.persist(reset);
         });
-        outlives("a reset brings term and vote along", later, [&](user& first) {
+        outlives("a reset stores the term and vote of its batch", later, [&](user& first) {
             persist_batch reset = first.batch();
             reset.reset = &base;
             reset.hard = &later;
@@ -167,10 +169,11 @@ private:
             user first(places_->fresh(), *places_);
             ok = first.open() && first.vote_and_append(45) && change(first);
         }
-        after_restart(name, "a restart finds others", [&](const recovered_log& found, user&) {
-            return ok && found.hard.term == expected.term &&
-                   found.hard.voted_for == expected.voted_for;
-        });
+        after_restart(name, "a write failed, or a restart found a different term or vote",
+                      [&](const recovered_log& found, user&) {
+                          return ok && found.hard.term == expected.term &&
+                                 found.hard.voted_for == expected.voted_for;
+                      });
     }
     void a_lower_index_supersedes() {
         {
@@ -179,11 +182,14 @@ private:
             ok = ok && first.append(storage_run(1, 1, 6, 20)) &&
                  first.append(storage_membership(7, 1, 9)) &&
                  first.append(storage_run(3, 2, 2, 21)) && first.append(storage_run(5, 2, 1, 22));
-            say("superseding batches become durable", ok, "no persisted{}, or an error");
-            say("what was superseded is gone",
-                first.holds(1, {20, 20, 21, 21, 22}) && first.load(6, 6).status, "it is read");
+            say("batches that overwrite entries become durable", ok,
+                "a batch failed or was never acknowledged");
+            say("overwritten entries cannot be loaded",
+                first.holds(1, {20, 20, 21, 21, 22}) && first.load(6, 6).status,
+                "load() did not return exactly the new entries");
         }
-        after_restart("a restart sees nothing of what was superseded", "it does",
+        after_restart("a restart finds no overwritten entries",
+                      "the recovered log differs from the log after the overwrite",
                       [](const recovered_log& found, user& again) {
                           return found.last == log_id{{5}, {2}} && found.members.empty() &&
                                  found.term_runs == std::vector<log_id>{{{1}, {1}}, {{3}, {2}}} &&
@@ -196,25 +202,30 @@ private:
         const loaded some = first.load(1, 20, 500);
         u32 bytes = 0;
         for (const run& each : some.entries) bytes += each.view().bytes;
-        say("a load keeps its bound", ok && !some.status && bytes > 0 && bytes <= 500,
-            "it doesn't");
+        say("load() respects bytes_max", ok && !some.status && bytes > 0 && bytes <= 500,
+            "load() failed, returned nothing or returned too many bytes");
         const loaded one = first.load(7, 20, 1);
         ok = !one.status && one.entries.size() == 1 && one.entries[0].view().count == 1 &&
              one.entries[0].view().first == index_t{7};
-        say("a load gives at least one entry", ok, "it doesn't");
-        say("a load above the end gives what there is",
-            first.holds(19, {30, 30}) && !first.load(19, 99).status, "an error");
+        say("a load gives at least one entry", ok,
+            "load() did not return exactly one entry when bytes_max was 1");
+        say("a load past the end returns the entries that exist",
+            first.holds(19, {30, 30}) && !first.load(19, 99).status,
+            "load() failed or returned different entries");
     }
     void compaction_forgets() {
         {
             user first(places_->fresh(), *places_);
             const bool ok = bool(first.open()) && first.append(storage_run(1, 1, 4, 40)) &&
                             first.append(storage_run(5, 2, 4, 41)) && first.compact(5, 2);
-            say("entries above the base stay", ok && first.holds(6, {41, 41, 41}), "they are gone");
-            say("entries below the base are compacted",
-                first.load(5, 8).status.code == errc::compacted, "no such error");
+            say("compaction keeps the entries above the base", ok && first.holds(6, {41, 41, 41}),
+                "the entries are missing or differ");
+            say("load() of compacted entries fails with errc::compacted",
+                first.load(5, 8).status.code == errc::compacted,
+                "load() succeeded or returned a different error");
         }
-        after_restart("a restart finds the base and its configuration", "another one",
+        after_restart("a restart finds the base and its configuration",
+                      "the base, its configuration or the remaining entries differ",
                       [](const recovered_log& found, user& again) {
                           return found.base.at == log_id{{5}, {2}} &&
                                  found.last == log_id{{8}, {2}} &&
@@ -234,10 +245,12 @@ private:
             reset.reset = &base;
             reset.hard = &hard;
             ok = ok && first.persist(reset) && first.append(storage_run(51, 4, 2, 51));
-            say("a reset becomes durable, and the log goes on behind it",
-                ok && first.holds(51, {51, 51}), "it doesn't");
+            say("a reset becomes durable, and entries can be appended after it",
+                ok && first.holds(51, {51, 51}),
+                "a batch failed or the new entries could not be loaded");
         }
-        after_restart("a restart finds only what follows the reset", "more, or less",
+        after_restart("a restart finds only what follows the reset",
+                      "the recovered log has a different base or different entries",
                       [&](const recovered_log& found, user& again) {
                           return found.base.at == base.at && found.last == log_id{{52}, {4}} &&
                                  found.term_runs == std::vector<log_id>{{{51}, {4}}} &&
@@ -254,9 +267,11 @@ private:
             persist_batch reset = first.batch();
             reset.reset = &base;
             ok = ok && first.persist(reset);
-            say("a configuration can be the base at index 0", ok, "no persisted{}, or an error");
+            say("a configuration can be the base at index 0", ok,
+                "the batch failed or was never acknowledged");
         }
-        after_restart("a restart finds the bootstrap configuration", "another one",
+        after_restart("a restart finds the bootstrap configuration",
+                      "open() reported a different base, or the first append failed",
                       [&](const recovered_log& found, user& again) {
                           return found.base.at == log_id{} &&
                                  found.base.members.members == base.members.members &&
@@ -275,9 +290,11 @@ private:
             persist_batch fence = first.batch();
             fence.fence = &mark;
             ok = ok && first.persist(fence) && first.compact(1, 1);
-            say("peer book and fence become durable", ok, "no persisted{}, or an error");
+            say("peer book and fence become durable", ok,
+                "a batch failed or was never acknowledged");
         }
-        after_restart("a restart finds peer book and fence, also behind a compaction", "others",
+        after_restart("a restart finds peer book and fence, even after a compaction",
+                      "open() reported a different peer book or fence",
                       [&](const recovered_log& found, user&) {
                           return found.peers == book && found.fence &&
                                  found.fence->acked == mark.acked &&
@@ -297,16 +314,17 @@ private:
             identity wrong = storage_owner;
             wrong.self = {9};
             const auto found = other.open(wrong);
-            say("another node is refused", !found && found.why().code == errc::foreign,
-                "it is let in");
+            say("open() rejects a different node id", !found && found.why().code == errc::foreign,
+                "open() did not fail with errc::foreign");
         }
         {
             user other(places_->again(), *places_);
             identity wrong = storage_owner;
             ++wrong.cluster;
-            say("another cluster is refused", !other.open(wrong), "it is let in");
+            say("open() rejects a different cluster id", !other.open(wrong), "open() succeeded");
         }
-        after_restart("the owner is let in, with its incarnation", "refused, or another one",
+        after_restart("open() accepts the owner and reports the same incarnation",
+                      "open() failed or reported a different incarnation",
                       [&](const recovered_log& found, user&) {
                           return found.self.incarnation == incarnation;
                       });
@@ -319,13 +337,16 @@ private:
             if (index % 3 == 0) first.turn();
         }
         ok = ok && first.append(storage_run(21, 1, 1, 75));
-        say("tickets become durable in their order", ok && first.in_order, "one came back");
-        say("nothing is durable that was not asked for", ok && first.only_asked,
-            "it is said to be");
-        say("a load is answered once", first.answers_to_a_load(1, 5) == 1, "twice, or more often");
+        say("tickets are acknowledged in order", ok && first.in_order,
+            "a batch failed or persisted::upto decreased");
+        say("only submitted tickets are acknowledged", ok && first.only_asked,
+            "a batch failed or persisted::upto exceeded the last submitted ticket");
+        say("a load is answered once", first.answers_to_a_load(1, 5) == 1,
+            "load() was answered more than once");
         const ticket last = first.try_append(storage_run(22, 1, 1, 75), {{1}, {}, {}});
-        say("what becomes durable later is posted", ok && first.told_unasked(last),
-            "no persisted{} came through the port, and a node does not call flush() again");
+        say("a batch that becomes durable later is acknowledged through the completion port",
+            ok && first.told_unasked(last),
+            "no `persisted` event was posted, and a node does not call flush() again to ask");
     }
 
     void what_is_lent_is_left_alone() {
@@ -341,9 +362,11 @@ private:
             ok = ok && found && !found->found && found->hard.term == term_t{2} &&
                  again.holds(1, {76, 76, 76, 76, 77, 77});
             if (pointers)
-                say("what a batch points to is not read after persist()", ok, "it is");
+                say("a batch's pointers are not used after persist() returns", ok,
+                    "the stored data changed when the caller reused that memory");
             else
-                say("lent bytes are not read once they are durable", ok, "they are");
+                say("the bytes of entries are not read after they are acknowledged", ok,
+                    "the stored entries changed when the caller reused that memory");
         }
     }
 
@@ -354,11 +377,12 @@ private:
         const ticket before = first.seen().upto;
         places_->fail();
         const bool refused = !first.append(storage_run(3, 1, 2, 82));
-        say("a failure is told", ok && refused && first.seen().status, "it isn't");
+        say("a failed write is reported", ok && refused && first.seen().status,
+            "persisted::status carried no error");
         places_->mend();
         (void)first.append(storage_run(3, 1, 2, 83));
-        say("nothing is acknowledged behind a failure", ok && first.seen().upto == before,
-            "something is");
+        say("nothing is acknowledged after a failed write", ok && first.seen().upto == before,
+            "the failed batch or a later one was acknowledged");
     }
 
     // It closes with everything under way.
@@ -368,7 +392,8 @@ private:
         (void)first.try_append(storage_run(2, 1, 1, 85), {{1}, {}, {}});
         first.of().load({{99}, {1}, {1}, 1000});
         first.close();
-        say("nothing is posted after close", ok && first.silent(), "something was");
+        say("nothing is posted after close", ok && first.silent(),
+            "an event was posted after close() returned");
     }
 
     Places* places_;

@@ -45,7 +45,7 @@ public:
     void run_all() {
         detail::report_absent<transport>(report_, raftkit::detail::optional_in_transport::all{});
         const bool open = gather();
-        say("open() succeeds", open, "it failed, and nothing else was tried");
+        say("open() succeeds", open, "open() failed, so no other check was run");
         if (!open || !a_first_message_arrives()) {
             RAFTKIT_NOT_CHECKED(report_, "everything else", "no message arrives");
             return clear();
@@ -101,10 +101,10 @@ private:
         const bool came = arrives(mail_of(timeout_now{{99}}), a, b);
         say("a first message arrives", came,
             need::transport_drain<transport>
-                ? "drain() never gave it to its sink: look at send(), flush() and the places' "
-                  "wait()"
-                : "it was never posted to the port, and there is no public `template <class Sink> "
-                  "void drain(Sink&) noexcept`");
+                ? "drain() never passed the message to its sink; check send(), flush() and the "
+                  "fixture's wait()"
+                : "the message was never posted to the completion port, and there is no public "
+                  "`template <class Sink> void drain(Sink&) noexcept`");
         return came;
     }
     void messages_find_their_peer() {
@@ -131,12 +131,15 @@ private:
             for (const node_id who : each->told_of)
                 sane = sane && who != each->who().self && (who == a || who == b || who == c);
         }
-        say("a message that is repeated arrives, from everyone to everyone", arrived,
-            "it never did");
-        say("a message arrives at the peer that it names alone", alone, "another one heard it");
-        say("a message comes under its sender's id", named, "under another one");
-        say("a message comes under its sender's incarnation", directory, "under another one");
-        say("a node is told of its peers alone", sane, "of itself, or of nobody's id");
+        say("a message that is sent repeatedly arrives, between any two nodes", arrived,
+            "the message never arrived");
+        say("a message arrives only at its destination", alone,
+            "another node received the message");
+        say("a received message carries its sender's id", named, "the id was wrong");
+        say("a received message carries its sender's incarnation", directory,
+            "the incarnation was wrong");
+        say("peer_state events name only the node's peers", sane,
+            "an event named the node itself or an unknown id");
     }
 
     // ---- what arrives ---------------------------------------------------------------------------
@@ -149,8 +152,10 @@ private:
                 kind = kind && arrives(each, a, b);
             }
         }
-        say("every kind of message arrives as it was", control, "one never did");
-        say("every kind of bulk message arrives as it was", bulk, "one never did");
+        say("every kind of message arrives unchanged", control,
+            "a message was altered or never arrived");
+        say("every kind of bulk message arrives unchanged", bulk,
+            "a message was altered or never arrived");
     }
 
     void large_messages_arrive() {
@@ -161,9 +166,12 @@ private:
             if (bytes != 0) pieces = pieces && arrives(mail_with_piece(++number, bytes), a, b);
         }
         entries = entries && arrives(mail_with_entries(++number, 500, 16), a, b);
-        say("entries arrive byte by byte, few and many", entries, "some never did");
-        say("chunks arrive byte by byte, small and large", pieces, "some never did");
-        say("nothing arrives that was not sent", only_sent(number, 1000), "something did");
+        say("small and large batches of entries arrive unchanged", entries,
+            "a batch was altered or never arrived");
+        say("small and large snapshot chunks arrive unchanged", pieces,
+            "a chunk was altered or never arrived");
+        say("nothing arrives that was not sent", only_sent(number, 1000),
+            "a node received a message that no node had sent");
     }
     // Of the entries and chunks of large_messages_arrive().
     bool only_sent(u64 last, u64 first) {
@@ -187,7 +195,8 @@ private:
         const bool met = gather() && arrives(mail_of(timeout_now{{1}}), a, b);
         say("the largest entry arrives",
             met && arrives(lend(mail_with_entries(1, 1, bytes)), a, b, 200),
-            "it never did: an empty lane must take any frame up to frame_sizes::bytes_max");
+            "the entry never arrived; an empty lane must accept any frame up to "
+            "frame_sizes::bytes_max");
     }
 
     // The core builds messages in place, and lends its log's own bytes for the call.
@@ -211,8 +220,8 @@ private:
         for (const heard_mail& each : at(b).mail) {
             sound = sound && std::find(sent.begin(), sent.end(), each.words) != sent.end();
         }
-        say("what was lent is not read after send()", sound && !at(b).mail.empty(),
-            "what came is not what was sent, or nothing came");
+        say("a message's memory is not read after send() returns", sound && !at(b).mail.empty(),
+            "the received messages differ from those sent, or none arrived");
     }
 
     void what_came_may_be_kept() {
@@ -237,7 +246,8 @@ private:
             const heard_mail& each = at(b).mail[i];
             same = same && (!each.held.valid() || each.words == each.words_now());
         }
-        say("what came may be kept by a reference", same, "it changed under its holder");
+        say("a receiver can keep a reference to a message's bytes", same,
+            "the bytes changed while the receiver held a reference");
     }
 
     // ---- bounds ---------------------------------------------------------------------------------
@@ -277,9 +287,11 @@ private:
         at(c).forget();
         at(c).deaf = true;
         const bool at_once = flood(a, c, 2 * most, chunk) && flood(a, c, 2 * most, batch);
-        say("send() never waits for a peer", met && at_once, "it took 100 ms, again and again");
-        say("a peer that does not listen delays nobody else",
-            met && arrives(mail_of(timeout_now{{6}}), a, b), "another one heard nothing more");
+        say("send() never waits for a peer", met && at_once,
+            "send() repeatedly took more than 100 ms");
+        say("a stalled peer does not delay other peers",
+            met && arrives(mail_of(timeout_now{{6}}), a, b),
+            "another peer stopped receiving messages");
         at(c).deaf = false;
         u64 before = ~u64{0};
         for (int still = 0; still < 20; ++still) {
@@ -289,8 +301,9 @@ private:
         }
         u64 entries = 0;
         for (const heard_mail& each : at(c).mail) entries += each.bulk ? 0 : each.words.size();
-        say("what waits for a peer that does not listen is bounded",
-            met && at(c).piece_bytes <= most && entries <= most, "all of it came in the end");
+        say("the queue for a stalled peer is bounded",
+            met && at(c).piece_bytes <= most && entries <= most,
+            "more than lane_bytes_max() bytes were queued and delivered later");
     }
 
     // A chunk must not stand before a heartbeat.
@@ -307,8 +320,9 @@ private:
         for (int i = 0; i < 5; ++i) at(a).send(beat, c);
         at(c).deaf = false;
         for (int i = 0; i < turns_max && at(c).heard(beat.words()) == 0; ++i) turn();
-        say("a lane full of chunks does not stop the other", met && at(c).heard(beat.words()) != 0,
-            "what was sent meanwhile never came");
+        say("a full bulk lane does not block control messages",
+            met && at(c).heard(beat.words()) != 0,
+            "a control message sent while the bulk lane was full never arrived");
     }
 
     // ---- ends -----------------------------------------------------------------------------------
@@ -326,9 +340,12 @@ private:
             at(b).send(late, c);
             turn(2);
         }
-        say("nothing comes after close()", met && at(b).heard(late.words()) == 0, "something did");
-        say("nothing leaves after close()", met && at(c).heard(late.words()) == 0, "something did");
-        say("the others go on", met && arrives(late, a, c), "they don't");
+        say("nothing is received after close()", met && at(b).heard(late.words()) == 0,
+            "a closed transport delivered a message");
+        say("nothing is sent after close()", met && at(c).heard(late.words()) == 0,
+            "a closed transport sent a message");
+        say("closing one transport does not affect the others", met && arrives(late, a, c),
+            "messages between the other nodes stopped arriving");
     }
 
     void a_peer_comes_back() {
@@ -342,8 +359,9 @@ private:
         }
         met = sit_down(b) && met;
         introduce_all();
-        say("a peer that came back is heard and hears again",
-            met && arrives(after, a, b) && arrives(after, b, a), "it doesn't");
+        say("a restarted peer can send and receive again",
+            met && arrives(after, a, b) && arrives(after, b, a),
+            "a message to or from the restarted peer never arrived");
     }
 
     // Clusters and groups may share machines and addresses.
@@ -361,8 +379,10 @@ private:
                            [](const heard_mail& each) { return each.from != a; });
     }
     void strangers_are_not_heard() {
-        say("another cluster is not heard", !is_heard(2, 1), "it is");
-        say("another group is not heard", !is_heard(1, 2), "it is");
+        say("messages from another cluster are dropped", !is_heard(2, 1),
+            "a message crossed between clusters, or the node's own cluster could not communicate");
+        say("messages from another group are dropped", !is_heard(1, 2),
+            "a message crossed between groups, or the node's own group could not communicate");
     }
 
     // A node that is added gets its first configuration by answering the leader. This is no
@@ -389,8 +409,9 @@ private:
             if (heard) introduce_all();
             heard = heard && arrives(mail_of(timeout_now{{14}}), a, b);
         }
-        say("know() keeps no rightful peer out", heard,
-            "it does: compare the upper 48 bits alone, and take 0 for any incarnation");
+        say("know() does not block a legitimate peer", heard,
+            "the peer was blocked; compare only the upper 48 bits of an incarnation, and let 0 "
+            "match any incarnation");
     }
     // While it is open and connected. What was under way may still come under the old one.
     void a_node_begins_again() {
@@ -405,11 +426,12 @@ private:
                        return each.words != what.words() || each.incarnation == marked;
                    });
         };
-        say("after begin_again() messages come under the new incarnation",
+        say("after begin_again(), messages carry the new incarnation",
             met && comes_marked(after) && comes_marked(lend(mail_with_piece(2, 10))),
-            "none came, or one under the old: connections that are open must greet again");
-        say("after begin_again() a node hears its peers", met && arrives(after, b, a),
-            "it doesn't");
+            "no message arrived, or one carried the old incarnation; open connections must repeat "
+            "their handshake");
+        say("after begin_again(), a node still receives messages", met && arrives(after, b, a),
+            "a message from a peer never arrived");
     }
 
     Report& report_;

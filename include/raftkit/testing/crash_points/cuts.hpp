@@ -22,7 +22,7 @@ inline constexpr std::array crash_ends{crash_end::process, crash_end::power_all,
 
 struct crash_cut {
     u64 call = 0;              // 1: the first of the workload
-    std::optional<tear> torn;  // none: stopped before the call
+    std::optional<tear> torn;  // none: stopped just before it
     crash_end end = crash_end::process;
     power_cut_odds odds;
 };
@@ -45,23 +45,24 @@ inline void end_life(sim_disk& disk, const crash_cut& cut) {
 }
 
 inline std::string words(const crash_cut& cut) {
-    std::string made = "stopped before it";
+    std::string made = "stopped just before it";
     if (cut.torn && cut.torn->sectors == 0) {
         made = "torn after " + std::to_string(cut.torn->bytes) + " bytes";
     } else if (cut.torn) {
-        made = "torn, with its sectors";
+        made = "torn, keeping sectors";
         for (u64 bit = 0; bit < 64; ++bit) {
             if ((cut.torn->sectors >> bit & 1) != 0) made += " " + std::to_string(bit);
         }
     }
     switch (cut.end) {
-        case crash_end::process: return made + ", process death";
-        case crash_end::power_all: return made + ", power cut: unsynced sectors and names lost";
-        case crash_end::power_names: return made + ", power cut: unsynced names lost";
+        case crash_end::process: return made + ", process crash";
+        case crash_end::power_all:
+            return made + ", power cut: unsynced sectors and directory entries lost";
+        case crash_end::power_names: return made + ", power cut: unsynced directory entries lost";
         case crash_end::power_sectors: return made + ", power cut: unsynced sectors lost";
         case crash_end::power_drawn: break;
     }
-    return made + ", power cut: some of what was unsynced lost";
+    return made + ", power cut: a random part of the unsynced data lost";
 }
 
 namespace detail {

@@ -48,7 +48,7 @@ run_outcome run_apart(Run run) {
     ended.ended_at = never;
     constexpr std::size_t head = 1 + sizeof ended.ended_at.ns;
     if (text.size() <= head) {
-        ended.why = "it dies without a word";
+        ended.why = "the simulation's process exited without a result";
         return ended;
     }
     ended.ok = text[0] == '+';

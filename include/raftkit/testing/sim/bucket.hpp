@@ -87,7 +87,7 @@ private:
 
 inline sim_bucket::verdict sim_bucket::begin(bucket_call kind, const std::string& name) {
     ++calls_;
-    if (!is_object_name(name)) complain("a name that some buckets refuse", name);
+    if (!is_object_name(name)) complain("some object stores reject this name", name);
     if (crashed_) return {{errc::io, 0, "sim_bucket: the process is dead"}, false};
     if (crash_in_ != 0 && --crash_in_ == 0) {
         crashed_ = true;
@@ -100,7 +100,7 @@ inline sim_bucket::verdict sim_bucket::begin(bucket_call kind, const std::string
             continue;
         }
         --each.times;
-        return {{each.how, 0, "sim_bucket: a planned failure"}, each.happens};
+        return {{each.how, 0, "sim_bucket: injected failure"}, each.happens};
     }
     return {};
 }
@@ -128,7 +128,7 @@ public:
         const sim_bucket::verdict how = of_->begin(bucket_call::get, name);
         if (how.why) return how.why;
         const auto found = of_->objects_.find(name);
-        if (into.empty()) of_->complain("asks for nothing", name);
+        if (into.empty()) of_->complain("get() was called with an empty buffer", name);
         if (found == of_->objects_.end() || !found->second.there)
             return error{errc::not_found, 0, "sim_bucket.get"};
         const byte_span bytes = found->second.bytes;

@@ -285,7 +285,8 @@ inline void cluster::run_until(instant until) {
     while (runs() && world_.time.next_at() <= until) {
         world_.time.step();
         note_change();
-        if (world_.net.sent > messages_max) world_.fail({}, "a storm of messages");
+        if (world_.net.sent > messages_max)
+            world_.fail({}, "the run exceeded its limit on messages");
     }
     if (runs()) world_.time.run_until(until);
 }
@@ -325,7 +326,7 @@ std::unique_ptr<Asked> cluster::request(sim_seat& at) {
     made->finish = [](operation& self, error why, byte_span reply) noexcept {
         auto& mine = static_cast<Asked&>(self);
         if (std::exchange(mine.over, true))
-            return mine.home->world_.fail(mine.at, "a request ends twice");
+            return mine.home->world_.fail(mine.at, "a request completed twice");
         mine.home->ended(mine, why, reply);
     };
     return made;
@@ -355,7 +356,7 @@ inline void cluster::write(sim_seat& at, prng& dice, bool once) {
 }
 
 inline void cluster::acknowledged(node_id at, index_t began, byte_span command, byte_span reply) {
-    if (reply.size() != 8) return world_.fail(at, "a write without its reply");
+    if (reply.size() != 8) return world_.fail(at, "a write succeeded without the expected reply");
     world_.check.acknowledged_command(at, {load_le<u64>(reply.data())}, command);
     world_.clients.write_ended(began, {load_le<u64>(reply.data())});
     note_answered();

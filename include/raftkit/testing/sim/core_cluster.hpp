@@ -72,7 +72,8 @@ private:
     void run_until(instant until) {
         while (world_.ok() && world_.time.next_at() <= until) {
             world_.time.step();
-            if (world_.net.sent > messages_max) world_.fail({}, "a storm of messages");
+            if (world_.net.sent > messages_max)
+                world_.fail({}, "the run exceeded its limit on messages");
         }
         if (world_.ok()) world_.time.run_until(until);
     }

@@ -135,7 +135,7 @@ private:
         }
         for (const run_view& entries : write.append) {
             if (!check_run(entries.span(), entries.first, entries.term, entries.count).sound) {
-                damage_ = "a run changed while its batch was under way";
+                damage_ = "entries changed while their batch was being written";
                 return;
             }
             if (entries.first <= image_.base.at.index ||

@@ -80,7 +80,8 @@ public:
         if (by_->in->log.in_words()) by_->in->say(by_->id, "compact to " + words(upto.at));
         by_->in->check.compacting(by_->id, upto);
         if (!carried_durably(*by_->disk, by_->in->check.of(by_->id).snapshots, upto.at.index))
-            by_->in->fail(by_->id, "I-10 compacts behind a snapshot that is not on its disk yet");
+            by_->in->fail(by_->id,
+                          "I-10 compacts the log up to a snapshot that is not durable yet");
         RAFTKIT_MARK(sim_compacted);
         by_->compacted = true;
         log_.compact(upto);

@@ -256,7 +256,8 @@ inline node_options sim_seat::make_options() {
 
 inline void sim_seat::found_cluster() {
     if (std::exchange(options_.founds_cluster, true)) return;
-    if (!node_->reconfigure(options_)) in_->fail(id_, "rejects the instruction to found a cluster");
+    if (!node_->reconfigure(options_))
+        in_->fail(id_, "rejects the instruction to bootstrap a cluster");
     nudge();
 }
 
@@ -370,9 +371,10 @@ inline void sim_seat::look() {
     if (seen) mark_change(*seen, now);
     in_->check.observe(id_, now);
     if (now.digest_at) RAFTKIT_MARK(sim_digest_taken);
-    if (now.divergences != 0) in_->fail(id_, "its state was not what a leader claimed");
+    if (now.divergences != 0) in_->fail(id_, "its state digest differs from the leader's");
     if (now.snapshots_kept > snapshots_max_)
-        in_->fail(id_, "I-12 it keeps " + std::to_string(now.snapshots_kept) + " snapshots");
+        in_->fail(id_, "I-12 exceeds its retention limit with " +
+                           std::to_string(now.snapshots_kept) + " snapshots");
     if (in_->plan.raise_every.ns != 0) check_level(now);
     check_change(now);
     phase_ = now.phase;
@@ -385,13 +387,15 @@ inline void sim_seat::check_level(const node_status& now) {
     if (list == nullptr) return;
     if (now.level > 1) RAFTKIT_MARK(sim_level_raised);
     if (now.level > 1) in_->raised_at = std::min(in_->raised_at, now.commit);
-    if (list->level == 1 && now.commit >= in_->raised_at) in_->fail(id_, "I-17 the level fell");
+    if (list->level == 1 && now.commit >= in_->raised_at)
+        in_->fail(id_, "I-17 the feature level fell");
     const bool raises = std::exchange(level_, list->level) < list->level &&
                         role_ == role_kind::leader && now.role == role_;
     for (const member& each : list->members) {
         const core::about* theirs = witness_->programs.find(each.id);
         if (raises && each.id != id_ && (theirs == nullptr || theirs->level_max < list->level))
-            in_->fail(id_, "I-17 raises the level without the word of " + words(each.id));
+            in_->fail(id_, "I-17 raises the feature level without confirmed support from node " +
+                               words(each.id));
     }
 }
 

@@ -49,8 +49,8 @@ struct default_machine {
     template <class Host>
     Machine operator()(Host&) const {
         static_assert(std::is_default_constructible_v<Machine>,
-                      "raftkit: this Machine has no default constructor: give simulation() "
-                      "use::machine([] { return Machine(...); })");
+                      "raftkit: the state machine has no default constructor; pass use::machine([] "
+                      "{ return Machine(...); }) to simulation()");
         return Machine();
     }
 };
@@ -68,8 +68,9 @@ std::string command_bytes(const Command& made) {
     if constexpr (std::convertible_to<const Command&, std::string_view>) {
         return std::string(std::string_view(made));
     } else {
-        static_assert(std::convertible_to<const Command&, byte_span>,
-                      "raftkit: a workload returns a std::string or a std::vector<std::byte>");
+        static_assert(
+            std::convertible_to<const Command&, byte_span>,
+            "raftkit: the workload must return a std::string or a std::vector<std::byte>");
         return std::string(as_text(byte_span(made)));
     }
 }
@@ -90,12 +91,13 @@ auto make_process(member_state& of, const node_options& options, machine_checks<
     watched_machine<Machine> machine(make_part<role::machine>(for_rest, all...), checks, *of.in,
                                      of.host());
     const auto unreached = [&](const std::string& part) {
-        of.in->log.not_checked("whether the " + part +
-                               " syncs, because it does not use simulated_host::files()");
+        of.in->log.not_checked(
+            "whether the " + part +
+            " syncs its writes, because it does not use simulated_host::files()");
     };
     if (!for_log.disk_used()) unreached("Storage");
     if (!for_store.disk_used() && keeping_store<decltype(store)>) unreached("SnapshotStore");
-    if (!for_rest.disk_used() && durable_machine<Machine>) unreached("machine");
+    if (!for_rest.disk_used() && durable_machine<Machine>) unreached("state machine");
     delayed_transport wire(make_part<role::transport>(for_rest, all...), of);
     watched_policies rules(make_part<role::policies>(for_rest, all...), of);
     static_assert(raftkit::detail::diagnose_storage<decltype(log)>::said);

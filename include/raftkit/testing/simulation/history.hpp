@@ -16,9 +16,9 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace testing::simulated {
 
 inline constexpr const char* sync_advice =
-    "the Storage must sync entries, term and vote before it reports their ticket, and find them "
-    "again in open(). The SnapshotStore must sync files and their directory before publish() "
-    "returns.";
+    "The Storage must sync the entries, term and vote of a batch before it acknowledges the batch, "
+    "and open() must recover them. The SnapshotStore must sync its files and their directory "
+    "before publish() returns.";
 
 // Where a machine got its state. Of two that differ, the later kind is the suspect.
 struct lineage {
@@ -33,7 +33,7 @@ struct lineage {
         if (from == kind::own_files)
             return name + " (started from its own files at entry " + words(at) + ")";
         return name + " (restored the snapshot of entry " + words(at) +
-               (from == kind::restored ? " into a new machine)" : " over an older state)");
+               (from == kind::restored ? " into a new state machine)" : " over an older state)");
     }
 };
 
@@ -134,12 +134,12 @@ inline void history::entry(const lineage& who, const entry_view& next) {
     const bool was_command = found != records_.end();
     if (!was_command && !is_command) return;
     if (was_command && found->second.term == next.at.term && found->second.body == body) return;
-    log_->fail("A committed entry was lost or changed: " +
-                   (was_command ? node_name(found->second.by) : "a node") + " applied " +
-                   entry_name(at) + ", but " + node_name(who.node) + " has " +
-                   (is_command ? excerpt(body) : "no command") + " there, of term " +
-                   words(next.at.term) + ".",
-               std::string(sync_advice) + " Storage and Transport must not change entries.");
+    log_->fail(
+        "A committed entry was lost or changed: " +
+            (was_command ? node_name(found->second.by) : "a node") + " applied " + entry_name(at) +
+            ", but " + node_name(who.node) + " has " + (is_command ? excerpt(body) : "no command") +
+            " at that index, in term " + words(next.at.term) + ".",
+        std::string(sync_advice) + " The Storage and the Transport must not modify entries.");
 }
 
 inline void history::reply(const lineage& who, index_t at, std::string_view bytes) {
@@ -168,8 +168,8 @@ inline void history::state(const lineage& who, index_t at, state_sample now) {
     if (first->value.exact_hash == now.exact_hash) return;
     if (first->value.hash == now.hash) {
         return log_->not_checked(
-            "the order of the bytes in snapshots, which differs between nodes; digest() or "
-            "use::view compares states exactly");
+            "the order of the bytes in snapshots, which differs between nodes. Add digest() or "
+            "use::view to compare states exactly");
     }
     std::string by = now.by == state_sample::kind::view ? "use::view" : "digest()";
     std::string look_at = advice(first->by, who);
@@ -177,31 +177,31 @@ inline void history::state(const lineage& who, index_t at, state_sample now) {
         by = "snapshots of " + std::to_string(first->value.size) + " and " +
              std::to_string(now.size) + " bytes";
         look_at +=
-            "\n  If snapshots of equal states may differ in more than their order (padding, "
-            "compression), add digest() or use::view.";
+            "\n  Note: If equal states can produce different snapshots (for example, because of "
+            "padding or compression), add digest() or use::view.";
     }
-    log_->fail("The states after " + entry_name(at) + " differ, going by " + by + ":" +
-                   side_by_side(first->by, first->value.shown, who, now.shown),
+    log_->fail("The states after " + entry_name(at) + " differ (compared using " + by +
+                   "):" + side_by_side(first->by, first->value.shown, who, now.shown),
                look_at);
 }
 
 inline std::string history::advice(const lineage& one, const lineage& other) {
     std::string pure =
-        "apply must depend only on the state and the command: no clock, random number, address, "
-        "global or uninitialised variable, or order of a hash table.";
+        "apply() must depend only on the state and the command. Look for a clock, a random number, "
+        "an address, a global or uninitialized variable, or iteration over a hash table.";
     const std::string complete =
-        "the snapshot must hold every member that apply uses, as it was when the snapshot was "
-        "taken, and restore must set each of them.\n  Otherwise: ";
+        "The snapshot must contain every field that apply() uses, with the value that it had when "
+        "the snapshot was taken. restore() must set all of those fields.\n  Hint: ";
     switch (std::max(one.from, other.from)) {
         case lineage::kind::log: break;
         case lineage::kind::restored: return complete + pure;
         case lineage::kind::own_files:
-            return "durable_index() must name exactly the state that survives a power cut: store "
-                   "both in one atomic step.\n  Otherwise: " +
+            return "durable_index() must match the state that survives a power cut. Store the "
+                   "index and the state in one atomic write.\n  Hint: " +
                    pure;
         case lineage::kind::restored_over:
-            return "restore must replace the old state, not merge into it.\n  Otherwise: " +
-                   complete + pure;
+            return "restore() must replace the old state, not merge into it.\n  Hint: " + complete +
+                   pure;
     }
     return pure;
 }

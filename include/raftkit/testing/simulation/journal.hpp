@@ -48,7 +48,7 @@ public:
     }
     // Only the first one counts: later ones are its consequences.
     void fail(const std::string& what, std::string_view look_at) {
-        if (ok()) failure_ = what + "\n  Look at: " + std::string(look_at);
+        if (ok()) failure_ = what + "\n  Hint: " + std::string(look_at);
     }
     void not_checked(const std::string& what) {
         const std::string line = "  Not checked: " + what + ".\n";
@@ -79,9 +79,12 @@ private:
                unchecked_;
     }
     std::string failed() const {
-        const std::string text = "FAILED\n  " + failure_ + "\n  To repeat it: run seed " +
-                                 std::to_string(seed_) + " with the same workload and arguments.\n";
-        return events_.lines().empty() ? text : text + "  The last events:\n" + events_.tail(10);
+        const std::string text = "FAILED\n  " + failure_ +
+                                 "\n  To reproduce the failure, run seed " + std::to_string(seed_) +
+                                 " with the same workload and arguments.\n";
+        return events_.lines().empty()
+                   ? text
+                   : text + "  Most recent events (simulated time):\n" + events_.tail(10);
     }
 
     u64 seed_;

@@ -158,8 +158,9 @@ void cluster_member<Node>::start() {
     node().policies().connect_observer();
     node().use_clocks({.unix_ns = []() noexcept { return wall_clock_ns; }});
     if (const result<void> opened = node().open(); !opened) {
-        return in_.log.fail("The start of " + name() + " failed: " + to_string(opened.why()),
-                            again ? sync_advice : "the option or the part that this error names.");
+        return in_.log.fail(
+            "Starting " + name() + " failed: " + to_string(opened.why()),
+            again ? sync_advice : "Check the option or component that the error names.");
     }
     node().publish_status();
     status_ = node().status();
@@ -171,7 +172,7 @@ template <class Node>
 void cluster_member<Node>::check_recovery() {
     const index_t has = std::max(status_.last, status_.snapshot);
     if (has < acknowledged_) {
-        in_.log.fail("Acknowledged writes are lost: " + name() + " had reported " +
+        in_.log.fail("Acknowledged writes were lost: " + name() + " had reported " +
                          in_.past.entry_name(acknowledged_) +
                          " as durable, but after its restart its log ends at entry " + words(has) +
                          ".",
@@ -180,8 +181,9 @@ void cluster_member<Node>::check_recovery() {
     const hard_state& vote = state_.promised;
     if (status_.term < vote.term ||
         (vote.term && status_.term == vote.term && status_.voted_for != vote.voted_for)) {
-        in_.log.fail("A vote is lost: " + name() + " voted for " + node_name(vote.voted_for) +
-                         " in term " + words(vote.term) + ", and forgot it in a restart.",
+        in_.log.fail("A vote was lost: " + name() + " voted for " + node_name(vote.voted_for) +
+                         " in term " + words(vote.term) +
+                         ", but did not recover that vote after a restart.",
                      sync_advice);
     }
 }
@@ -229,9 +231,9 @@ void cluster_member<Node>::attend() {
     if (!up()) return;
     if (state_.disk.crashed()) return cut_power();
     if (status_.stop_cause && status_.stop_cause.code != errc::stopped) {
-        return in_.log.fail(
-            "An error stopped " + name() + ": " + to_string(status_.stop_cause),
-            "the machine or the part that returned it. The simulated disk did not fail.");
+        return in_.log.fail("An error stopped " + name() + ": " + to_string(status_.stop_cause),
+                            "Find the state machine or component that returned this error. The "
+                            "simulation injected no disk error.");
     }
     if (node().closed()) {
         process_.reset();  // a clean end: destructors may write
@@ -253,9 +255,9 @@ void cluster_member<Node>::poll() {
     acknowledged_ = std::max(acknowledged_, std::min(status_.stable, status_.commit));
     restless_polls_ = next <= now || !node().inbox().may_sleep() ? restless_polls_ + 1 : 0;
     if (restless_polls_ > restless_polls_max) {
-        in_.log.fail("No rest: " + name() + " asks to be polled again at once, without end.",
-                     "wake_at() of a policy and tick() of a Storage must return a time in the "
-                     "future, or `never`, when there is nothing to do.");
+        in_.log.fail("Busy loop: " + name() + " keeps asking to be polled again immediately.",
+                     "When there is no work to do, a policy's wake_at() and a Storage's tick() "
+                     "must return a time in the future or `never`.");
     }
     wake_at(std::max(next, now + microseconds(50)));
 }
@@ -309,12 +311,12 @@ void cluster_member<Node>::answered(command_request& request, error why, byte_sp
         request.client->check_reply(request.key.number, as_text(reply), in_.past, in_.log);
     if (!request.is_plain) return;
     if (!why) ++in_.log.counts.commands;
-    if (why.code == errc::busy) state_.trouble = "refused a command: " + to_string(why);
+    if (why.code == errc::busy) state_.trouble = "rejected a command: " + to_string(why);
     if (why.code != errc::too_large) return;
-    in_.log.fail("The command " + excerpt(request.body) + " of " +
-                     std::to_string(request.body.size()) + " bytes is too large for " + name() +
-                     ".",
-                 "the workload, or node.command_bytes_max in simulation_options.");
+    in_.log.fail(
+        "The command " + excerpt(request.body) + " of " + std::to_string(request.body.size()) +
+            " bytes is too large for " + name() + ".",
+        "Generate smaller commands, or raise node.command_bytes_max in simulation_options.");
 }
 
 template <class Node>

@@ -50,8 +50,8 @@ public:
         if (past.replies_match(*reply_, reply)) return;
         log.fail("A retry of the command " + excerpt(command_) + " got the reply " +
                      excerpt(reply) + " instead of " + excerpt(*reply_) + ".",
-                 "the reply must not depend on the process that produced it, and the "
-                 "SnapshotStore must keep every section of a snapshot.");
+                 "A reply must not depend on the process that produced it, and the SnapshotStore "
+                 "must keep every section of a snapshot.");
     }
 
 private:

@@ -94,7 +94,7 @@ void scenario<Node>::play() {
     if (in_.options.nodes < 3 || in_.options.nodes > 7) {
         return in_.log.fail(
             "A cluster of " + std::to_string(in_.options.nodes) + " nodes cannot be simulated.",
-            "`nodes` in simulation_options must be 3 to 7.");
+            "Set simulation_options::nodes to a number from 3 to 7.");
     }
     assemble();
     if (!in_.log.ok()) return;
@@ -105,16 +105,17 @@ void scenario<Node>::play() {
         restart_from_snapshot();
         install_snapshot();
     } else {
-        in_.log.not_checked("snapshots, because the SnapshotStore keeps none");
+        in_.log.not_checked("snapshots, because the SnapshotStore does not keep any");
     }
     cut_all_power();
     random_faults();
     if (in_.past.varied()) return;
-    in_.log.fail("Nothing happened: all " + std::to_string(in_.log.counts.commands) +
-                     " commands had the same reply and left the same state, the last being " +
-                     in_.past.entry_name(in_.past.last()) + ".",
-                 "the workload must make commands that the machine accepts, and their effect must "
-                 "show in replies, the snapshot, digest() or use::view.");
+    in_.log.fail(
+        "The workload had no effect: all " + std::to_string(in_.log.counts.commands) +
+            " commands returned the same reply and left the same state. The last one was " +
+            in_.past.entry_name(in_.past.last()) + ".",
+        "The workload must generate commands that the state machine accepts. Their effect must be "
+        "visible in the replies, the snapshot, digest() or use::view.");
 }
 
 template <class Node>
@@ -171,7 +172,9 @@ void scenario<Node>::restart_from_snapshot() {
     member& one = any_that_leads(false);
     const u64 before = one.status().snapshots_saved;
     expect(one.name() + " to save a snapshot",
-           "the machine's snapshot, the SnapshotStore's writer, and the throttle.", [&] {
+           "Check the state machine's snapshot code, the SnapshotStore's writer and the throttle "
+           "policy.",
+           [&] {
                one.compact();
                return one.status().snapshots_saved > before;
            });
@@ -186,8 +189,8 @@ void scenario<Node>::install_snapshot() {
     const u64 before = one.status().snapshots_installed;
     heal();
     expect(one.name() + " to install a snapshot",
-           "send(const bulk_envelope&) of the Transport, the SnapshotStore (pieces arrive in any "
-           "order), and the machine's restore.",
+           "Check the Transport's send(const bulk_envelope&) and the state machine's restore(). "
+           "The SnapshotStore must accept chunks in any order.",
            [&] { return one.status().snapshots_installed > before; });
     recover();
 }
@@ -243,18 +246,20 @@ auto scenario<Node>::leave_behind() -> member& {
     isolate({one.id()}, cut_way::both);
     work(commands_per_step);
     const index_t needed = one.status().last.next();
-    expect("the others to save a snapshot and drop the log that " + one.name() + " lacks",
-           "the machine's snapshot, the SnapshotStore, and what holds the log: an archive, or "
-           "snapshot_fallback with a retention that keeps old snapshots.",
-           [&] {
-               bool dropped = true;
-               for (member& each : members_) {
-                   if (&each == &one || each.status().first > needed) continue;
-                   each.compact();
-                   dropped = false;
-               }
-               return dropped;
-           });
+    expect(
+        "the other nodes to save a snapshot and compact the entries that " + one.name() + " lacks",
+        "Check the state machine's snapshot code and the SnapshotStore. Compaction can also be "
+        "delayed by a log archive, or by snapshot_fallback with a retention policy that keeps old "
+        "snapshots.",
+        [&] {
+            bool dropped = true;
+            for (member& each : members_) {
+                if (&each == &one || each.status().first > needed) continue;
+                each.compact();
+                dropped = false;
+            }
+            return dropped;
+        });
     return one;
 }
 
@@ -285,7 +290,8 @@ void scenario<Node>::recover() {
     heal();
     for (member& each : members_) each.cut_power_at_call(0);
     for (member& each : members_) {
-        expect(each.name() + " to shut down", "an image or a part whose work never ends.",
+        expect(each.name() + " to shut down",
+               "Look for a snapshot image or a component whose work never completes.",
                [&] { return !each.up() || !each.status().closing; });
         each.start();
     }
@@ -293,8 +299,8 @@ void scenario<Node>::recover() {
     const index_t last = in_.past.last();
     for (const member& each : members_) {
         expect(each.name() + " to apply entry " + words(last),
-               "the Transport must reach a peer that comes back, the Storage must answer every "
-               "load(), and snapshots must be readable.",
+               "The Transport must reconnect to a peer that restarts, the Storage must answer "
+               "every load(), and snapshots must be readable.",
                [&] { return each.serves() && each.status().applied >= last; });
     }
 }
@@ -303,8 +309,8 @@ template <class Node>
 void scenario<Node>::work(u64 commands) {
     const u64 goal = in_.log.counts.commands + commands;
     expect("a connected majority to commit " + std::to_string(commands) + " commands",
-           "the Transport must deliver, and the Storage must report every ticket, both without "
-           "threads or sockets.",
+           "The Transport must deliver messages and the Storage must acknowledge every batch. Both "
+           "must work without threads or sockets.",
            [&] { return in_.log.counts.commands >= goal; });
 }
 

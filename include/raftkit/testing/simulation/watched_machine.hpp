@@ -192,15 +192,17 @@ void watched_machine<Machine>::apply_part(const run_view& entries, reply_sink& r
     if (!judged()) return;
     const auto fail = [&](const std::string& what, const char* look_at) {
         in_->log.fail("At " + in_->past.entry_name(entries.last()) + " on " + lineage_.in_words() +
-                          ", apply " + what,
+                          ", apply() " + what,
                       look_at);
     };
     if (why) {
         return fail("failed: " + to_string(why),
-                    "an error from apply stops the node. Refuse a bad command with a reply.");
+                    "An error from apply() stops the node. To reject an invalid command, return a "
+                    "reply that says so.");
     }
     if (!own_replies.ordered() || !own_replies.within(entries.first, entries.last()))
-        return fail("replied out of turn.", "reply at most once to each command, with its index.");
+        return fail("sent a duplicate, out-of-order or out-of-range reply.",
+                    "Reply at most once to each command, in log order, using the command's index.");
     for (const command each : command_range(entries)) {
         const byte_span reply = own_replies.reply_of(each.at.index);
         in_->past.reply(lineage_, each.at.index, as_text(reply));
@@ -237,8 +239,9 @@ void watched_machine<Machine>::check_state(index_t at) {
     if (broken == nullptr) return;
     in_->log.fail("The invariant \"" + *broken + "\" does not hold on " + lineage_.in_words() +
                       " after " + in_->past.entry_name(at) + "." + shown,
-                  lineage_.at == at ? "what the snapshot holds, and what restore makes of it."
-                                    : "what apply does with this command.");
+                  lineage_.at == at
+                      ? "Check the contents of the snapshot and how restore() reads them."
+                      : "Check how apply() handles this command.");
 }
 
 template <class Machine>
@@ -249,11 +252,13 @@ std::optional<state_sample> watched_machine<Machine>::sample() {
         return state_sample(state_sample::kind::digest, std::to_string(machine_.digest()));
     } else if constexpr (durable_machine<inner> || positioned_image<image>) {
         // Its image may lag behind its state, and a capture that syncs would hide lost writes.
-        in_->log.not_checked("states, only replies; add digest() or use::view");
+        in_->log.not_checked(
+            "states, because only replies can be compared for this state machine. Add digest() or "
+            "use::view");
         return std::nullopt;
     } else {
         in_->log.not_checked(
-            "state that shows in neither replies nor snapshots; add digest() or use::view");
+            "state that appears in neither replies nor snapshots. Add digest() or use::view");
         // A machine may refuse a second image while the node saves one.
         result<image_of<inner>> taken = machine_.capture();
         if (!taken) return std::nullopt;

@@ -84,9 +84,10 @@ inline void record(member_state& of, const snapshot_failed& failed) {
 // The simulation damages nothing that was synced, and a node could hide this by falling back.
 inline void record(member_state& of, const damage_found& found) {
     const std::string file = found.what.file.empty() ? "" : " in " + found.what.file;
-    of.in->log.fail("What " + node_name(of.id) + " had stored is lost or unreadable" + file + ": " +
-                        raftkit::detail::damage_words(found.what.where) + ".",
-                    std::string(sync_advice) + " The machine must read every snapshot it writes.");
+    of.in->log.fail("Data that " + node_name(of.id) + " had stored is lost or unreadable" + file +
+                        ": " + raftkit::detail::damage_words(found.what.where) + ".",
+                    std::string(sync_advice) +
+                        " The state machine must be able to read every snapshot that it writes.");
 }
 
 template <class Observer>

@@ -84,7 +84,8 @@ protected:
         const trace_field* found = now_.find(name);
         ++fields_read_;
         if (found != nullptr && found->kind == kind) return *found;
-        broken(trace_rule::syntax, "field " + std::string(name) + " is missing or of another kind");
+        broken(trace_rule::syntax,
+               "field " + std::string(name) + " is missing or has the wrong type");
         return none;
     }
     u64 number(std::string_view name) { return field(name, trace_kind::number).number; }
@@ -147,7 +148,7 @@ inline bool trace_checker::take(std::string_view text) {
         verdict_ = {lines(), rules_.broken_rule(), std::string(rules_.what())};
     }
     if (ok() && fields_read_ != now_.fields().size()) {
-        broken(trace_rule::syntax, "a field that this event does not have");
+        broken(trace_rule::syntax, "the line has a field that its event does not allow");
     }
     return ok();
 }
@@ -155,7 +156,7 @@ inline bool trace_checker::take(std::string_view text) {
 inline void trace_checker::event() {
     const std::string name(now_.event());
     if ((name == "boot") != (lines() == 1)) {
-        return broken(trace_rule::syntax, "boot is the first line and no other");
+        return broken(trace_rule::syntax, "boot must be the first line, and may appear only once");
     }
     if (name == "boot") {
         rules_ = raft_rules(members());
@@ -165,13 +166,15 @@ inline void trace_checker::event() {
     if (name == "backup") {
         if (lines() != 2) return broken(trace_rule::syntax, "backup must be the second line");
         const log_id last = position();
-        if (last.index.value > 1'000'000) return broken(trace_rule::syntax, "backup is too long");
+        if (last.index.value > 1'000'000)
+            return broken(trace_rule::syntax, "the backup's index is too large");
         return rules_.begins_from_backup(last);
     }
     who_ = {number("node")};
-    if (!who_) return broken(trace_rule::syntax, "an event without a node");
+    if (!who_) return broken(trace_rule::syntax, "the event names no node");
     if (life_event(name)) return;
-    if (!rules_.of(who_).up) return broken(trace_rule::life, name + " of a node that is down");
+    if (!rules_.of(who_).up)
+        return broken(trace_rule::life, name + " event from a node that is down");
     bool& spoke = lives_[who_].spoke;
     spoke = spoke || name != "shelf";  // a repair looks there first
     if (name == "members") return rules_.spell_members(who_, position(), members());
@@ -211,7 +214,7 @@ inline configuration trace_checker::members() {
                 at = made.members.insert(at, {{id}, member_role::none, member_role::none, 0, {}});
             }
             if ((*at).*half != member_role::none) {
-                broken(trace_rule::syntax, "member " + std::to_string(id) + " stands there twice");
+                broken(trace_rule::syntax, "member " + std::to_string(id) + " is listed twice");
             }
             (*at).*half = role;
         }
@@ -228,27 +231,27 @@ inline bool trace_checker::life_event(std::string_view name) {
     life& now = lives_[who_];
     const bool up = rules_.of(who_).up;
     if (name == "start") {
-        if (now.spoke) broken(trace_rule::life, "a second start without a crash");
+        if (now.spoke) broken(trace_rule::life, "starts a second time without a crash in between");
         rules_.started(who_);
     } else if (name == "recover" || name == "repair") {
-        if (now.spoke) broken(trace_rule::life, "recovers in the middle of its life");
+        if (now.spoke) broken(trace_rule::life, "recovers while it is already running");
         const hard_state kept = hard();
         const log_id base = position("base", "base_term"), last = position("last", "last_term");
         now.durable = {};
         name == "recover" ? rules_.recovered(who_, kept, base, last)
                           : rules_.repaired(who_, kept, base, last);
     } else if (name == "damage" || name == "empty") {
-        if (up) broken(trace_rule::life, "loses something while it is up");
+        if (up) broken(trace_rule::life, "its disk is corrupted or wiped while it is running");
         name == "damage" ? rules_.damaged(who_) : rules_.emptied(who_);
         if (name == "empty") now = {};
     } else if (name == "swap") {
-        if (up) broken(trace_rule::life, "changes its disk while it is up");
+        if (up) broken(trace_rule::life, "changes its disk while it is running");
         rules_.swapped(who_);
         now = {};
     } else if (name == "forget") {
         rules_.forgotten(who_);
     } else if (name == "crash") {
-        if (!up) broken(trace_rule::life, "a crash of a node that is down");
+        if (!up) broken(trace_rule::life, "crashes while it is already down");
         rules_.check_commit(who_);
         rules_.crashed(who_);
         now.spoke = false;
@@ -270,18 +273,17 @@ inline void trace_checker::take_entries(ghost_batch& batch) {
     const u64 first = number("first");
     const std::vector<u64>&terms = list("terms"), &kinds = list("kinds"), &sums = list("sums");
     if (terms.empty() || terms.size() != kinds.size() || terms.size() != sums.size()) {
-        return broken(trace_rule::syntax, "terms, kinds and sums are not of one length");
+        return broken(trace_rule::syntax, "terms, kinds and sums differ in length");
     }
     for (std::size_t each = 0; each < terms.size() && rules_.ok(); ++each) {
         const log_id at{{first + each}, {terms[each]}};
         const auto kind = static_cast<entry_kind>(kinds[each]);
         if (kinds[each] > 255 || !is_entry(static_cast<u8>(kind))) {
-            return broken(trace_rule::syntax,
-                          "an entry of no known kind, " + std::to_string(kinds[each]));
+            return broken(trace_rule::syntax, "unknown entry kind " + std::to_string(kinds[each]));
         }
         if (kind == entry_kind::membership && !rules_.spelt(at)) {
             return broken(trace_rule::syntax,
-                          "a membership entry that is not spelt out, " + words(at));
+                          "no members line precedes the membership entry " + words(at));
         }
         rules_.ask_entry(who_, batch, at, kind, sums[each]);
     }
@@ -291,7 +293,8 @@ inline void trace_checker::durable() {
     ticket& before = lives_[who_].durable;
     const ticket upto{number("ticket")};
     if (upto <= before) {
-        broken(trace_rule::tickets, "durable " + words(upto) + " after " + words(before));
+        broken(trace_rule::tickets,
+               "ticket " + words(upto) + " is reported durable after ticket " + words(before));
     }
     before = upto;
     rules_.check_commit(who_);
@@ -330,7 +333,7 @@ inline void trace_checker::shelf() {
     const std::vector<u64>&indexes = list("indexes"), &terms = list("terms"),
           &nonces = list("nonces");
     if (indexes.size() != terms.size() || indexes.size() != nonces.size()) {
-        return broken(trace_rule::syntax, "indexes, terms and nonces are not of one length");
+        return broken(trace_rule::syntax, "indexes, terms and nonces differ in length");
     }
     std::vector<snapshot_meta> all(indexes.size());
     for (std::size_t at = 0; at < all.size(); ++at) {

@@ -95,19 +95,20 @@ public:
 
     result<trace_line> line() {
         trace_line made;
-        if (!take('{')) return wrong("trace: a line is one object");
+        if (!take('{')) return wrong("trace: expected '{'");
         do {
             trace_field field;
-            if (!take_word(field.name)) return wrong("trace: a name of letters in quotes");
-            if (made.find(field.name) != nullptr) return wrong("trace: the same name twice");
-            if (!take(':')) return wrong("trace: a colon behind the name");
-            if (!take_value(field)) return wrong("trace: a number, a word or a list of numbers");
+            if (!take_word(field.name)) return wrong("trace: expected a quoted field name");
+            if (made.find(field.name) != nullptr) return wrong("trace: duplicate field name");
+            if (!take(':')) return wrong("trace: expected ':' after the field name");
+            if (!take_value(field))
+                return wrong("trace: expected a number, a quoted word or a list of numbers");
             made.fields().push_back(std::move(field));
         } while (take(','));
-        if (!take('}')) return wrong("trace: the object does not end");
+        if (!take('}')) return wrong("trace: expected '}'");
         skip_blanks();
-        if (at_ != text_.size()) return wrong("trace: something behind the object");
-        if (made.event().empty()) return wrong("trace: no event is named");
+        if (at_ != text_.size()) return wrong("trace: unexpected text after the object");
+        if (made.event().empty()) return wrong("trace: the event field is missing");
         return made;
     }
 

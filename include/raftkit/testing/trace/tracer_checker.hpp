@@ -36,7 +36,8 @@ private:
     using place = std::pair<u64, u64>;  // group, and node or term
 
     void rises(u64& from, u64 to, const char* what) {
-        if (to < from) broken(trace_rule::rises, std::string(what) + " to " + std::to_string(to));
+        if (to < from)
+            broken(trace_rule::rises, std::string(what) + " fell to " + std::to_string(to));
         from = to;
     }
 
@@ -58,19 +59,20 @@ inline bool tracer_checker::take(std::string_view text) {
     if (said == "start") {
         of = {};
     } else if (of.over) {
-        broken(trace_rule::life, said + " of a node that is down");
+        broken(trace_rule::life, said + " event from a node that is down");
     }
     if (said == "role") role(of, who);
     if (said == "phase") phase(of);
     if (said == "span") span(of);
     if (said == "commit") rises(of.commit, number("upto"), "commit");
     if (said == "commit" && of.applied > of.commit) {
-        broken(trace_rule::bounds, "applied " + std::to_string(of.applied));
+        broken(trace_rule::bounds,
+               "the commit index is below applied index " + std::to_string(of.applied));
     }
     if (said == "persisted" && word("status") == "ok") rises(of.ticket, number("ticket"), "ticket");
     if (said == "compact") rises(of.first, number("first"), "first");
     if (said == "snapshot" && word("step") == "saved" && number("index") > of.applied) {
-        broken(trace_rule::snapshots, "saved what was not applied");
+        broken(trace_rule::snapshots, "saved a snapshot of entries that were not applied");
     }
     of.over = said == "stopped";
     return ok();
@@ -79,18 +81,22 @@ inline bool tracer_checker::take(std::string_view text) {
 inline void tracer_checker::role(life& of, place who) {
     const u64 term = number("term"), leader = number("leader");
     const bool leads = word("role") == "leader";
-    if (term < of.term) broken(trace_rule::term_rises, "to " + std::to_string(term));
-    if (leads && leader != who.second) broken(trace_rule::roles, "a leader that follows");
-    if (leads && of.leads && term != of.term) broken(trace_rule::roles, "leads on into a new term");
+    if (term < of.term) broken(trace_rule::term_rises, "the term fell to " + std::to_string(term));
+    if (leads && leader != who.second)
+        broken(trace_rule::roles, "is the leader but follows another node");
+    if (leads && of.leads && term != of.term)
+        broken(trace_rule::roles, "remains the leader after its term changed");
     of.term = term;
     of.leads = leads;
     if (leader == 0) return;
     const auto known = leaders_.try_emplace({who.first, term}, leader).first;
-    if (known->second != leader) broken(trace_rule::one_leader, "term " + std::to_string(term));
+    if (known->second != leader)
+        broken(trace_rule::one_leader, "a second leader in term " + std::to_string(term));
 }
 
 inline void tracer_checker::phase(life& of) {
-    if (word("from") != of.phase) broken(trace_rule::life, "was " + of.phase);
+    if (word("from") != of.phase)
+        broken(trace_rule::life, "leaves a phase other than its current one, " + of.phase);
     of.phase = word("to");
 }
 
@@ -103,7 +109,8 @@ inline void tracer_checker::span(life& of) {
     // What a machine had at its start is not told.
     const u64 first = number("first");
     if (of.applied != 0 && first != of.applied + 1) {
-        broken(trace_rule::machine, std::to_string(first) + " after " + std::to_string(of.applied));
+        broken(trace_rule::machine,
+               std::to_string(first) + " is applied after " + std::to_string(of.applied));
     }
     of.applied = number("last");
 }

@@ -12,19 +12,20 @@ inline void raft_rules::applied(node_id who, log_id at, u64 sum) {
     ghost_node& node = nodes_[who];
     const index_t index = at.index;
     if (index != node.applied.next()) {  // known bug 32
-        return broken(raft_rule::machine, who, "applies out of order, after " + words(node.applied),
-                      index);
+        return broken(raft_rule::machine, who,
+                      "applies an entry out of order, after entry " + words(node.applied), index);
     }
     if (index > committed())
         return broken(raft_rule::machine, who, "applies an uncommitted entry", index);
     // A snapshot of what a crash can take would be ahead of its own log.
     if (index > node.durable.log.last_index())
-        broken(raft_rule::machine, who, "applies what is not durable here", index);
+        broken(raft_rule::machine, who, "applies an entry that is not durable on this node", index);
     const ghost_entry& truth = committed_[index.value - 1];
     const u64 before = index.value > 1 ? committed_[index.value - 2].chain : 0;
     const u64 chain = entry_chain(before, at, sum);
     if (truth.term != at.term || truth.chain != chain)
-        return broken(raft_rule::machine, who, "applies another entry than was committed", index);
+        return broken(raft_rule::machine, who,
+                      "applies an entry that differs from the committed one", index);
     node.applied = index;
 }
 
@@ -42,7 +43,8 @@ inline void raft_rules::published(node_id who, const snapshot_meta& meta) {
     if (meta.origin != snapshot_origin::captured) return;
     pass_silent(who, at);
     if (hears_all_ && at > nodes_[who].applied)
-        broken(raft_rule::snapshots, who, "a snapshot of what its machine has not applied", at);
+        broken(raft_rule::snapshots, who,
+               "a snapshot covers entries that the state machine has not applied", at);
 }
 
 // Idempotent: a store that is opened again lists what it has.
@@ -51,10 +53,10 @@ inline void raft_rules::add_snapshot(node_id who, const snapshot_meta& meta) {
     const index_t at = meta.id.at.index;
     if (node.snapshot(meta.id) != nullptr) return;
     if (at > committed())
-        return broken(raft_rule::snapshots, who, "a snapshot of uncommitted entries", at);
+        return broken(raft_rule::snapshots, who, "a snapshot covers uncommitted entries", at);
     if (!is_committed(meta.id.at)) {
         return broken(raft_rule::snapshots, who,
-                      "a snapshot with a wrong term " + words(meta.id.at.term), at);
+                      "a snapshot has the wrong term " + words(meta.id.at.term), at);
     }
     node.snapshots.push_back(meta);
 }
@@ -89,7 +91,7 @@ inline void raft_rules::listed(node_id who, const std::vector<snapshot_meta>& al
 inline void raft_rules::restored(node_id who, log_id at) {
     ghost_node& node = nodes_[who];
     if (at.index < node.applied)
-        broken(raft_rule::rises, who, "a restore takes state back", at.index);
+        broken(raft_rule::rises, who, "a restore moves the state backwards", at.index);
     if (!is_committed(at))
         broken(raft_rule::snapshots, who, "restores uncommitted entries", at.index);
     node.applied = at.index;
@@ -99,13 +101,12 @@ inline void raft_rules::compacting(node_id who, log_id upto) {
     ghost_node& node = nodes_[who];
     const index_t at = upto.index;
     if (at > node.newest_snapshot()) {  // known bugs 43, 44
-        broken(raft_rule::compaction, who, "compaction past the newest durable snapshot", at);
+        broken(raft_rule::compaction, who, "compacts past the newest durable snapshot", at);
     }
     pass_silent(who, at);
-    if (at > node.applied)
-        broken(raft_rule::compaction, who, "compaction of unapplied entries", at);
+    if (at > node.applied) broken(raft_rule::compaction, who, "compacts unapplied entries", at);
     if (!node.memory.log.knows(at) || node.memory.log.term_at(at) != upto.term) {
-        broken(raft_rule::compaction, who, "compaction to an entry that it does not have", at);
+        broken(raft_rule::compaction, who, "compacts up to an entry that is not in its log", at);
     }
     node.compacted = std::max(node.compacted, at);
 }

@@ -17,16 +17,18 @@ inline void raft_rules::observe(node_id who, const core::status& now) {
     if (hears_all_) check_role(who, now);
     if (node.seen) check_rising(who, *node.seen, now);
     if (now.applied > now.commit) {
-        broken(raft_rule::bounds, who, "applied past commit " + words(now.commit), now.applied);
+        broken(raft_rule::bounds, who,
+               "the applied index exceeds commit index " + words(now.commit), now.applied);
     }
     if (now.commit > now.last) {
-        broken(raft_rule::bounds, who, "commit past last " + words(now.last), now.commit);
+        broken(raft_rule::bounds, who, "the commit index exceeds last index " + words(now.last),
+               now.commit);
     }
     if (leads_now && !still) check_leader(who, now.term);
     const bool knew = node.seen && node.seen->term == now.term && node.seen->leader == now.leader;
     if (hears_all_ && now.leader && !knew && !leads(now.leader, now.term)) {
-        broken(raft_rule::one_leader, who, "follows node " + words(now.leader) + ", no leader",
-               now.term);
+        broken(raft_rule::one_leader, who,
+               "follows node " + words(now.leader) + ", which is not the leader", now.term);
     }
     // A leader may commit and lose its office between two looks: what it committed then was its own
     // term's.
@@ -34,7 +36,7 @@ inline void raft_rules::observe(node_id who, const core::status& now) {
     node.seen = now;
     if (leads_now || led) advance_commit(who, now.commit, term);
     if (hears_all_ && now.commit > committed()) {
-        broken(raft_rule::quorum, who, "a commit index that no leader made", now.commit);
+        broken(raft_rule::quorum, who, "has a commit index that no leader has reached", now.commit);
     }
 }
 
@@ -42,20 +44,22 @@ inline void raft_rules::check_role(node_id who, const core::status& now) {
     const std::optional<core::status>& before = nodes_[who].seen;
     const bool leads_now = now.role == role_kind::leader;
     if (leads_now && now.leader != who) {
-        broken(raft_rule::roles, who, "a leader that follows " + words(now.leader), now.term);
+        broken(raft_rule::roles, who, "is the leader but follows node " + words(now.leader),
+               now.term);
     }
     if (!before) {
-        if (leads_now) broken(raft_rule::roles, who, "leads from its start", now.term);
+        if (leads_now)
+            broken(raft_rule::roles, who, "is the leader immediately after starting", now.term);
         return;
     }
     const bool same_term = before->term == now.term;
     if (before->role == role_kind::leader && leads_now && !same_term) {
-        broken(raft_rule::roles, who, "leads on into another term", now.term);
+        broken(raft_rule::roles, who, "remains the leader after its term changed", now.term);
     }
     const bool stood =
         before->role == role_kind::candidate || before->role == role_kind::pre_candidate;
     if (same_term && !stood && now.role == role_kind::candidate) {
-        broken(raft_rule::roles, who, "a candidate without a new term", now.term);
+        broken(raft_rule::roles, who, "becomes a candidate without starting a new term", now.term);
     }
 }
 
@@ -67,25 +71,26 @@ inline void raft_rules::check_rising(node_id who, const core::status& before,
         }
     };
     rises(raft_rule::term_rises, "term", before.term, now.term);
-    rises(raft_rule::rises, "commit", before.commit, now.commit);
-    rises(raft_rule::rises, "first", before.first, now.first);
+    rises(raft_rule::rises, "commit index", before.commit, now.commit);
+    rises(raft_rule::rises, "first index", before.first, now.first);
     // What a snapshot promised is taken back when it can't be read. Of a machine: before it has it.
     const ghost_node& node = nodes_[who];
     const bool restores = node.applied < before.applied && before.applied <= node.suspect;
     if (before.applied != node.rotten && !restores)
-        rises(raft_rule::rises, "applied", before.applied, now.applied);
+        rises(raft_rule::rises, "applied index", before.applied, now.applied);
     if (before.snapshot != node.rotten && before.snapshot > node.suspect)
-        rises(raft_rule::rises, "snapshot", before.snapshot, now.snapshot);
+        rises(raft_rule::rises, "snapshot index", before.snapshot, now.snapshot);
 }
 
 inline void raft_rules::check_leader(node_id who, term_t term) {
     const auto [known, fresh] = leaders_.try_emplace(term, who);
     if (!fresh && known->second == who) {
-        return broken(raft_rule::one_leader, who, "leads a term twice", term);
+        return broken(raft_rule::one_leader, who, "becomes the leader twice in one term", term);
     }
     if (!fresh) {
         return broken(raft_rule::one_leader, who,
-                      "a second leader of a term that node " + words(known->second) + " leads",
+                      "becomes the leader although node " + words(known->second) +
+                          " was elected in the same term",
                       term);
     }
     if (nodes_[who].durable.hard.term < term || !voted(who, term, who)) {
@@ -114,9 +119,11 @@ inline bool raft_rules::elected(node_id who, term_t term) const {
 inline void raft_rules::advance_commit(node_id who, index_t upto, term_t term) {
     const ghost_log& log = nodes_[who].memory.log;
     if (upto <= committed()) return;
-    if (!log.holds(upto)) return broken(raft_rule::bounds, who, "commits past its log", upto);
+    if (!log.holds(upto))
+        return broken(raft_rule::bounds, who, "commits past the end of its log", upto);
     if (log.term_at(upto) != term) {  // Raft §5.4.2, known bug 16
-        broken(raft_rule::own_term, who, "commits an entry of an older term by counting", upto);
+        broken(raft_rule::own_term, who, "commits an entry of an older term by counting replicas",
+               upto);
     }
     configuration members = members_of(log);
     // The same step may commit a joint configuration, leave it and commit what stands after it, all
@@ -132,7 +139,8 @@ inline void raft_rules::advance_commit(node_id who, index_t upto, term_t term) {
     }
     for (index_t index = committed().next(); index <= upto; index = index.next()) {
         if (!log.holds(index)) {
-            return broken(raft_rule::complete, who, "commits what it does not have", index);
+            return broken(raft_rule::complete, who, "commits an entry that is not in its log",
+                          index);
         }
         ++changes_;
         committed_.push_back(log.at(index));
@@ -146,10 +154,12 @@ inline void raft_rules::check_commit(node_id who) {
     if (!node.seen || !node.seen->commit) return;
     const index_t commit = node.seen->commit;
     if (commit > committed())
-        return broken(raft_rule::quorum, who, "a commit index that no leader made", commit);
+        return broken(raft_rule::quorum, who, "has a commit index that no leader has reached",
+                      commit);
     const ghost_log& log = node.memory.log;
     if (log.knows(commit) && log.chain_at(commit) != committed_[commit.value - 1].chain) {
-        broken(raft_rule::matching, who, "calls another entry committed", commit);
+        broken(raft_rule::matching, who,
+               "considers an entry committed that differs from the committed one", commit);
     }
 }
 
@@ -160,8 +170,8 @@ inline void raft_rules::check_in_force(node_id who, const configuration& members
     if (!newest && members.members.empty()) return;
     const configuration& truth = members_of(log);
     if (truth.joint == members.joint && truth.members == members.members) return;
-    broken(raft_rule::in_force, who, "goes by " + words(members) + " instead of " + words(truth),
-           newest);
+    broken(raft_rule::in_force, who,
+           "uses the configuration " + words(members) + " instead of " + words(truth), newest);
 }
 
 inline void raft_rules::keep_leader_log(const ghost_node& node) {

@@ -70,10 +70,10 @@ inline void raft_rules::recovered(node_id who, const hard_state& hard, log_id ba
         const ghost_disk& kept = node.durable;
         return broken(raft_rule::durable, who,
                       "recovered term " + words(hard.term) + " vote " + words(hard.voted_for) +
-                          " base " + words(base) + " last " + words(last) + "; durable were term " +
-                          words(kept.hard.term) + " vote " + words(kept.hard.voted_for) + " last " +
-                          words(kept.log.last()) + " and " + std::to_string(node.waiting.size()) +
-                          " batches in flight");
+                          " base " + words(base) + " last " + words(last) +
+                          ", but the durable state was term " + words(kept.hard.term) + " vote " +
+                          words(kept.hard.voted_for) + " last " + words(kept.log.last()) +
+                          " with " + std::to_string(node.waiting.size()) + " batches in flight");
     }
     begin_with(who, std::move(*found), hard, base.index);
 }
@@ -83,7 +83,7 @@ inline void raft_rules::recovered(node_id who, const hard_state& hard, log_id ba
 inline void raft_rules::repaired(node_id who, const hard_state& hard, log_id base, log_id last) {
     ghost_node& node = nodes_[who];
     if (!node.damaged) {
-        return broken(raft_rule::durable, who, "repairs what nobody damaged", last.index);
+        return broken(raft_rule::durable, who, "repairs a disk that was not corrupted", last.index);
     }
     const auto known = chains_.find({last.index, last.term});
     const bool anew = base == last && known != chains_.end();
@@ -92,8 +92,9 @@ inline void raft_rules::repaired(node_id who, const hard_state& hard, log_id bas
     });
     if (!found) {
         return broken(raft_rule::durable, who,
-                      "a repair left term " + words(hard.term) + " vote " + words(hard.voted_for) +
-                          " last " + words(last));
+                      "a repair produced a state that the node never had: term " +
+                          words(hard.term) + " vote " + words(hard.voted_for) + " last " +
+                          words(last));
     }
     node.held = std::max(node.held, found->log.last_index());
     node.former.push_back(found->log);
@@ -105,7 +106,8 @@ inline void raft_rules::begin_with(node_id who, ghost_disk found, const hard_sta
                                    index_t base) {
     ghost_node& node = nodes_[who];
     if (hard.commit_hint > found.log.last_index()) {
-        broken(raft_rule::bounds, who, "recovered a hint past the log", hard.commit_hint);
+        broken(raft_rule::bounds, who, "recovered a commit_hint past the end of the log",
+               hard.commit_hint);
     }
     found.hard.commit_hint = hard.commit_hint;  // an older one is as good
     node.durable = found;

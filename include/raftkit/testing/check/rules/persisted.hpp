@@ -10,7 +10,8 @@ namespace testing {
 
 inline ghost_batch raft_rules::ask(node_id who, ticket id) {
     ghost_node& node = nodes_[who];
-    if (id <= node.last_ticket) broken(raft_rule::tickets, who, "tickets do not rise", id);
+    if (id <= node.last_ticket)
+        broken(raft_rule::tickets, who, "the tickets of batches do not increase", id);
     node.last_ticket = id;
     ghost_batch batch;
     batch.id = id;
@@ -21,7 +22,8 @@ inline void raft_rules::ask_reset(node_id who, ghost_batch& batch, log_id at) {
     ghost_node& node = nodes_[who];
     ghost_log& log = node.memory.log;
     if (at.index && log.holds(at.index) && log.term_at(at.index) == at.term) {
-        broken(raft_rule::superseded, who, "a reset drops what follows a matching entry", at.index);
+        broken(raft_rule::superseded, who, "a reset discards a log that matches the snapshot",
+               at.index);
     }
     // Of committed entries, if there is one: published() saw to that. The reset of a first start
     // only writes down the members.
@@ -31,7 +33,7 @@ inline void raft_rules::ask_reset(node_id who, ghost_batch& batch, log_id at) {
         broken(raft_rule::compaction, who, "a reset without a durable snapshot", at.index);
     }
     if (node.applied > at.index) {
-        broken(raft_rule::rises, who, "a reset takes state back", at.index);
+        broken(raft_rule::rises, who, "a reset moves the state backwards", at.index);
     }
     if (!ok()) return;
     batch.reset = at;
@@ -60,10 +62,10 @@ inline void raft_rules::spell_members(node_id who, log_id at, configuration memb
     members.index = at.index;
     const auto [known, fresh] = configurations_.try_emplace({at.index, at.term}, members);
     if (!fresh && known->second != members) {
-        broken(
-            raft_rule::matching, who,
-            "a membership entry has " + words(members) + " and elsewhere " + words(known->second),
-            at.index);
+        broken(raft_rule::matching, who,
+               "a membership entry has " + words(members) + " on this node, but another node has " +
+                   words(known->second),
+               at.index);
     }
 }
 
@@ -74,13 +76,15 @@ inline void raft_rules::ask_entry(node_id who, ghost_batch& batch, log_id at, en
     ghost_log& log = node.memory.log;
     const index_t index = at.index, before = index.previous();
     if (index <= log.base().index)
-        return broken(raft_rule::gapless, who, "an entry below the base", index);
+        return broken(raft_rule::gapless, who, "appends an entry at or below the log's base",
+                      index);
     if (before > log.last_index())
-        return broken(raft_rule::gapless, who, "a gap in the log", index);
+        return broken(raft_rule::gapless, who, "the log has a gap", index);
     if (at.term < log.term_at(before))
-        return broken(raft_rule::gapless, who, "terms fall along the log", index);
+        return broken(raft_rule::gapless, who, "an entry has a lower term than the entry before it",
+                      index);
     if (at.term > node.memory.hard.term)
-        return broken(raft_rule::gapless, who, "an entry of a term above its own", index);
+        return broken(raft_rule::gapless, who, "an entry has a higher term than the node", index);
     const bool led = node.seen && node.seen->role == role_kind::leader;
     if (log.holds(index) && led && leads(who, node.memory.hard.term))
         return broken(raft_rule::append_only, who, "a leader overwrites its log", index);
@@ -93,8 +97,8 @@ inline void raft_rules::ask_entry(node_id who, ghost_batch& batch, log_id at, en
     if (fresh && !leads(who, at.term)) {
         // Elected and deposed between two looks, perhaps.
         if (leaders_.contains(at.term) || !elected(who, at.term)) {
-            return broken(raft_rule::one_leader, who, "a term's entry was not made by its leader",
-                          index);
+            return broken(raft_rule::one_leader, who,
+                          "an entry was not created by the leader of its term", index);
         }
         check_leader(who, at.term);
         if (!ok()) return;
@@ -116,14 +120,14 @@ inline void raft_rules::ask_entry(node_id who, ghost_batch& batch, log_id at, en
 inline void raft_rules::check_supersedes(node_id who, const ghost_log& log, log_id at, u64 chain) {
     const auto [first, term] = at;
     if (log.chain_at(first) == chain) {  // known bug 17
-        broken(raft_rule::superseded, who, "an entry that it already has is written again", first);
+        broken(raft_rule::superseded, who, "rewrites an entry that it already has", first);
     }
     if (first > committed() || committed_[first.value - 1].chain != log.chain_at(first)) return;
     // A node that has never answered the leader that committed the entry may still follow a deposed
     // one, as in Figure 8. Its copy was not counted.
     const term_t committer = committed_by_[first.value - 1];
     if (term >= committer || nodes_[who].durable.hard.term >= committer) {
-        broken(raft_rule::superseded, who, "a committed entry is superseded", first);
+        broken(raft_rule::superseded, who, "a committed entry is overwritten", first);
     }
 }
 
@@ -133,10 +137,11 @@ inline void raft_rules::check_supersedes(node_id who, const ghost_log& log, log_
 inline void raft_rules::check_change(node_id who, const ghost_log& log, log_id change) {
     const index_t at = change.index;
     if (log.members_at(log.last_index()) > committed()) {
-        broken(raft_rule::changes, who, "two uncommitted configurations", at);
+        broken(raft_rule::changes, who, "the log has two uncommitted configurations", at);
     }
     if (committed_by_.empty() || committed_by_.back() < change.term) {
-        broken(raft_rule::changes, who, "a change before a commit of its term", at);
+        broken(raft_rule::changes, who,
+               "changes the configuration before committing an entry of its term", at);
     }
     const configuration& before = members_of(log);
     const configuration& after = configurations_.at({at, change.term});
@@ -151,14 +156,15 @@ inline void raft_rules::check_change(node_id who, const ghost_log& log, log_id c
     if (!hears_all_) return;
     if (before.joint == after.joint || kept != voters(before, &member::role)) {
         broken(raft_rule::changes, who,
-               "no legal step from " + words(before) + " to " + words(after), at);
+               "illegal configuration change from " + words(before) + " to " + words(after), at);
     }
 }
 
 inline void raft_rules::durable(node_id who, ticket upto) {
     ghost_node& node = nodes_[who];
     if (hears_all_ && upto > node.last_ticket) {
-        broken(raft_rule::tickets, who, "a batch is durable that was never asked for", upto);
+        broken(raft_rule::tickets, who,
+               "a batch is reported durable although it was never submitted", upto);
     }
     while (!node.waiting.empty() && node.waiting.front().id <= upto) {
         const ghost_batch& batch = node.waiting.front();
@@ -176,7 +182,7 @@ inline void raft_rules::asked(node_id who, ghost_batch&& batch) {
     // Recovery starts from the hint: it must never promise what a crash can take (known bug 33).
     const index_t hint = node.memory.hard.commit_hint;
     if (hint > node.memory.log.last_index()) {
-        broken(raft_rule::bounds, who, "commit_hint is past the log", hint);
+        broken(raft_rule::bounds, who, "commit_hint is past the end of the log", hint);
     }
     if (batch.hard && hint > committed()) {
         broken(raft_rule::quorum, who, "commit_hint names an uncommitted entry", hint);

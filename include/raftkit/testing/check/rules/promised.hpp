@@ -15,12 +15,12 @@ inline void raft_rules::check_term_kept(node_id who, term_t term, const char* sa
 
 inline void raft_rules::asks_for_votes(node_id who, term_t term) {
     if (nodes_[who].durable.hard.term < term || !voted(who, term, who)) {
-        broken(raft_rule::promises, who, "asks for votes before its own is durable", term);
+        broken(raft_rule::promises, who, "requests votes before its own vote is durable", term);
     }
 }
 
 inline void raft_rules::grants(node_id who, node_id to, term_t term) {
-    check_term_kept(who, term, "answers a vote");
+    check_term_kept(who, term, "answers RequestVote");
     if (!voted(who, term, to)) {
         broken(raft_rule::promises, who, "grants a vote that is not durable to node " + words(to),
                term);
@@ -33,15 +33,16 @@ inline void raft_rules::grants(node_id who, node_id to, term_t term) {
 }
 
 inline void raft_rules::acknowledges(node_id who, node_id to, term_t term, index_t match) {
-    check_term_kept(who, term, "acknowledges an append");
+    check_term_kept(who, term, "acknowledges AppendEntries");
     const ghost_log& log = nodes_[who].durable.log;
     if (match > log.last_index()) {  // known bugs 21, 27, 29
-        return broken(raft_rule::promises, who, "acknowledges what is not durable", match);
+        return broken(raft_rule::promises, who, "acknowledges entries that are not durable", match);
     }
     if (!leads(to, term)) {
         if (!hears_all_) return;
         return broken(raft_rule::promises, who,
-                      "acknowledges entries to node " + words(to) + ", no leader", term);
+                      "acknowledges entries to node " + words(to) + ", which is not the leader",
+                      term);
     }
     const ghost_log* leader = log_of_leader(term);
     if (!leader->knows(match) || !log.knows(match)) return;

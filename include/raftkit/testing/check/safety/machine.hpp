@@ -26,7 +26,8 @@ inline void safety::executes(node_id who, index_t at, byte_span command) {
 
 inline void safety::remembers(node_id who, index_t at, u64 table) {
     std::optional<u64>& known = framed_[at.value].table;
-    if (known.value_or(table) != table) broken(raft_rule::once, who, "tables differ", at);
+    if (known.value_or(table) != table)
+        broken(raft_rule::once, who, "the deduplication tables differ", at);
     known = table;
 }
 
@@ -34,8 +35,8 @@ inline void safety::remembers(node_id who, index_t at, u64 table) {
 inline void safety::execute(node_id who, u64 what, index_t at, const char* rule) {
     const auto [known, fresh] = executed_.try_emplace(what, at);
     if (!fresh && known->second != at) {
-        broken(rule, who, "executes a command twice, first at " + words(known->second) + " and now",
-               at);
+        broken(rule, who,
+               "executes a command twice, first at " + words(known->second) + " and again", at);
     }
 }
 
@@ -44,7 +45,8 @@ inline void safety::replaced(node_id who, log_id at, u64 name, u64 digest_now) {
     const bool decided =
         at.index <= committed() && committed_[at.index.value - 1].kind == entry_kind::replacement;
     if (!decided || nodes_[who].applied != at.index)
-        return broken(raft_rule::machine, who, "takes another state out of place", at.index);
+        return broken(raft_rule::machine, who,
+                      "replaces its state without a committed replacement entry", at.index);
     digest(who, at.index, digest_now);
     execute(who, name, at.index);
 }
@@ -55,7 +57,8 @@ inline void safety::check_applied(node_id who) {
     if (!node.seen || node.seen->applied < node.seen->first) return;
     pass_silent(who, node.seen->applied);
     if (node.applied < node.seen->applied) {
-        broken(raft_rule::machine, who, "calls applied what its machine has not seen",
+        broken(raft_rule::machine, who,
+               "reports an entry as applied that its state machine has not received",
                node.seen->applied);
     }
 }
@@ -89,7 +92,8 @@ inline void safety::acknowledged_command(node_id who, index_t at, byte_span body
                              ? executed != executed_.end() && executed->second == at
                              : truth.chain == entry_chain(before, mine.at, sum_of(mine));
     if (!its_own)
-        return broken(raft_rule::machine, who, "answers a command with another's reply", at);
+        return broken(raft_rule::machine, who,
+                      "answers a command with the reply to another command", at);
     acknowledged(who, {at, truth.term});
 }
 

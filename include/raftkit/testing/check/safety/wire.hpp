@@ -9,23 +9,24 @@ namespace testing {
 
 inline void safety::sending(node_id from, const envelope& mail) {
     const ghost_node& node = nodes_[from];
-    if (!node.up) broken(raft_rule::silence, from, "a dead node sends");
-    if (node.failed) broken(raft_rule::silence, from, "sends after a failed write");
+    if (!node.up) broken(raft_rule::silence, from, "sends a message while it is down");
+    if (node.failed) broken(raft_rule::silence, from, "sends a message after a failed write");
     if (const auto* ask = std::get_if<vote_request>(&mail.body); ask != nullptr && !ask->pre) {
         asks_for_votes(from, ask->term);
     } else if (const auto* vote = std::get_if<vote_reply>(&mail.body);
                vote != nullptr && !vote->pre) {
-        check_term_kept(from, vote->term, "answers a vote");
+        check_term_kept(from, vote->term, "answers RequestVote");
         if (vote->granted) grants(from, mail.peer, vote->term);
     } else if (const auto* append = std::get_if<append_request>(&mail.body)) {
         check_append(from, *append);
     } else if (const auto* reply = std::get_if<append_reply>(&mail.body)) {
-        check_term_kept(from, reply->term, "answers an append");
+        check_term_kept(from, reply->term, "answers AppendEntries");
         if (!reply->rejected && reply->match)
             acknowledges(from, mail.peer, reply->term, reply->match);
     } else if (const auto* now = std::get_if<timeout_now>(&mail.body)) {
         if (!leads(from, now->term))
-            broken(raft_rule::one_leader, from, "timeout_now from no leader", now->term);
+            broken(raft_rule::one_leader, from, "sends TimeoutNow without being the leader",
+                   now->term);
     } else if (const auto* done = std::get_if<snapshot_done>(&mail.body)) {
         check_done(from, *done);
     }
@@ -33,29 +34,32 @@ inline void safety::sending(node_id from, const envelope& mail) {
 
 inline void safety::check_append(node_id from, const append_request& append) {
     if (!leads(from, append.term))
-        return broken(raft_rule::one_leader, from, "an append from no leader", append.term);
+        return broken(raft_rule::one_leader, from, "sends AppendEntries without being the leader",
+                      append.term);
     if (append.commit > committed())
-        broken(raft_rule::quorum, from, "an append announces an uncommitted index", append.commit);
+        broken(raft_rule::quorum, from, "AppendEntries announces an uncommitted index as committed",
+               append.commit);
     index_t index = append.previous.index.next();
     const auto before = chains_.find({append.previous.index, append.previous.term});
     if (before == chains_.end()) {
-        return broken(raft_rule::matching, from, "an append follows an unknown entry",
+        return broken(raft_rule::matching, from, "AppendEntries names an unknown previous entry",
                       append.previous.index);
     }
     u64 chain = before->second;
     for (const entry_view entry : append.entries) {  // known bug 20
         if (entry.at.index != index)
-            broken(raft_rule::gapless, from, "an append skips an entry", index);
+            broken(raft_rule::gapless, from, "AppendEntries skips an entry", index);
         chain = entry_chain(chain, entry.at, sum_of(entry));
         const auto known = chains_.find({entry.at.index, entry.at.term});
         if (known == chains_.end() || known->second != chain) {
-            return broken(raft_rule::matching, from, "an append differs from the log",
+            return broken(raft_rule::matching, from, "AppendEntries differs from the log",
                           entry.at.index);
         }
         index = index.next();
     }
     if (append.last.next() < index)
-        broken(raft_rule::bounds, from, "an append names a last below its entries", append.last);
+        broken(raft_rule::bounds, from, "AppendEntries names a last index below its entries",
+               append.last);
 }
 
 inline void safety::check_done(node_id from, const snapshot_done& done) {
@@ -63,11 +67,12 @@ inline void safety::check_done(node_id from, const snapshot_done& done) {
     const index_t at = done.id.at.index;
     if (done.status == install_status::already_have) {
         if (done.match > node.durable.log.last_index())
-            broken(raft_rule::promises, from, "acknowledges what is not durable", done.match);
+            broken(raft_rule::promises, from, "acknowledges entries that are not durable",
+                   done.match);
         return;
     }
     if (done.status != install_status::installed) return;
-    check_term_kept(from, done.term, "answers a snapshot");
+    check_term_kept(from, done.term, "answers InstallSnapshot");
     const auto chain = chains_.find({at, done.id.at.term});
     if (chain == chains_.end())
         return broken(raft_rule::snapshots, from, "installed an unknown snapshot", at);
@@ -76,15 +81,15 @@ inline void safety::check_done(node_id from, const snapshot_done& done) {
     const snapshot_meta* kept = node.snapshot(done.id);
     const bool carried = kept != nullptr && kept->installing;
     if (!carried && !node.holds_durably(at, chain->second)) {
-        broken(raft_rule::promises, from, "acknowledges a snapshot before its log begins there",
-               at);
+        broken(raft_rule::promises, from,
+               "acknowledges a snapshot before its log has been reset to it", at);
     }
     if (node.newest_snapshot() < at) {
         broken(raft_rule::snapshots, from, "acknowledges a snapshot that is not published", at);
     }
     if (node.applied < at) {
-        broken(raft_rule::snapshots, from, "acknowledges a snapshot that its machine does not have",
-               at);
+        broken(raft_rule::snapshots, from,
+               "acknowledges a snapshot that its state machine has not restored", at);
     }
 }
 

@@ -50,7 +50,7 @@ private:
     store ready() {
         store made = places_.fresh();
         if (!made.recover(store_owner))
-            report_("recover", false, "recover() of an empty place failed");
+            report_("recover", false, "recover() of an empty store failed");
         return made;
     }
     static std::size_t listed(store& in) {
@@ -61,9 +61,9 @@ private:
     void a_fresh_place_is_empty() {
         store made = places_.fresh();
         const result<store_report> report = made.recover(store_owner);
-        say("recover() of an empty place finds nothing",
+        say("recover() of an empty store finds nothing",
             report && report->published == 0 && report->found.empty(),
-            "it failed or found something");
+            "recover() failed, or reported snapshots or corruption");
         say("an empty store lists nothing", listed(made) == 0, "list() failed or was not empty");
     }
 
@@ -88,17 +88,18 @@ private:
                 }
             }
         }
-        say("a save is published whatever the sizes of pieces and chunks", saved,
-            "publish() failed");
-        say("publish() tells lengths and digests", told, "they differ from those of the bytes");
-        say("what was saved reads back", same, "an error, or other bytes");
+        say("a save is published for any write size and chunk size", saved, "publish() failed");
+        say("publish() returns the lengths and digests of the sections", told,
+            "the manifest does not match the bytes that were written");
+        say("a saved snapshot reads back unchanged", same,
+            "reading failed or returned different bytes");
         store made = ready();
         const contents nothing(1);
         const result<snapshot_manifest> empty =
             save(made, captured_manifest(5, 2, 9, 64), nothing, 64);
         const result<contents> read = read_snapshot(made, {{{5}, {2}}, 9}, 64);
-        say("an empty state is a snapshot", empty && read && *read == nothing,
-            "it failed, or has bytes");
+        say("an empty state can be saved and read", empty && read && *read == nothing,
+            "saving or reading failed, or the snapshot was not empty");
     }
 
     void the_order_is_that_of_ids() {
@@ -113,19 +114,21 @@ private:
         for (std::size_t i = 1; falls && i < list->size(); ++i)
             falls = older((*list)[i].meta.id, (*list)[i - 1].meta.id);
         say("list() is newest first, by index, term and nonce", falls,
-            "another order, or not all are there");
+            "list() returned a different order or omitted snapshots");
     }
 
     void nothing_is_visible_before_publish() {
         store made = ready();
         result<typename store::writer> writer = made.create(captured_manifest(5, 2, 9, 64));
-        if (!writer) return say("create() of a new id succeeds", false, "it failed");
+        if (!writer) return say("create() of a new id succeeds", false, "create() failed");
         const result<void> pumped = pump_all(*writer, some_contents(plain_sizes, 1), 64);
         say("nothing is listed before publish()", pumped && listed(made) == 0,
-            "something was listed");
+            "writing failed or list() returned the unpublished snapshot");
         say("nothing can be opened before publish()",
-            made.open({{{5}, {2}}, 9}).why().code == errc::not_found, "it could");
-        say("publish() lists", writer->publish() && listed(made) == 1, "it does not");
+            made.open({{{5}, {2}}, 9}).why().code == errc::not_found,
+            "open() did not fail with not_found");
+        say("a published snapshot is listed", writer->publish() && listed(made) == 1,
+            "publish() failed or list() did not return exactly that snapshot");
     }
 
     void a_dropped_writer_leaves_nothing() {
@@ -135,9 +138,10 @@ private:
             result<typename store::writer> writer = made.create(captured_manifest(5, 2, 9, 64));
             if (writer) (void)pump_all(*writer, all, 64);
         }
-        say("a dropped writer leaves nothing", listed(made) == 0, "something is listed");
-        say("its id can be written again",
-            bool(save(made, captured_manifest(5, 2, 9, 64), all, 64)), "it can't");
+        say("a writer that is destroyed before publish() leaves no snapshot", listed(made) == 0,
+            "list() returned a snapshot");
+        say("the id of an abandoned save can be written again",
+            bool(save(made, captured_manifest(5, 2, 9, 64), all, 64)), "the second save failed");
     }
 
     void a_writer_ends_with_its_first_error() {
@@ -147,10 +151,10 @@ private:
         if (!writer) return no_writer();
         (void)writer->begin_section(section_named(0));
         const bool refused = !writer->write(piece_of(all, 0, 10, 20));  // not the next offset
-        say("a gap in a save is an error", refused, "it was taken");
-        say("a writer ends with its first error",
+        say("a gap in a save is an error", refused, "write() accepted a chunk at the wrong offset");
+        say("a writer fails permanently after its first error",
             !writer->write(piece_of(all, 0, 0, 20)) && !writer->publish() && listed(made) == 0,
-            "it went on");
+            "a later write() or publish() succeeded");
     }
 
     void publishing_twice_is_an_error() {
@@ -160,10 +164,10 @@ private:
         (void)pump_all(*writer, some_contents(plain_sizes, 1), 64);
         typename store::writer moved = std::move(*writer);
         say("publish() of a moved-from writer is an error", !writer->publish() && listed(made) == 0,
-            "it succeeded");
+            "publish() succeeded");
         const bool first = bool(moved.publish());
         say("publish() succeeds once", first && !moved.publish() && listed(made) == 1,
-            "twice, or never");
+            "the first publish() failed or the second one succeeded");
     }
 
     void an_unfinished_save_is_not_published() {
@@ -175,8 +179,8 @@ private:
         chunk first = piece_of(all, 0, 0, all[0].size());
         first.end_of_section = true;
         (void)writer->write(first);
-        say("a save without its end is not published", !writer->publish() && listed(made) == 0,
-            "it was");
+        say("a save without its final chunk is not published",
+            !writer->publish() && listed(made) == 0, "the incomplete snapshot was published");
     }
 
     void pieces_of_an_install_come_in_any_order() {
@@ -188,7 +192,8 @@ private:
             const snapshot_manifest asked =
                 described_manifest(5, 2, 9, seed % 2 == 0 ? 64 : 100, all);
             result<typename store::writer> writer = made.create(asked);
-            if (!writer) return say("create() takes a described manifest", false, "it failed");
+            if (!writer)
+                return say("create() accepts the manifest of an install", false, "create() failed");
             const u64 cut = seed % 3 == 0 ? 37 : asked.chunk_bytes;
             std::vector<std::pair<u32, u64>> pieces;
             for (u32 section = 0; section < all.size(); ++section) {
@@ -207,10 +212,12 @@ private:
             const result<contents> read = read_snapshot(made, asked.meta.id, 500);
             same &= read && *read == all;
         }
-        say("pieces of an install come in any order, twice, cut anywhere", published,
-            "a piece or publish() was refused");
-        say("an install keeps the manifest that it was given", kept, "it differs");
-        say("what was installed reads back", same, "an error, or other bytes");
+        say("an install accepts chunks in any order, repeated, and split anywhere", published,
+            "write() or publish() failed");
+        say("an install keeps the manifest that it was given", kept,
+            "publish() failed or returned a different manifest");
+        say("an installed snapshot reads back unchanged", same,
+            "reading failed or returned different bytes");
     }
 
     // Writes an install of two sections with one piece changed by `change`, which may also drop it.
@@ -238,12 +245,14 @@ private:
             *piece.bytes.data() ^= std::byte{1};
             return true;
         });
-        say("a wrong byte of an install is found by its digest", refused, "it was published");
+        say("an install that does not match its digest is rejected", refused,
+            "a snapshot with a wrong byte was published");
     }
 
     void a_missing_piece_of_an_install_is_found() {
-        say("an install without one of its pieces is not published",
-            install_is_refused([](chunk&) { return false; }), "it was");
+        say("an install with a missing chunk is not published",
+            install_is_refused([](chunk&) { return false; }),
+            "the incomplete snapshot was published");
     }
 
     void impossible_pieces_are_refused() {
@@ -260,7 +269,8 @@ private:
             piece.offset = offset;
             refused &= !writer->write(piece) && !writer->publish();
         }
-        say("pieces outside of what the manifest describes are refused", refused, "one was taken");
+        say("chunks outside the sections of the manifest are rejected", refused,
+            "write() or publish() succeeded");
     }
 
     void an_unknown_id_is_not_found() {
@@ -270,7 +280,8 @@ private:
         const bool none = made.open(other).why().code == errc::not_found &&
                           made.remove(other).why().code == errc::not_found &&
                           made.settle(other).why().code == errc::not_found;
-        say("open, remove and settle of an unknown id are not_found", none, "another answer");
+        say("open(), remove() and settle() of an unknown id fail with not_found", none,
+            "a call succeeded or returned a different error");
     }
 
     void an_id_is_stored_once() {
@@ -280,8 +291,9 @@ private:
         const bool refused =
             !save(made, captured_manifest(5, 2, 9, 64), some_contents(plain_sizes, 2), 64);
         const result<contents> read = read_snapshot(made, {{{5}, {2}}, 9}, 500);
-        say("an id is stored once", refused && listed(made) == 1 && read && *read == all,
-            "it was replaced");
+        say("a second save with the same id is rejected",
+            refused && listed(made) == 1 && read && *read == all,
+            "the second save succeeded or changed the first snapshot");
     }
 
     void a_reader_outlives_removal() {
@@ -289,14 +301,16 @@ private:
         const contents all = some_contents(plain_sizes, 1);
         (void)save(made, captured_manifest(5, 2, 9, 64), all, 64);
         result<typename store::reader> reader = made.open({{{5}, {2}}, 9});
-        if (!reader) return say("open() of a published snapshot succeeds", false, "it failed");
+        if (!reader) return say("open() of a published snapshot succeeds", false, "open() failed");
         const bool removed = bool(made.remove({{{5}, {2}}, 9}));
-        say("remove() unlists at once", removed && listed(made) == 0 && !made.open({{{5}, {2}}, 9}),
-            "it does not");
+        say("remove() takes effect immediately",
+            removed && listed(made) == 0 && !made.open({{{5}, {2}}, 9}),
+            "remove() failed, or the snapshot can still be listed or opened");
         const result<contents> read = read_all(*reader, 100);
-        say("an open reader outlives removal", read && *read == all, "an error, or other bytes");
+        say("an open reader keeps working after remove()", read && *read == all,
+            "reading failed or returned different bytes");
         say("a removed id can be written again while it is read",
-            bool(save(made, captured_manifest(5, 2, 9, 64), all, 64)), "it can't");
+            bool(save(made, captured_manifest(5, 2, 9, 64), all, 64)), "the second save failed");
     }
 
     void settle_drops_the_marker() {
@@ -310,10 +324,11 @@ private:
         };
         const bool before = marked(made);
         const bool settled = made.settle(asked.meta.id) && made.settle(asked.meta.id);
-        say("an install is marked until settle(), which may come twice",
-            before && settled && !marked(made), "it is not");
+        say("meta.installing is set until settle(), which is idempotent",
+            before && settled && !marked(made), "settle() failed or the flag had the wrong value");
         const result<contents> read = read_snapshot(made, asked.meta.id, 500);
-        say("settle() keeps the bytes", read && *read == all, "it does not");
+        say("settle() keeps the bytes", read && *read == all,
+            "reading failed or returned different bytes");
     }
 
     void quarantine_hides() {
@@ -322,7 +337,8 @@ private:
             (void)save(made, captured_manifest(5, 2, 9, 64), some_contents(plain_sizes, 1), 64);
             const bool hidden = made.quarantine({{{5}, {2}}, 9}) && listed(made) == 0 &&
                                 !made.open({{{5}, {2}}, 9});
-            say("quarantine() hides a snapshot", hidden, "it does not");
+            say("quarantine() hides a snapshot", hidden,
+                "quarantine() failed, or the snapshot can still be listed or opened");
         }
     }
 
@@ -334,10 +350,12 @@ private:
         if (!reader) return void(RAFTKIT_NOT_CHECKED(report_, "bounds of read()", "open() failed"));
         const bool refused =
             !reader->read(3, 0, 10) && !reader->read(0, 1001, 10) && !reader->read(0, 0, 0);
-        say("reading outside of a snapshot, or nothing, is an error", refused, "it is not");
+        say("read() fails for a position outside the snapshot or a length of 0", refused,
+            "read() succeeded");
         const result<chunk> rest = reader->read(0, 1000, 10);
-        say("reading at the end of a section gives its end",
-            rest && rest->bytes.empty() && rest->end_of_section, "it does not");
+        say("read() at the end of a section returns an empty chunk with end_of_section",
+            rest && rest->bytes.empty() && rest->end_of_section,
+            "read() failed or returned a different chunk");
     }
 
     void published_snapshots_survive() {
@@ -360,16 +378,17 @@ private:
             const bool both = report && list && list->size() == 2 &&
                               (*list)[0].meta.id.at.index == index_t{7} &&
                               (*list)[1].meta.id.at.index == index_t{5};
-            say("what was published survives, what was removed or not published does not", both,
-                "another list");
+            say("a restart finds published snapshots, but no removed or unpublished ones", both,
+                "recover() failed or list() returned different snapshots");
             if (!both)
                 return void(RAFTKIT_NOT_CHECKED(report_, "what survives", "the list differs"));
-            say("the marker survives", (*list)[0].meta.installing && !(*list)[1].meta.installing,
-                "it does not");
+            say("meta.installing survives a restart",
+                (*list)[0].meta.installing && !(*list)[1].meta.installing, "the flag changed");
             const result<contents> first = read_snapshot(again, (*list)[1].meta.id, 500);
             const result<contents> second = read_snapshot(again, (*list)[0].meta.id, 500);
-            say("bytes survive", first && *first == all && second && *second == other,
-                "they differ");
+            say("the contents of snapshots survive a restart",
+                first && *first == all && second && *second == other,
+                "reading failed or returned different bytes");
         }
     }
 

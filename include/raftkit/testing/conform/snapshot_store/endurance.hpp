@@ -38,7 +38,8 @@ private:
         store made = ready();
         const snapshot_manifest asked = captured_manifest(5, 2, 9, 64);
         result<typename store::writer> writer = made.create(asked);
-        if (!writer) return say("a save keeps its configuration and its time", false, "no writer");
+        if (!writer)
+            return say("a save keeps its configuration and its time", false, "create() failed");
         (void)pump_all(*writer, some_contents(sizes, 1), 64);
         if constexpr (timed_writer<typename store::writer>) writer->took(seconds(3));
         const result<snapshot_manifest> told = writer->publish();
@@ -46,15 +47,17 @@ private:
             told && told->meta.id == asked.meta.id && told->meta.members == asked.meta.members &&
                 told->created_at_unix_ms == asked.created_at_unix_ms &&
                 told->chunk_bytes == asked.chunk_bytes && !told->meta.installing,
-            "publish() tells others");
+            "publish() failed or returned different metadata");
         const result<std::vector<snapshot_manifest>> list = made.list();
         const result<typename store::reader> reader = made.open(first_id);
-        say("list() and open() tell what publish() told",
+        say("list() and open() return the same manifest as publish()",
             told && list && list->size() == 1 && list->front() == *told && reader &&
                 reader->manifest() == *told,
-            "another manifest");
+            "a call failed or returned a different manifest");
         if constexpr (timed_writer<typename store::writer>)
-            say("a save knows how long it took", told && told->took == seconds(3), "it does not");
+            say("the manifest records the duration passed to took()",
+                told && told->took == seconds(3),
+                "publish() failed or returned a different duration");
     }
 
     // conflict::side_by_side lets a node do so.
@@ -79,7 +82,7 @@ private:
                                second = read_snapshot(made, asked.meta.id, 300);
         say("a save and an install may be written side by side",
             done && first && *first == saved && second && *second == installed,
-            "one was refused, or has other bytes");
+            "one of them failed or read back different bytes");
     }
 
     void what_is_settled_stays_so() {
@@ -93,9 +96,9 @@ private:
         store again = places_.again();
         const result<store_report> report = again.recover(store_owner);
         const result<std::vector<snapshot_manifest>> list = again.list();
-        say("an install that was settled is so after a restart",
+        say("settle() survives a restart",
             settled && report && list && list->size() == 1 && !list->front().meta.installing,
-            "it is marked again, or gone");
+            "the snapshot is missing or meta.installing is set again");
     }
 
     // ---- installs that go on --------------------------------------------------------------------
@@ -115,7 +118,7 @@ private:
             if (!looked) return looked.why();
             if (*looked == 0) return writer;
         }
-        return error{errc::timed_out, 0, "recheck() has no end"};
+        return error{errc::timed_out, 0, "recheck() never returned 0"};
     }
     void installs_are_gone_on_with() {
         const contents all = some_contents(sizes, 4);
@@ -124,20 +127,21 @@ private:
         {
             result<typename store::writer> begun = resumed(made, asked);
             const bool left = begun && put(*begun, all, 0) && begun->suspend();
-            say("an install can be suspended", left, "it can't");
+            say("an install can be suspended", left, "create(), write() or suspend() failed");
             if (!left) return void(RAFTKIT_NOT_CHECKED(report_, "resuming", "suspend() failed"));
         }
         const result<std::vector<snapshot_manifest>> list = made.list();
-        say("a suspended install is not listed", list && list->empty(), "it is");
+        say("a suspended install is not listed", list && list->empty(),
+            "list() failed or returned the suspended install");
         {
             result<typename store::writer> writer = resumed(made, asked);
-            say("what was staged need not come again",
+            say("a resumed install holds exactly the chunks written before suspend()",
                 writer && writer->holds(0, 0, sizes[0]) && !writer->holds(1, 0, sizes[1]),
-                "it is lost, or more is said to be there");
+                "holds() denied a written chunk or claimed an unwritten one");
             const bool done = writer && put(*writer, all, 1) && writer->publish();
             const result<contents> read = read_snapshot(made, asked.meta.id, 300);
-            say("an install that went on is what the leader has", done && read && *read == all,
-                "it was not published, or with other bytes");
+            say("a resumed install reads back unchanged", done && read && *read == all,
+                "the install was not published or read back different bytes");
         }
         if constexpr (forgetting_store<store>) {
             const snapshot_manifest next = described_manifest(7, 2, 9, 64, all);
@@ -147,8 +151,9 @@ private:
             }
             const bool forgot = bool(made.forget_staged());
             result<typename store::writer> writer = resumed(made, next);
-            say("what is forgotten has to come again",
-                forgot && writer && !writer->holds(0, 0, sizes[0]), "it is still there");
+            say("forget_staged() discards the chunks of a suspended install",
+                forgot && writer && !writer->holds(0, 0, sizes[0]),
+                "forget_staged() failed or holds() still reports the chunks");
         }
     }
 

@@ -66,13 +66,14 @@ private:
         store made = ready();
         (void)save(made, captured_manifest(3, 2, 9, chunk_bytes), old_state_, 100);
         say("without a suspended install there is no leftover",
-            made.leftover(next_).why().code == errc::not_found, "there is, or another error");
+            made.leftover(next_).why().code == errc::not_found,
+            "leftover() did not fail with not_found");
         if (!suspend_one(made)) return;
         const bool refused = made.leftover(old_).why().code == errc::not_found;
         result<writer> resumed = made.create(old_);
-        say("an install that goes on is not its own leftover",
+        say("leftover() does not offer a suspended install to the same snapshot",
             refused && resumed && rechecks(*resumed) && resumed->holds(0, 0, chunk_bytes),
-            "leftover() was not `not_found`, or what was staged is lost");
+            "leftover() did not fail with not_found, or the staged chunks were lost");
     }
 
     void what_was_staged_is_a_source() {
@@ -84,8 +85,9 @@ private:
             // A store may always say that, as when it has no room for both.
             if (left.why().code == errc::not_found)
                 return void(RAFTKIT_NOT_CHECKED(report_, "leftover()", "the store offers none"));
-            say("a leftover tells the sections of the install that was suspended",
-                left && has_old_sections(left->manifest()), "an error, or others");
+            say("a leftover's manifest has the sections of the suspended install",
+                left && has_old_sections(left->manifest()),
+                "leftover() failed or returned different sections");
             if (!left) return;
             result<writer> install = made.create(next_);
             bool done = install && rechecks(*install);
@@ -97,12 +99,14 @@ private:
             done = done && install->write(chunk_at(next_state_, {1, 2})) && rechecks(*install) &&
                    install->publish();
             const result<contents> read = read_snapshot(made, next_.meta.id, 300);
-            say("an install is published beside its leftover", done && read && *read == next_state_,
-                "it was refused, or has other bytes");
+            say("an install can be published while a leftover is open",
+                done && read && *read == next_state_,
+                "the install failed or read back different bytes");
         }
         const snapshot_manifest third = described_manifest(11, 4, 9, chunk_bytes, old_state_);
-        say("the end of its reader gives a leftover up",
-            made.leftover(third).why().code == errc::not_found, "it is offered again");
+        say("destroying a leftover's reader discards the leftover",
+            made.leftover(third).why().code == errc::not_found,
+            "leftover() did not fail with not_found afterwards");
     }
     bool has_old_sections(const snapshot_manifest& told) const {
         return std::ranges::equal(told.sections, old_.sections,
@@ -122,10 +126,12 @@ private:
         }
         for (const place each : never_came)
             holes = holes && !read(left, chunk_at(old_state_, each));
-        say("a leftover tells the digest of each chunk that came", digests, "an error, or another");
-        say("a leftover reads each chunk that came, beside the new writer", bytes,
-            "an error, or other bytes");
-        say("a leftover fails for a chunk that never came", holes, "it gave bytes");
+        say("a leftover returns the digest of each received chunk", digests,
+            "digests() failed or returned a different digest");
+        say("a leftover reads each received chunk while the new writer is open", bytes,
+            "read() failed or returned different bytes");
+        say("reading a leftover fails for a chunk that was never received", holes,
+            "read() succeeded");
     }
     static result<chunk> read(reader& from, const chunk& like) {
         return from.read(like.section, like.offset, static_cast<u32>(like.bytes.size()));

@@ -36,8 +36,10 @@ private:
             kept = kept && left.opens && left.first && (left.second || !left.told);
             whole = whole && left.whole;
         }
-        say("what was published survives a power cut", kept, "it is gone, or nothing opens");
-        say("a snapshot is there whole or not at all", whole, "half of it is, or another one");
+        say("a published snapshot survives a power cut", kept,
+            "the snapshot is missing or the store cannot be opened");
+        say("a snapshot is published atomically", whole,
+            "an incomplete or wrong snapshot is listed after a power cut");
     }
 
     // The snapshot that is being settled may be the only one.
@@ -55,11 +57,12 @@ private:
             remove_keeps = remove_keeps && removed.opens && removed.whole && removed.second;
             stays = stays && !(settled.told && settled.marked) && !(removed.told && removed.first);
         }
-        say("a power cut in settle() leaves all snapshots whole", settle_keeps,
-            "one is gone or damaged, or nothing opens");
-        say("a power cut in remove() leaves all others whole, and that one or nothing of it",
-            remove_keeps, "one is gone or damaged, or nothing opens");
-        say("what was settled or removed is so after a power cut", stays, "it is not");
+        say("a power cut in settle() leaves all snapshots intact", settle_keeps,
+            "a snapshot is missing or corrupt, or the store cannot be opened");
+        say("remove() is atomic in a power cut and leaves other snapshots intact", remove_keeps,
+            "a snapshot is missing or corrupt, or the store cannot be opened");
+        say("a completed settle() or remove() survives a power cut", stays,
+            "the power cut undid the call");
     }
 
     struct remains {

@@ -41,9 +41,10 @@ private:
             right = got && got->offset == offset && is_right(*got);
             if (right) held.push_back(std::move(*got));
         }
-        say("chunks are read in any order, and again", right, "an error, or other bytes");
+        say("chunks can be read in any order and repeatedly", right,
+            "read() failed or returned different bytes");
         say("a chunk keeps its bytes while others are read", std::ranges::all_of(held, is_right),
-            "a later read() overwrote it");
+            "a later read() overwrote an earlier chunk");
     }
 
     // With more than ten sections, names that are sorted as text come in the wrong order.
@@ -70,7 +71,7 @@ private:
             whole = whole && again.recover(store_owner) && is_whole(again);
         }
         say("a snapshot keeps its schema, its members and a dozen sections", whole,
-            "one differs, at once or after a restart");
+            "the schema, members or sections differ, immediately or after a restart");
     }
 
     Places& places_;

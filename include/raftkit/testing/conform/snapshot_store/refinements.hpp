@@ -28,15 +28,18 @@ void check_reuse(Ready&& ready, Report& report) {
             }
             refused = !reader->digests(0, 8, told) && !reader->digests(2, 0, told);
         }
-        report("digests() tells those of the chunks' bytes", right, right ? "" : "it does not");
-        report("digests beyond the end are an error", refused, refused ? "" : "they are not");
+        report("digests() returns the digest of each chunk's bytes", right,
+               right ? "" : "digests() failed or returned different digests");
+        report("digests() fails for chunks past the end", refused,
+               refused ? "" : "digests() succeeded");
 
         result<typename store::writer> writer = made.create(described_manifest(8, 2, 9, 64, all));
         const bool knows = writer && !writer->holds(0, 0, 64) &&
                            writer->write(piece_of(all, 0, 64, 128)) && writer->holds(0, 64, 128) &&
                            !writer->holds(0, 0, 128) && !writer->holds(0, 64, 129) &&
                            !writer->holds(1, 64, 1);
-        report("holds() tells what a writer was given", knows, knows ? "" : "it does not");
+        report("holds() reports exactly the ranges that were written", knows,
+               knows ? "" : "holds() gave a wrong answer");
     }
 }
 
@@ -54,10 +57,11 @@ void check_rereading(Ready&& ready, Report& report) {
         std::array<std::byte, 100> back{};  // of whole chunks, and of one that is not yet
         right = right && writer->read_back(0, 105, back) &&
                 std::ranges::equal(back, piece_of(all, 0, 105, 100).bytes.bytes());
-        report("what was written reads back before it is published", right,
-               right ? "" : "an error, or other bytes");
+        report("read_back() returns written bytes before publish()", right,
+               right ? "" : "a call failed or read_back() returned different bytes");
         const bool refused = right && !writer->read_back(0, 111, back);
-        report("what was not written does not", refused, refused ? "" : "it does");
+        report("read_back() fails for bytes that were not written", refused,
+               refused ? "" : "read_back() succeeded, or the previous check failed");
     }
 }
 

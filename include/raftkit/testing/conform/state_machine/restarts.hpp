@@ -50,7 +50,8 @@ private:
         return equals_state_at(opened, at.index.value);
     }
     static constexpr const char* not_atomic =
-        "it has another state or term: store command.at in the transaction of the command";
+        "the state or the term does not match durable_index(); store command.at in the same "
+        "transaction as the command's effect";
 
     void restarts() {
         user of(places_);
@@ -60,8 +61,8 @@ private:
             places_.reopen(of.machine());
             holds = resumes(of) && holds;
         }
-        say("after a restart the state is that of durable_index()", holds, not_atomic);
-        say("a durable machine keeps its state over a restart",
+        say("after a restart the state matches durable_index()", holds, not_atomic);
+        say("a durable state machine keeps its state across a restart",
             bool(of.machine().durable_index().index),
             "durable_index() is 0, so every start restores the whole state");
     }
@@ -88,13 +89,14 @@ private:
         if (auto writer = of.restore(from.at); writer && fill_writer(*writer, from.bytes, 64))
             writer->commit();
         places_.reopen(of.machine());
-        say("after a restore and a restart durable_index() is the snapshot's",
+        say("after a restore and a restart, durable_index() is the snapshot's position",
             of.machine().durable_index() == from.at,
-            "it is not, so every start restores again: store snapshot_meta::id.at in commit()");
+            "durable_index() differs, so every start restores again; store snapshot_meta::id.at in "
+            "commit()");
         of.now_at(std::min(from.at.index.value, all));
         of.apply_upto(all, range_cut::whole);
-        say("a restored state outlives a restart", equals_state_at(of, all),
-            "the machine goes on to another state");
+        say("a restored state survives a restart", equals_state_at(of, all),
+            "later commands produced a different state");
     }
 
     void a_restart_during_a_restore() {
@@ -104,7 +106,7 @@ private:
         if (auto writer = of.restore(from.at)) (void)fill_writer(*writer, from.bytes, 64);
         places_.reopen(of.machine());
         say("a restore without commit() leaves the old state, or an empty one", resumes(of),
-            "after a restart the state is not that of durable_index()");
+            "after a restart the state does not match durable_index()");
     }
 
     void power_cuts() {
@@ -117,10 +119,11 @@ private:
             synced = synced && of.machine().durable_index().index >= promised;
             holds = resumes(of) && holds;
         }
-        say("after a power cut the state is that of durable_index()", holds, not_atomic);
+        say("after a power cut the state matches durable_index()", holds, not_atomic);
         if constexpr (raftkit::detail::log_cutting_machine<Machine>) {
-            say("a power cut takes nothing that durable_index() has reported", synced,
-                "it does, and the log is cut there: report only what is synced");
+            say("durable_index() does not decrease in a power cut", synced,
+                "durable_index() decreased, but the log may already be compacted up to the old "
+                "value; report only synced state");
         }
     }
 

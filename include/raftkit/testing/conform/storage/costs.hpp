@@ -55,7 +55,8 @@ private:
             for (const auto& each : got.entries) count = std::max(count, each.view().count);
         }
         say("a load joins entries into runs", count > 1,
-            "each has one entry, so a follower catches up with a message per entry");
+            "every run has one entry, so a follower would need one message for each entry to catch "
+            "up");
     }
     void look_for_a_size() {
         user first(places_.fresh(), places_);
@@ -70,16 +71,18 @@ private:
         const u64 busy = least(syncs, [&](u64 round) {
             return open && first.append(storage_run(1 + round * 32, 1, 32, 96));
         });
-        say("a batch is synced before it is acknowledged", busy != 0, "one was not");
+        say("a batch is synced before it is acknowledged", busy != 0,
+            "a batch was acknowledged without a sync");
         say("the entries of a batch share their syncs", busy <= 4,
-            "each batch of 32 entries took more than 4");
+            "each batch of 32 entries took more than 4 syncs");
         const u64 idle = least(syncs, [&](u64) {
             if (!open) return false;
             first.turn();
             (void)first.tick();
             return true;
         });
-        say("a turn without a batch needs no sync", idle == 0, "each flush() or tick() made one");
+        say("an idle event-loop iteration makes no sync", idle == 0,
+            "flush() or tick() synced although there was no batch");
     }
     void count_bytes() {
         constexpr u32 entries = 512, entry_bytes = 4000, limit = entries * entry_bytes / 3;
@@ -91,12 +94,12 @@ private:
         const u64 appending = least(bytes, [&](u64 round) {
             return ok && first.append(storage_run(entries + 1 + round, 1, 1, 98));
         });
-        say("an append does not go through the whole log", appending < limit,
-            "each small entry moved over a third of a log of 2 MB");
+        say("an append does not read or rewrite the whole log", appending < limit,
+            "each append of one small entry moved over a third of a 2 MB log");
         const u64 loading =
             least(bytes, [&](u64 round) { return ok && first.holds(entries / 2 + round, {97}); });
-        say("a load does not go through the whole log", loading < limit,
-            "each load of one entry moved over a third of a log of 2 MB");
+        say("a load does not read the whole log", loading < limit,
+            "each load of one entry moved over a third of a 2 MB log");
     }
 
     Places& places_;

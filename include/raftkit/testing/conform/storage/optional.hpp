@@ -60,12 +60,13 @@ private:
     }
     void tick_comes_to_rest() {
         say("tick() lets an idle node sleep", comes_true([](store&, bool busy) { return !busy; }),
-            "it is always due at once; return `never` when there is nothing to do");
+            "tick() always asks to be called again immediately; return `never` when there is "
+            "nothing to do");
     }
     void an_empty_log_has_room() {
         say("ready_for() admits a small entry to a new log",
             comes_true([](store& log, bool) { return bool(log.ready_for(u64{100})); }),
-            "it never does");
+            "ready_for() never succeeded");
     }
     void no_batch_is_refused() {
         user first(places_.fresh(), places_);
@@ -76,7 +77,7 @@ private:
         say("batches beyond batches_max() are stored too",
             open && first.append(storage_run(6, 1, 1, 99)) &&
                 first.holds(1, std::vector<u8>(6, 99)),
-            "one was refused or lost");
+            "a batch was rejected or lost");
     }
     void the_owner_is_told() {
         bool ok = false;
@@ -87,9 +88,9 @@ private:
         }
         user again(places_.again(), places_);
         const result<identity> owner = again.of().stored_identity();
-        say("stored_identity() tells the owner before open()",
+        say("stored_identity() returns the owner before open()",
             again.open() && ok && owner && owner->cluster == storage_owner.cluster,
-            "it tells another cluster, or a fresh place is not `not_found`");
+            "the cluster id differs, or a new storage did not fail with not_found");
     }
     // As an emptied node marks its own; a later book without one must not take the mark off.
     void an_incarnation_is_kept() {
@@ -111,9 +112,10 @@ private:
         }
         user again(places_.again(), places_);
         const result<recovered_log> found = again.open();
-        say("a restart finds the incarnation that a batch brought",
+        say("a restart finds the incarnation that a batch stored",
             ok && found && found->self.incarnation == marked,
-            "another one, although the storage has `stores_incarnation`");
+            "open() reported a different incarnation, although the storage declares "
+            "`stores_incarnation`");
     }
 
     // As the node does it: a raise of the level is overwritten, and the log is compacted while
@@ -125,8 +127,8 @@ private:
         {
             user first(places_.fresh(), places_);
             ok = first.open() && first.append(storage_run(1, 1, 2, 96), &storage_vote);
-            say("a new log holds nothing that was superseded", ok && !first.of().holds_superseded(),
-                "it says so, and the node would save and compact for nothing");
+            say("holds_superseded() is false for a new log", ok && !first.of().holds_superseded(),
+                "holds_superseded() is true, so the node would save and compact needlessly");
             ok = ok && first.append(storage_membership(3, 1, 3, 2), nullptr) &&
                  first.append(storage_run(3, 2, 2, 98), nullptr);
             if (ok) (void)first.of().shed_superseded();
@@ -140,8 +142,8 @@ private:
                 }
             }
             shed = ok && !first.of().holds_superseded();
-            say("compactions shed what was superseded", shed,
-                "holds_superseded() is still true after dozens of them");
+            say("after shed_superseded(), compactions remove the overwritten entries", shed,
+                "holds_superseded() is still true after dozens of compactions");
         }
         user again(places_.again(), places_);
         const result<recovered_log> found = again.open();
@@ -149,9 +151,11 @@ private:
             ok && found && !found->found && found->hard.term == storage_vote.term &&
                 found->hard.voted_for == storage_vote.voted_for &&
                 found->last == log_id{{last}, {2}} && again.holds(last - 1, {98, 98}),
-            "a restart finds others");
-        say("a restart finds no list that was shed", !shed || (found && found->highest_level == 1),
-            "`highest_level` tells of it, although holds_superseded() was false");
+            "a restart found a different term, vote or log");
+        say("a restart finds no trace of a configuration that was shed",
+            !shed || (found && found->highest_level == 1),
+            "`highest_level` still counts the configuration, although holds_superseded() was "
+            "false");
     }
 
     Places& places_;

@@ -54,8 +54,9 @@ private:
                    (durable < last || (voted && stored));
             whole = whole && ((voted && stored) || nothing);
         }
-        say("what was acknowledged survives a power cut", kept, "it is gone, or damaged");
-        say("a batch is there whole or not at all", whole, "half of it is");
+        say("acknowledged batches survive a power cut", kept,
+            "an acknowledged batch is missing or corrupt");
+        say("a batch is stored atomically", whole, "only part of a batch survived a power cut");
     }
 
     // A storage that syncs only for entries lets its node vote twice in one term.
@@ -73,7 +74,7 @@ private:
         say("a vote without entries survives a power cut",
             kept && found && found->hard.term == storage_vote.term &&
                 found->hard.voted_for == storage_vote.voted_for,
-            "it is gone");
+            "the term or the vote was lost");
     }
 
     void a_compaction() {
@@ -87,8 +88,8 @@ private:
                 return base <= 7 && found.last == log_id{{8}, {1}} &&
                        again.holds(base + 1, std::vector<u8>(8 - base, 86));
             });
-        say("a power cut in a compaction takes nothing that stays", kept,
-            "entries, term or vote are gone, or nothing opens");
+        say("a power cut in a compaction keeps term, vote and the entries above the base", kept,
+            "entries, term or vote were lost, or open() failed");
     }
     void a_truncation() {
         const bool kept = at_any_moment(
@@ -99,7 +100,7 @@ private:
                        again.holds(1, std::vector<u8>(8, 86));
             });
         say("a power cut in a truncation leaves the old end or the new one", kept,
-            "neither is there, or not the one that was acknowledged");
+            "the log matches neither, or an acknowledged truncation was undone");
     }
     void a_reset() {
         const log_base base{{{50}, {4}}, storage_members(7)};
@@ -118,7 +119,7 @@ private:
                        again.holds(1, std::vector<u8>(8, 86));
             });
         say("a power cut in a reset leaves the old log or the new base", kept,
-            "neither is there, or not the one that was acknowledged");
+            "the log matches neither, or an acknowledged reset was undone");
     }
 
     // True if `judge` likes what every cut left of `storage_vote`, entries 1 to 8 and what `begin`

@@ -58,7 +58,8 @@ private:
             [](const recovered_log&, user& again) {
                 return again.holds(1, {90, 90, 91});
             });
-        say("every run of a batch is stored", kept, "one of two is missing");
+        say("every run of a batch is stored", kept,
+            "a batch with two runs was not fully recovered");
     }
     void entries_beside_a_reset() {
         const log_base base{{{50}, {4}}, storage_members(3)};
@@ -70,7 +71,8 @@ private:
             [](const recovered_log&, user& again) {
                 return again.holds(51, {92, 92});
             });
-        say("entries in the batch of a reset follow it", kept, "they are missing");
+        say("a batch can hold both a reset and the entries that follow it", kept,
+            "the entries are missing after a restart");
     }
     // Keys that are sorted as text or as little-endian bytes fail here, and so do narrow fields.
     void large_numbers() {
@@ -97,7 +99,8 @@ private:
             [](const recovered_log& found, user&) {
                 return found.last == log_id{{3}, {2}};
             });
-        say("a log without entries ends at its base", kept, "open() reports another `last`");
+        say("a log without entries ends at its base", kept,
+            "open() reported a different `last` after every entry was compacted");
     }
     void a_lifted_fence() {
         const auto write = [](user& first) {
@@ -110,7 +113,7 @@ private:
             }
             return ok;
         };
-        say("an empty mark lifts the fence",
+        say("an empty fence_mark clears the fence",
             survives(write, [](const recovered_log& found,
                                user&) { return !found.fence || !found.fence->at_damage; }),
             "open() reports the old fence after a mark whose at_damage is 0");

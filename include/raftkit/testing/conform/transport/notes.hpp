@@ -28,7 +28,8 @@ public:
             RAFTKIT_NOT_CHECKED(report_, "notes", "drain() passes none on");
             return this->clear();
         }
-        say("what a program announces reaches every peer", told, "take_note() never got it");
+        say("announce_program() reaches every peer", told,
+            "a peer's take_note() never received the announcement");
         if (told) with_programs_known();
         this->clear();
     }
@@ -81,19 +82,22 @@ private:
                             note_arrives(core::read_tell{7, {8}, {9}, errc::not_leader}) &&
                             note_arrives(core::pass_ask{7, 500, large}) &&
                             note_arrives(core::pass_tell{7, {8}, {}, errc::ok, small});
-        say("a note arrives as it was, at its peer alone, under its sender's name", arrive,
-            "one did not");
+        say("an extension message arrives unchanged, only at its destination, with its sender's "
+            "identity",
+            arrive, "a message was altered, misdelivered or lost");
         core::about changed = at(a).program;
         changed.priority = 7;
         changed.takes_no_lease = true;
         at(a).announce_program(changed);
-        say("what a program announces later is told, too", knows(b, a), "the peer has the old one");
-        say("no process that runs is said to have ended",
-            at(a).ended.empty() && at(b).ended.empty(), "one was");
+        say("a later announce_program() also reaches the peers", knows(b, a),
+            "the peer never received the new announcement");
+        say("process_ended() is not called for a running process",
+            at(a).ended.empty() && at(b).ended.empty(), "process_ended() was called");
         const bool back = this->sit_down(b);
         this->introduce_all();
-        say("a peer that came back and the others know each other's programs",
-            back && knows(a, b) && knows(b, a), "it must be said on each new connection");
+        say("a restarted peer and the other nodes exchange their announcements",
+            back && knows(a, b) && knows(b, a),
+            "an announcement is missing; send it on each new connection");
     }
 
     Report& report_;

@@ -59,8 +59,9 @@ private:
             if (at(b).heard(words) != 0) continue;
             prompt = arrives(numbered(++sent_), a, b) && at(b).heard(words) == 0;
         }
-        say("a message leaves without waiting for more", prompt,
-            "it came only after later ones were sent: write what is gathered in flush()");
+        say("a message is sent without waiting for further messages", prompt,
+            "the message arrived only after later ones were sent; flush() must write all buffered "
+            "messages");
     }
 
     // The best of some rounds counts, because threads and sockets may have a bad one.
@@ -81,8 +82,10 @@ private:
             most = most || at(b).mail.size() >= burst / 4;
             together = together || turns_with_mail <= burst * 3 / 4;
         }
-        say("a burst of small messages is not dropped", most, "fewer than 16 of 64 came");
-        say("what waits is handed over together", together, "64 messages took over 48 turns");
+        say("a burst of small messages is not dropped", most,
+            "fewer than 16 of 64 messages arrived");
+        say("queued messages are delivered in batches", together,
+            "64 messages took over 48 event-loop iterations");
     }
 
     bool woken() {
@@ -116,9 +119,9 @@ private:
                                 "no completion_port::wake(), and no wakes() to watch the poller");
             return;
         }
-        say("mail that waits for drain() wakes the node", wakes,
-            "it slept on: call completion_port::wake() after queueing, and when drain() leaves "
-            "some");
+        say("a message that is waiting for drain() wakes the node", wakes,
+            "the node was not woken; call completion_port::wake() after queueing a message, and "
+            "when drain() leaves messages queued");
     }
     void silence_does_not_wake() {
         bool sleeps = false;
@@ -127,7 +130,8 @@ private:
             turn();
             sleeps = !woken();
         }
-        say("a node without mail may sleep", sleeps, "it was woken in every turn");
+        say("an idle transport lets the node sleep", sleeps,
+            "the node was woken in every event-loop iteration");
     }
 
     Report& report_;

@@ -158,7 +158,7 @@ inline void cluster::check_loss_is_reported() {
     run_until(world_.time.now() + timeout);
     const auto reports = [](const auto& each) { return each->up() && each->has_reported_a_peer(); };
     if (runs() && detectable && !raftkit::detail::some_of(seats_, reports))
-        world_.fail({}, "I-21 no survivor reports the wiped voter");
+        world_.fail({}, "I-21 no surviving node reports the wiped voter");
 }
 
 // Whether the leader of the first cluster is not a founder, and sends to the id of `founder`.
@@ -185,7 +185,9 @@ inline void cluster::check_second_cluster_stops() {
     if (!first_cluster_contacts(founder)) return;
     RAFTKIT_MARK(sim_second_cluster_contacted);
     if (!seat(founder).up() || !seat(founder).node().status().joined) return;
-    world_.failure = "node " + words(founder) + ": I-21 a superseded founder keeps serving";
+    world_.failure =
+        "node " + words(founder) +
+        ": I-21 keeps serving a second cluster after the original cluster's leader contacted it";
 }
 
 }  // namespace testing

@@ -32,7 +32,7 @@ inline void cluster::ended(asked_import& mine, error why, byte_span) {
     RAFTKIT_MARK(sim_state_replaced);
     world_.exercised.add(coverage::feature::state_replaced);
     if (!world_.check.has_replaced(mine.state.name()))
-        world_.fail(mine.at, "a state is said to be everybody's that nobody has");
+        world_.fail(mine.at, "replace_state succeeded, but no node has the new state");
 }
 
 }  // namespace testing

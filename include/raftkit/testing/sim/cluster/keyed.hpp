@@ -66,18 +66,19 @@ inline void cluster::ended(asked_keyed& mine, error why, byte_span reply) {
     what.never |= why.code == errc::stale_session;
     what.refused += how == outcome::not_done;
     if (how == outcome::done && !world_.check.executed(what.bytes))
-        return world_.fail(mine.at, "I-18 a request is done that was not executed");
+        return world_.fail(mine.at, "I-18 a request is reported as done but was not executed");
     if (why) return;
     world_.exercised.add(coverage::feature::idempotent_requests);
     acknowledged(mine.at, what.began, what.bytes, reply);
     if (seat(mine.at).node().machine()->state().at.index.value < load_le<u64>(reply.data()))
-        world_.fail(mine.at, "I-18 answers a write that a read here would not see");
+        world_.fail(mine.at, "I-18 answers a write that a read on this node would not see");
 }
 
 inline void cluster::check_keyed() {
     for (const auto& each : keyed_) {
         if ((each->never || each->refused == each->tries) && world_.check.executed(each->bytes))
-            world_.fail({}, "I-18 a request was executed that never was to be");
+            world_.fail({},
+                        "I-18 a request was executed although the client was told that it was not");
     }
 }
 

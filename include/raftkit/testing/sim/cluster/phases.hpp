@@ -85,7 +85,7 @@ inline void cluster::heal() {
     std::vector<node_status> kept;
     rest.settle(observed(kept));
     if (runs() && !tasks_.empty())
-        return world_.fail(tasks_.front().who, "I-11 the operator cannot make it a voter");
+        return world_.fail(tasks_.front().who, "I-11 the operator cannot make this node a voter");
     quiet_ = true;
     const bool all_there =
         !raftkit::detail::some_of(world_.check.members_now().members,
@@ -96,7 +96,7 @@ inline void cluster::heal() {
     if (!runs()) return;
     if ((world_.time.steps() - steps) * 1000 / static_cast<u64>((timeout * 3).ns / 1'000'000) >
         rest_steps_max)
-        return world_.fail({}, "I-11 somebody turns in a circle at rest");
+        return world_.fail({}, "I-11 a node is in a busy loop although the cluster is idle");
     // The lead may just be on its way to a higher priority.
     if (world_.plan.priorities) come_to_rest(timeout);
     const std::string why = rest.unrest(observed(kept));
@@ -107,7 +107,8 @@ inline void cluster::heal() {
             run_until(world_.time.now() + timeout / 2);
         }
         if (world_.ok() && world_.check.members_now().level != core::level_newest)
-            return world_.fail({}, "I-17 all are upgraded, and the level is not raised");
+            return world_.fail({},
+                               "I-17 all nodes are upgraded, but the feature level was not raised");
     }
     look_at_requests([this](const char* what, const auto& all) { check_answered(what, all); });
     for (auto& each : seats_) {
@@ -139,14 +140,14 @@ inline bool cluster::come_to_rest(duration bound) {
 template <class Look>
 void cluster::look_at_requests(Look look) {
     look("a write", writes_);
-    look("a request with a key", tries_);
-    look("a replacement of a member", replacements_);
+    look("an idempotent request", tries_);
+    look("a member replacement", replacements_);
     look("a read", reads_);
-    look("a replacement of the state", imports_);
-    look("a change of the members", changes_);
-    look("a raise of the level", raises_);
-    look("a transfer", transfers_);
-    look("a request for a snapshot", tickets_);
+    look("a state replacement", imports_);
+    look("a membership change", changes_);
+    look("a request to raise the feature level", raises_);
+    look("a leadership transfer", transfers_);
+    look("a snapshot request", tickets_);
 }
 
 // Who closes his node has had every answer, whatever it is.
@@ -154,7 +155,7 @@ inline void cluster::closed(node_id who) {
     look_at_requests([&](const char* what, const auto& all) {
         for (const auto& each : all) {
             if (each->over || each->at != who || each->life != seat(who).life()) continue;
-            return world_.fail(who, std::string("is closed before ") + what + " has ended");
+            return world_.fail(who, std::string("closed before ") + what + " completed");
         }
     });
 }
@@ -214,11 +215,11 @@ inline run_outcome cluster::report() {
     // I-8: what was said to be certainly not executed never was.
     for (const auto& each : writes_) {
         if (each->refused && world_.check.executed(each->bytes))
-            world_.fail(each->at, "I-8 a refused write was executed");
+            world_.fail(each->at, "I-8 a rejected write was executed");
     }
     for (const auto& each : imports_) {
         if (each->refused && world_.check.has_replaced(each->state.name()))
-            world_.fail(each->at, "I-8 a refused state took the place of another");
+            world_.fail(each->at, "I-8 a rejected state replacement took effect");
     }
     check_keyed();
     counted_.ok = world_.ok();

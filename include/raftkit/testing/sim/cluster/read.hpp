@@ -49,7 +49,7 @@ inline void cluster::ended(asked_read& mine, error why, byte_span) {
     if (!at.leads() && mine.what == operation::kind::read_anywhere)
         RAFTKIT_MARK(sim_read_at_follower);
     if (mine.staleness > mine.staleness_max)
-        return world_.fail(mine.at, "I-8 a read beyond its bound");
+        return world_.fail(mine.at, "I-8 a read is staler than its bound allows");
     index_t must_see = mine.began;
     if (mine.staleness.ns != 0) {
         RAFTKIT_MARK(sim_read_within_bound);

@@ -30,10 +30,10 @@ inline constexpr calmer calmers[] = {
     {"no reads", [](swarm& of) { of.read_every = {}; }},
     {"short commands", [](swarm& of) { of.value_bytes_max = 0; }},
     {"fewer commands", [](swarm& of) { of.write_every = of.write_every * 4; }},
-    {"no snapshots of their own accord", [](swarm& of) { of.snapshot_every = 0; }},
+    {"no automatic snapshots", [](swarm& of) { of.snapshot_every = 0; }},
     {"a fast disk", [](swarm& of) { of.disk_max = microseconds(200); }},
     {"no spare nodes", [](swarm& of) { of.spares = 0; }},
-    {"everybody comes back", [](swarm& of) { of.dead_at_rest = 0; }},
+    {"no node that stays down", [](swarm& of) { of.dead_at_rest = 0; }},
 };
 
 // Requires: cluster(in, plan, false).run() fails with `failed`. Every try is a process: it may end
@@ -71,8 +71,9 @@ inline shrunk_failure shrink(const swarm& in, const fault_plan& plan, const run_
 inline std::string words(const shrunk_failure& of) {
     std::string text = "seed " + std::to_string(of.in.seed) + ": " + of.outcome.why + "\n" +
                        std::to_string(of.plan.actions.size()) + " of " +
-                       std::to_string(of.actions_before) + " actions are enough (" +
-                       std::to_string(of.runs) + " runs):\n" + words(of.plan);
+                       std::to_string(of.actions_before) +
+                       " actions reproduce the failure (found in " + std::to_string(of.runs) +
+                       " runs):\n" + words(of.plan);
     for (const std::string& each : of.calm) text += "with " + each + "\n";
     return text + "the end of its trace:\n" + of.outcome.tail +
            "replay: RAFTKIT_SEED=" + std::to_string(of.in.seed) + "\n";

@@ -116,7 +116,7 @@ inline void core_member::work_machine() {
 
 inline void core_member::apply(const run_view& entries) {
     if (!check_run(entries.span(), entries.first, entries.term, entries.count).sound) {
-        return in_->fail(id_, "a lent range changed before it was applied");
+        return in_->fail(id_, "borrowed entries changed before they were applied");
     }
     for (const entry_view entry : entries) {
         in_->check.applied(id_, entry);

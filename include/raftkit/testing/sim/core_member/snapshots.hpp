@@ -205,7 +205,7 @@ inline void core_member::fill(snapshot_id id) {
 
 inline void core_member::restore(snapshot_id id) {
     const shelved_snapshot* from = shelved(id);
-    if (from == nullptr) return in_->fail(id_, "a restore of a snapshot that is gone");
+    if (from == nullptr) return in_->fail(id_, "restores a snapshot that no longer exists");
     ++installs_;
     state_ = from->state;
     applied_ = id.at.index;

@@ -60,7 +60,9 @@ public:
     void send(const envelope& mail) noexcept {
         const core::about* theirs = by_->programs.find(mail.peer);
         if (theirs != nullptr && theirs->level_max < 2 && names_level_2(mail))
-            by_->in->fail(by_->id, "I-16 a list of level 2 for a member that can't read it");
+            by_->in->fail(
+                by_->id,
+                "I-16 sends a configuration of feature level 2 to a member that cannot read it");
         put(mail);
     }
     void send(const bulk_envelope& mail) noexcept { put(mail); }
@@ -72,13 +74,14 @@ public:
     void send_note(const core::note_envelope& mail) noexcept {
         const core::about* theirs = by_->programs.find(mail.peer);
         if (theirs != nullptr && theirs->speaks_max < 2)
-            by_->in->fail(by_->id, "I-16 a note for a member that can't read it");
+            by_->in->fail(by_->id,
+                          "I-16 sends an extension message to a member that cannot read it");
         if (const auto* passed = std::get_if<core::pass_ask>(&mail.body)) {
             RAFTKIT_MARK(sim_passed_on);
             any_member::request_key key;
             if (!raftkit::detail::read_command_frame(passed->entry.bytes(), key) ||
                 key.session.empty())
-                by_->in->fail(by_->id, "I-18 passes a proposal on that has no key");
+                by_->in->fail(by_->id, "I-18 forwards a command that has no request id");
         }
         if (!by_->disk->crashed() && !by_->speaks_1) by_->notes_leaving.emplace_back(mail);
     }

@@ -84,7 +84,7 @@ inline void sim_seat::check_joining(const node_status& now) {
     } else if (all_wiped && directory_.has_list && !in_->plan.founds_on_request) {
         in_->found_second_cluster(id_);
     } else {
-        in_->fail(id_, "I-20 may vote although its log does not name its directory");
+        in_->fail(id_, "I-20 may vote although its log does not name its data directory");
     }
 }
 

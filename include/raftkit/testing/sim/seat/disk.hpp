@@ -152,7 +152,7 @@ inline void sim_seat::refused(error why) {
         if (in_->log.in_words()) in_->say(id_, "refuses to start: " + file);
         return kill(death::process, for_good);
     }
-    in_->fail(id_, std::string("does not open: ") + name_of(why.code) + " in " + why.where + " " +
+    in_->fail(id_, std::string("fails to start: ") + name_of(why.code) + " in " + why.where + " " +
                        std::to_string(why.detail));
 }
 
@@ -174,7 +174,7 @@ inline void sim_seat::stopped(error why) {
         if (in_->log.in_words()) in_->say(id_, std::string("stops for good: ") + why.where);
         return kill(death::process, for_good);
     }
-    in_->fail(id_, "stopped by itself: " + std::string(why.where));
+    in_->fail(id_, "stopped unexpectedly: " + std::string(why.where));
 }
 
 }  // namespace testing

@@ -27,14 +27,15 @@ inline void sim_seat::check_change(const node_status& now) {
              (heard != nullptr && witness_->now - *heard <= plan_.options.election_timeout_min));
     }
     if (!same && answering <= voters / 2)
-        in_->fail(id_, "I-19 accepts a change after which those who answer are no majority");
+        in_->fail(id_,
+                  "I-19 accepts a membership change that leaves no quorum of responsive voters");
 }
 
 // I-11. The lead may go round once for a member that refuses it, and once more for priorities. What
 // the faults themselves cause has no bound.
 inline void sim_seat::count_transfer() {
     if (++in_->late_transfers > 2 * (in_->plan.voters + in_->plan.spares) + 2)
-        in_->fail(id_, "I-11 the lead is handed on and on");
+        in_->fail(id_, "I-11 leadership keeps being transferred");
 }
 
 // I-20
@@ -45,7 +46,7 @@ inline void sim_seat::check_vote(const message& sent) {
     if (directory_.remounted) return;  // Its stale votes are harmless: no quorum counts them.
     if (votes && !is_founder() && agreed.votes(id_) &&
         !same_directory(agreed.find(id_)->incarnation, incarnation()))
-        in_->fail(id_, "I-20 votes while its id still stands for another directory");
+        in_->fail(id_, "I-20 votes while its id still belongs to another data directory");
 }
 
 }  // namespace testing

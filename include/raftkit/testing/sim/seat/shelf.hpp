@@ -45,10 +45,10 @@ inline void sim_seat::look_around() {
 inline std::string sim_seat::leftovers() const {
     std::set<std::string> staged;
     for (const std::string& path : disk_.paths()) {
-        if (path.starts_with("snap/trash-")) return "it leaves " + path;
+        if (path.starts_with("snap/trash-")) return "has not removed " + path;
         if (path.starts_with("snap/staging-")) staged.insert(path.substr(0, path.rfind('/')));
     }
-    return staged.size() > 1 ? "it leaves " + *staged.begin() : std::string();
+    return staged.size() > 1 ? "has not removed " + *staged.begin() : std::string();
 }
 
 // Damage may have left anything there.
@@ -62,15 +62,16 @@ inline void sim_seat::check_shelf() {
     const result<store_report> found = store.recover({});
     const auto listing = store.list();
     if (!found || !listing || found->quarantined != 0)
-        return in_->fail(id_, "I-6 its snapshots are not what it left");
+        return in_->fail(id_, "I-6 its stored snapshots cannot be listed or are corrupt");
     // Whoever began with more than it would keep now lets them go with the next save.
     if (witness_->published && listing->size() > std::size_t{plan_.numbers.retained} + 1)
-        return in_->fail(id_, "I-12 it keeps " + std::to_string(listing->size()) + " snapshots");
+        return in_->fail(id_, "I-12 exceeds its retention limit with " +
+                                  std::to_string(listing->size()) + " snapshots");
     for (const snapshot_manifest& each : *listing) {
         sim_keyed_machine machine(sim_machine({}, false, in_->plan.image_weight));
         if (const error why = detail::restore_stored(store, each, machine))
             return in_->fail(id_,
-                             std::string("I-6 a listed snapshot does not restore: ") + why.where);
+                             std::string("I-6 a listed snapshot cannot be restored: ") + why.where);
         in_->check.stored(id_, each.meta.id.at, machine->state().at.index, machine->digest());
     }
 }
@@ -88,10 +89,10 @@ inline std::string sim_seat::log_surplus(index_t first) const {
         if (header && header->is_placeholder()) continue;
         if (!witness_->compacted || !header || header->last.index >= first) continue;
         const bool begins_later = header->base.index.next() < first;  // the record is not before it
-        if (begins_later) return "it keeps what is in front of " + path + " for nothing";
+        if (begins_later) return "keeps log segments before " + path + " that it does not need";
     }
     const std::size_t more = spares_too_many();
-    return more == 0 ? "" : "it keeps " + std::to_string(more) + " spare files too many";
+    return more == 0 ? "" : "keeps " + std::to_string(more) + " spare files too many";
 }
 
 inline std::size_t sim_seat::spares_too_many() const {
