@@ -84,6 +84,15 @@ bool counter_is_right(const kvload::options& of, long long before, const counts&
     return right;
 }
 
+// Never counts past `limit`, so that a key whose write failed can be claimed again.
+bool claim_key(std::atomic<u64>& claimed, u64 limit) {
+    u64 count = claimed.load();
+    while (count < limit) {
+        if (claimed.compare_exchange_weak(count, count + 1)) return true;
+    }
+    return false;
+}
+
 int write_keys(const kvload::options& of) {
     kvload::ledger book;
     if (!book.open(of.acknowledged)) {
@@ -100,7 +109,7 @@ int write_keys(const kvload::options& of) {
     const auto work = [&](u64 self) {
         kvload::client one(of.nodes, self, of.once);
         for (u64 next = 0; monotonic_now() < end && !book_failed; ++next) {
-            if (of.keys != 0 && claimed++ >= of.keys) break;
+            if (of.keys != 0 && !claim_key(claimed, of.keys)) break;
             const std::string key =
                 of.prefix + ":" + std::to_string(self) + ":" + std::to_string(next);
             const std::string value = kvload::value_for(key, of.value_bytes);
