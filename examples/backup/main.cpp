@@ -1,4 +1,4 @@
-// backup serve | list | restore | drill: README.md shows what they do.
+// backup serve | list | restore | drill: docs/servers/backup.md shows what they do.
 
 #include <cinttypes>
 #include <cstdio>

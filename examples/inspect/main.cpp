@@ -1,5 +1,5 @@
 // inspect: looks at what a node keeps, whether it runs or not; takes snapshots out and in; saves a
-// cluster that has lost its majority. README.md has an example of each command.
+// cluster that has lost its majority. See docs/servers/inspect.md.
 //
 // Exit codes: 0 done, 1 something is damaged (the line says what and where), 2 bad arguments, 3
 // nothing was done, or not all could be read: the last line says why.

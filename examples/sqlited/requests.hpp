@@ -1,5 +1,5 @@
 #pragma once
-// What each path does; README.md lists them.
+// What each path does; docs/servers/sqlited.md lists them.
 
 #include <serving/role.hpp>
 

@@ -1,7 +1,7 @@
 #pragma once
 // The one include for a node that has a Storage, a Transport or a SnapshotStore of the program's
 // own: the concepts, what such parts post and encode, the kit's parts beside them, node and
-// drives. The same with and without the compiled part. See concepts/replacing.md.
+// drives. The same with and without the compiled part. See docs/guides/custom-components.md.
 
 #include <raftkit/concepts/diagnose.hpp>
 #include <raftkit/node/typed.hpp>

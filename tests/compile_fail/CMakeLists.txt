@@ -55,7 +55,7 @@ if(RAFTKIT_GCC)
     endforeach()
 endif()
 
-# The sentences point to concepts/replacing.md, whose signatures must be those of the concepts.
+# The sentences point to docs/reference/concepts.md, whose signatures must be those of the concepts.
 add_test(NAME concepts/replacing COMMAND python3 "${PROJECT_SOURCE_DIR}/tests/concepts/replacing.py"
     "${CMAKE_CXX_COMPILER}" "${PROJECT_SOURCE_DIR}/include")
 set_tests_properties(concepts/replacing PROPERTIES LABELS "concepts;extended")

@@ -1,4 +1,4 @@
-# The examples in comments and READMEs compile. Which count is said in check.py.
+# The examples in header comments must compile. check.py defines what counts as an example.
 
 add_test(NAME examples/compile COMMAND python3 "${CMAKE_CURRENT_SOURCE_DIR}/check.py"
     "${CMAKE_CXX_COMPILER}" "${PROJECT_SOURCE_DIR}" "${CMAKE_CURRENT_BINARY_DIR}")

@@ -1,4 +1,4 @@
-// The examples in comments and READMEs, each where the names are known that it takes for granted.
+// The examples in header comments, each where the names are known that it takes for granted.
 // check.py puts them into <example/...>, and sees to it that none is left out.
 
 #include <chrono>
@@ -70,15 +70,6 @@ struct kv_machine {
 #include <example/include/raftkit/snapshot/capture/copy.hpp>
 };
 static_assert(state_machine<kv_machine>);
-
-void referenced() {
-#include <example/include/raftkit/snapshot/store/README.md>
-}
-
-#include <example/include/raftkit/node/upgrading.md>
-static_assert(accounts::commands == 3);
-
-#include <example/include/raftkit/policy/README.md>
 
 namespace simple_machines {
 using Copy = std::string;
@@ -163,14 +154,7 @@ void waits(kv_node& node) {
 
 void asks_again(const open_options& options) {
     using namespace std::chrono_literals;
-    {
 #include <example/include/raftkit/exactly_once.hpp>
-    }
-#include <example/include/raftkit/session/README.md>
-}
-
-namespace replies {
-#include <example/include/raftkit/session/replies.md>
 }
 
 void witnesses(const open_options& options) {
@@ -260,10 +244,6 @@ void opens_over(open_options options, tls::credentials keys) {
 
 void secures(tcp_options options) {
 #include <example/include/raftkit/adapters/tls_stream.hpp>
-}
-
-void reloads(tls::credentials keys) {
-#include <example/include/raftkit/adapters/tls.md.2>
 }
 #endif
 

@@ -1,5 +1,5 @@
 #pragma once
-// A model of the rules of member identity (include/raftkit/node/members.md, M1 to M7).
+// A model of the rules of member identity (include/raftkit/node/README.md, M1 to M7).
 //
 // The cluster works through a fixed history of configurations, one entry each, so every log is a
 // prefix of that history and its length stands for the whole log. An election is one step. Each id

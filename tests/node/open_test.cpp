@@ -319,7 +319,7 @@ TEST_CASE("a machine on plain values never gets the bytes of a schema that it ca
 }
 
 TEST_CASE("a node joins, is promoted, leads, and the first one leaves") {
-    // As node/README.md, "Adding a node", has it.
+    // As docs/guides/membership.md describes it.
     directory files;
     open_options first = alone(files.path + "/1");
     use_long_election_timeouts(first.node);

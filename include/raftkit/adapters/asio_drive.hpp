@@ -1,6 +1,6 @@
 #pragma once
 // Runs a node in your asio::io_context, on a strand of its own, however many threads run the
-// context. README.md has a complete program. Define RAFTKIT_BOOST_ASIO to use Boost.Asio.
+// context. See docs/guides/threading.md. Define RAFTKIT_BOOST_ASIO to use Boost.Asio.
 //
 // It keeps the rules of node/drive/manual.hpp: it polls once at the start, whenever the descriptor
 // is readable, and when the returned instant has come, never twice at once. That leaves you these:

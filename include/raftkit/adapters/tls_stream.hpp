@@ -1,7 +1,7 @@
 #pragma once
 // TLS 1.3 between nodes, by OpenSSL 3 (link with -lssl -lcrypto): the stream of a TCP transport. A
 // certificate speaks for one id of one cluster; addresses don't count. The frames inside are those
-// of the plain transport. tls.md is the manual.
+// of the plain transport. See docs/operations/tls.md.
 //
 //   tls::credentials keys({.cert_file = "1.pem", .key_file = "1.key", .ca_file = "ca.pem"});
 //   if (const std::string why = keys.load(); !why.empty()) std::puts(why.c_str());

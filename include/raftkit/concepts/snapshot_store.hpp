@@ -1,5 +1,5 @@
 #pragma once
-// SnapshotStore: blocking; called in open() and on the work executor (replacing.md has every
+// SnapshotStore: blocking; called in open() and on the work executor (docs/reference/concepts.md has every
 // member); cancelled between two calls, never inside one. What is not published leaves nothing
 // visible. What else conform/snapshot_store.hpp (in testing) tries:
 //

@@ -6,7 +6,7 @@
 // - State and replies depend on the commands and their places alone, however ranges are cut, and
 //   whenever they are applied: a time that matters is in the command.
 // - apply does not throw: its command is in the log, and would end every member at every start to
-//   come (state_machine.md, "What apply must not do"). What a command asks in vain is a reply like
+//   come (docs/guides/state-machines.md). What a command asks in vain is a reply like
 //   any other; an error means that this node can't go on.
 // - Replies come in index order, at most one an entry, for entries of the range.
 // - The image holds everything that later commands or replies depend on; a restored machine goes on
@@ -168,7 +168,7 @@ concept durable_machine = requires(const M& m) {
 };
 namespace detail {
 // Promises that no power cut takes it back behind a durable_index() that it has reported. The log
-// is cut there without a snapshot (state_machine.md, "Cutting the log without snapshots").
+// is cut there without a snapshot (docs/guides/state-machines.md).
 template <class M>
 concept log_cutting_machine =
     std::is_same_v<decltype(&M::cuts_log_at_durable_index), const bool*> &&

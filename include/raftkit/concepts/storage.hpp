@@ -13,7 +13,7 @@
 //   least one entry, whatever its bound. After close() nothing is posted.
 // - What becomes durable after persist() or flush() has returned is posted: nobody asks again.
 //
-// replacing.md describes every member, the optional ones too.
+// docs/reference/concepts.md describes every member, the optional ones too.
 
 #include <concepts>
 

@@ -14,7 +14,7 @@
 //   a transport that queues must wake it: by completion_port::wake(), or by a descriptor that
 //   attach() has added to the poller.
 //
-// replacing.md describes every member, the optional ones too.
+// docs/reference/concepts.md describes every member, the optional ones too.
 
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/core/note.hpp>

@@ -1,6 +1,6 @@
 #pragma once
 // The answers to `introduce`, the message with which a node asks how a peer regards its data
-// directory (node/members.md, "Rules of member identity").
+// directory (node/README.md, "Rules of member identity").
 //
 // The verdict is encoded in `introduce::asker`, as the asker's incarnation with some high bits
 // flipped. Every release ignores an answer that carries another incarnation than its own, so 0.1

@@ -1,5 +1,5 @@
 #pragma once
-// The numbers of the core: its share of the table in options.md. Checked by validate(), never
+// The numbers of the core: its share of the table in docs/reference/options.md. Checked by validate(), never
 // clamped.
 
 #include <algorithm>
@@ -18,7 +18,7 @@ struct options {
     duration election_timeout_min = seconds(1), election_timeout_max = seconds(2);
     bool prevote = true, check_quorum = true;
     // Reads may be stale after the hypervisor paused this machine, with its clocks:
-    // node/README.md, Leases.
+    // docs/guides/reads.md.
     bool lease_reads = false;
     duration lease_drift_max = milliseconds(50);
     bool first_start_trusted =
@@ -36,7 +36,7 @@ struct options {
     u64 promotion_lag_max = 1000;
     u32 priority = 100;  // to lead, up to 100. Votes never look at it
     /// If false, a node on an empty directory does not found a cluster with its bootstrap list
-    /// until reconfigure() sets this on one of the listed voters (node/members.md).
+    /// until reconfigure() sets this on one of the listed voters (docs/guides/membership.md).
     bool founds_cluster = true;
 
     // `where` names the first row that is out of its range.

@@ -1,6 +1,6 @@
 #pragma once
 // Tells the transport which data directory to expect under each peer's id, so that it rejects the
-// connections of any other (node/members.md, rule M4). The core checks every message again, so
+// connections of any other (node/README.md, rule M4). The core checks every message again, so
 // safety does not depend on this; the rejection is how a wiped node and its operator find out.
 //
 // Two cases admit any directory:

@@ -72,7 +72,7 @@ public:
     // Any thread. An operation finishes once, in the apply context. What comes when the last poll()
     // is over is finished by who drives: see drive/loop.hpp, refuse_late().
     void propose(proposal& asked) noexcept;
-    // For an exactly_once machine, at any member (session/README.md). The node gives the command a
+    // For an exactly_once machine, at any member (docs/guides/exactly-once.md). The node gives the command a
     // key, and asks whoever leads until it is decided, or the deadline has come.
     void propose_once(proposal& asked) noexcept
         requires detail::keyed_machine<StateMachine>;

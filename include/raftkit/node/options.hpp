@@ -1,5 +1,5 @@
 #pragma once
-// The numbers and the identity of a node: node_options in options.md, flat under their names. What
+// The numbers and the identity of a node: node_options in docs/reference/options.md, flat under their names. What
 // the core and the snapshot machinery need of them are base classes, so that a conversion is a
 // slice and no row can be forgotten in one. Checked by validate(), never clamped.
 
@@ -21,7 +21,7 @@ enum class start_rule : u8 { all, trusted, returns };
 enum class lost_leadership : u8 { wait, unknown_now };
 
 namespace member_care {
-// What a leader does about members without being asked: node/members.md.
+// What a leader does about members without being asked: docs/guides/membership.md.
 struct options {
     bool promotes = false;    // a learner that stands by, for a voter whose disk was emptied
     bool takes_back = false;  // a voter whose disk was emptied, and which asks for it

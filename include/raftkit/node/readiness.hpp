@@ -1,6 +1,6 @@
 #pragma once
 // Readiness tells a load balancer that a node may receive requests, and a rolling replacement that
-// the next node may be stopped. The rules are in README.md, "Readiness".
+// the next node may be stopped. The rules are in docs/reference/status.md.
 //
 // Lag is measured in time, in rounds as in Thesis §4.2.1: a round takes the leader's commit index
 // and lasts until the node has applied it. A bound in entries would flap with the write rate.

@@ -82,12 +82,12 @@ public:
     result<configuration> members(duration patience);
     // The rest of them is done by the leader. `next`: what members() said, with some of it changed:
     // refused (`invalid_change`) if the members changed meanwhile, or if those of the new list that
-    // answer are no majority, unless it is forced. node/README.md, "Adding a node".
+    // answer are no majority, unless it is forced. docs/guides/membership.md.
     result<void> change_members(configuration next, duration patience, bool force = false);
-    // `fresh` catches up as a learner, and takes the place of `gone`: node/members.md.
+    // `fresh` catches up as a learner, and takes the place of `gone`: docs/guides/membership.md.
     result<void> replace_member(node_id gone, node_id fresh, std::string_view address,
                                 any_duration patience);
-    result<void> raise_level(any_duration patience);       // node/upgrading.md
+    result<void> raise_level(any_duration patience);       // docs/operations/upgrading.md
     result<void> transfer(node_id to, duration patience);  // {}: to the follower that knows most
     result<snapshot_id> snapshot(duration patience);       // of this node, durable when it returns
     // `next`: those of open_options::node, with some numbers changed. Refused if one of them can't

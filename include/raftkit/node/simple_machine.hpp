@@ -3,9 +3,9 @@
 //
 //   struct words {
 //       // Or void, or other text, or plain bytes: anything trivially copyable without pointers.
-//       // With exactly_once, session/replies.md says which types reach other members.
+//       // With exactly_once, see docs/guides/exactly-once.md for the allowed types.
 //       // Must not throw: the command is in the log, and would end every member at every start
-//       // to come. See "What apply must not do" in concepts/state_machine.md.
+//       // to come. See docs/guides/state-machines.md.
 //       std::string apply(std::string_view command);
 //       Copy snapshot() const;  // on the loop; owns its data. O(1) is advised above 64 MiB
 //       void restore(Copy&&);   // on the loop: a swap

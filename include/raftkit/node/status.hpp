@@ -71,7 +71,7 @@ struct node_status : core::status {
     // A raise that was overwritten stands in this node's log files, and the first release would
     // refuse them. The node saves and compacts until it is gone.
     bool holds_overwritten_raise = false;
-    /// Whether the node is ready, or else why not (README.md, "Readiness").
+    /// Whether the node is ready, or else why not (docs/reference/status.md).
     node_readiness::state readiness = node_readiness::state::starting;
     /// The cluster id of the peer `differs`; 0 if there is no such peer, or its id is unknown.
     u64 cluster_there = 0;

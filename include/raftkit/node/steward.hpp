@@ -1,5 +1,5 @@
 #pragma once
-// What a leader does about members by itself (members.md). It decides from the list and from what
+// What a leader does about members by itself (README.md). It decides from the list and from what
 // it hears, so the next leader goes on. The first row that holds, one change a `care.steady`:
 //
 //   a change is open, or most voters are silent                          nothing

@@ -1,4 +1,4 @@
-// The rules of member identity (node/members.md), one message at a time. The node under test is 1.
+// The rules of member identity (node/README.md), one message at a time. The node under test is 1.
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,7 @@
 #pragma once
 // Member identity: when this node may vote or found a cluster, whose messages it accepts, and what
 // it answers to an introduction. To Raft, a server is an id together with one data directory; a
-// wiped node is a new server. The rules M1 to M8 are stated in node/members.md and model-checked in
+// wiped node is a new server. The rules M1 to M8 are stated in node/README.md and model-checked in
 // tests/models/identity_test.cpp.
 
 #include <raftkit/base/few.hpp>

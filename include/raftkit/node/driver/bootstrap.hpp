@@ -116,7 +116,7 @@ void driver<Parts>::begin_anew() {
     }
 }
 
-// A peer knows this node's id by another directory (members.md, rules M7 and M8). A node that asks
+// A peer knows this node's id by another directory (node/README.md, rules M7 and M8). A node that asks
 // to return first drops its bootstrap list durably; after a crash between the two steps, the next
 // rejection repeats them.
 template <class Parts>

@@ -1,5 +1,5 @@
 #pragma once
-// The numbers of the WAL: its share of the table in options.md. Checked by validate(), never
+// The numbers of the WAL: its share of the table in docs/reference/options.md. Checked by validate(), never
 // clamped.
 
 #include <string>

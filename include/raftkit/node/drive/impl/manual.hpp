@@ -25,7 +25,7 @@ public:
 
     // Without a descriptor, for transports that need no poller: the host's instants are the only
     // time. With lease_reads they are read after the last request was made, and the machine's sleep
-    // is looked at as well: README.md, Leases.
+    // is looked at as well: docs/guides/reads.md.
     result<void> open() {
         node_.watch_sleep();
         return node_.open();

@@ -1,6 +1,6 @@
 #pragma once
 // Part of testing/sim/cluster.hpp, which includes it: the simulated operator, who founds the
-// cluster, adds nodes and replaces members as node/members.md describes.
+// cluster, adds nodes and replaces members as docs/guides/membership.md describes.
 //
 // The operator knows which disks were exchanged, and can read status() and members() of running
 // nodes. Nothing here may read the checkers. Each task takes one step at a time, chosen from the
@@ -122,7 +122,7 @@ inline bool cluster::needs_removal(const operator_task& task, const member* list
     return !same_directory(listed->incarnation, node.incarnation());
 }
 
-// The conditions under which node/members.md promises that a wiped voter heals.
+// The conditions under which docs/guides/membership.md promises that a wiped voter heals.
 inline bool cluster::autopilot_replaces(const operator_task& task, const configuration& now) {
     const sim_seat& node = seat(task.who);
     const bool to_vote = now.votes(task.who) || core::find_away(now, task.who) != nullptr;
