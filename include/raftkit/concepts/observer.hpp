@@ -159,7 +159,8 @@ namespace core {
 struct level_changed {  // committed: from now on these commands may be proposed
     u32 level = 1, commands = 0, traits = 0;
 };
-// What a leader has begun by itself (docs/guides/membership.md); the last: what an emptied node has.
+// What a leader has begun by itself (docs/guides/membership.md); the last: what an emptied node
+// has.
 enum class care_step : u8 { removed, added, promoted, replaced, asks_to_return };
 struct member_cared {
     care_step step{};

@@ -1,7 +1,7 @@
 #pragma once
-// SnapshotStore: blocking; called in open() and on the work executor (docs/reference/concepts.md has every
-// member); cancelled between two calls, never inside one. What is not published leaves nothing
-// visible. What else conform/snapshot_store.hpp (in testing) tries:
+// SnapshotStore: blocking; called in open() and on the work executor (docs/reference/concepts.md
+// has every member); cancelled between two calls, never inside one. What is not published leaves
+// nothing visible. What else conform/snapshot_store.hpp (in testing) tries:
 //
 // - publish() returns when the snapshot is durable: the log behind it is given up next. A power cut
 //   leaves a snapshot whole, with the manifest that was told, or not at all.

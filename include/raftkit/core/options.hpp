@@ -1,6 +1,6 @@
 #pragma once
-// The numbers of the core: its share of the table in docs/reference/options.md. Checked by validate(), never
-// clamped.
+// The numbers of the core: its share of the table in docs/reference/options.md. Checked by
+// validate(), never clamped.
 
 #include <algorithm>
 

@@ -79,7 +79,8 @@ struct configuration {  // at most 32 members: checked when decoded, never assum
     u32 commands = 0;  // of the state machine: its `commands`
     u32 traits = 0;    // what the machines of all members have: core::trait_*
     // Voters to come, sorted by id: whose disk was emptied, or who was added to be one. They have
-    // no vote; a leader adds them as learners and promotes them (docs/guides/membership.md). Needs level 2.
+    // no vote; a leader adds them as learners and promotes them (docs/guides/membership.md). Needs
+    // level 2.
     std::vector<member> away{};
 
     const member* find(node_id id) const noexcept {

@@ -72,8 +72,8 @@ public:
     // Any thread. An operation finishes once, in the apply context. What comes when the last poll()
     // is over is finished by who drives: see drive/loop.hpp, refuse_late().
     void propose(proposal& asked) noexcept;
-    // For an exactly_once machine, at any member (docs/guides/exactly-once.md). The node gives the command a
-    // key, and asks whoever leads until it is decided, or the deadline has come.
+    // For an exactly_once machine, at any member (docs/guides/exactly-once.md). The node gives the
+    // command a key, and asks whoever leads until it is decided, or the deadline has come.
     void propose_once(proposal& asked) noexcept
         requires detail::keyed_machine<StateMachine>;
     void propose_once(any_member::write& asked) noexcept  // under a client's own key

@@ -1,7 +1,7 @@
 #pragma once
-// The numbers and the identity of a node: node_options in docs/reference/options.md, flat under their names. What
-// the core and the snapshot machinery need of them are base classes, so that a conversion is a
-// slice and no row can be forgotten in one. Checked by validate(), never clamped.
+// The numbers and the identity of a node: node_options in docs/reference/options.md, flat under
+// their names. What the core and the snapshot machinery need of them are base classes, so that a
+// conversion is a slice and no row can be forgotten in one. Checked by validate(), never clamped.
 
 #include <optional>
 #include <string>

@@ -9,7 +9,8 @@
 //   any other pointer or view                                  there is no portable form
 //
 // A 0.2 node can therefore read every portable reply except a failure, which it reports as
-// `reply_lost` because of its size. docs/guides/exactly-once.md lists the types that cannot be inspected.
+// `reply_lost` because of its size. docs/guides/exactly-once.md lists the types that cannot be
+// inspected.
 
 #include <cstddef>
 #include <cstring>

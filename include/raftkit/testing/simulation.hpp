@@ -1,8 +1,8 @@
 #pragma once
 // Takes your state machine, and your policies and parts if you have any, through power cuts,
 // partitions, restarts, snapshots and installs: real nodes on simulated disks and a simulated
-// network, in virtual time and on one thread. The same seed gives the same run. docs/guides/testing.md has a
-// complete program and lists what is checked.
+// network, in virtual time and on one thread. The same seed gives the same run.
+// docs/guides/testing.md has a complete program and lists what is checked.
 
 #include <atomic>
 #include <cstdio>

@@ -116,9 +116,9 @@ void driver<Parts>::begin_anew() {
     }
 }
 
-// A peer knows this node's id by another directory (node/README.md, rules M7 and M8). A node that asks
-// to return first drops its bootstrap list durably; after a crash between the two steps, the next
-// rejection repeats them.
+// A peer knows this node's id by another directory (node/README.md, rules M7 and M8). A node that
+// asks to return first drops its bootstrap list durably; after a crash between the two steps, the
+// next rejection repeats them.
 template <class Parts>
 void driver<Parts>::on_directory_refused(node_id peer) noexcept {
     steward_.refused_by(peer);

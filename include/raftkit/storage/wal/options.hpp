@@ -1,6 +1,6 @@
 #pragma once
-// The numbers of the WAL: its share of the table in docs/reference/options.md. Checked by validate(), never
-// clamped.
+// The numbers of the WAL: its share of the table in docs/reference/options.md. Checked by
+// validate(), never clamped.
 
 #include <string>
 #include <vector>

@@ -1,7 +1,7 @@
 #pragma once
 // Part of testing/sim/cluster.hpp, which includes it: wipes and exchanges of disks, and the fault
-// model of docs/guides/membership.md, which decides what a run may expect afterwards. Unlike the operator,
-// this code may read the checkers.
+// model of docs/guides/membership.md, which decides what a run may expect afterwards. Unlike the
+// operator, this code may read the checkers.
 //
 //   a quorum of intact voters is up    safety and liveness are checked
 //   there is no such quorum            safety is checked, and a surviving voter must report
