@@ -14,7 +14,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from error_sources import HEADERS, find_errors
+from error_sources import HEADERS, code_of, find_errors, literals_in
 from pages import ROOT, check_generated
 
 HERE = Path(__file__).resolve().parent
@@ -40,6 +40,13 @@ def render(errors):
     return lines[:len(errors)], lines[len(errors):]
 
 
+def unused_first_start_fragments():
+    """Returns the rows of first_start_fragments that occur in no `where` of a first start."""
+    table = code_of(HEADERS / "base/impl/error_phrases.hpp").split("first_start_fragments")[1].split("};")[0]
+    source = code_of(HEADERS / "node/impl/first_start.hpp")
+    return [f"unused: {fragment}" for fragment in literals_in(table)[0::2] if fragment not in source]
+
+
 def main():
     codes = re.findall(r'case errc::\w+: return "(\w+)"', (HEADERS / "base/error.hpp").read_text())
     errnos = re.findall(r"case (E[A-Z]+):", (HEADERS / "base/impl/code_phrases.hpp").read_text())
@@ -56,6 +63,7 @@ def main():
             entry += f"    {bare}\n"
         text += entry.replace(os.strerror(getattr(errno, name)), "STRERROR") if name else entry
     check_generated(GOLDEN, text)
+    unused_rows += unused_first_start_fragments()
     if unused_rows:
         sys.exit("No error of the library selects these table rows:\n" + "\n".join(unused_rows))
 
