@@ -1,7 +1,7 @@
-"""The guides of examples/kvd and examples/serving: the commands of each, run from top to bottom in one shell.
+"""Runs the shell commands of the manual's operations pages and of its kvd page, each page in one shell.
 
-"Disk full" meets a node whose files can't grow (faults.cpp). "Upgrade" restarts the same program one node at a time:
-that tests the commands; upgrade.py has two versions in one cluster."""
+"Free a full disk" runs against a node whose files cannot grow (faults.cpp). "Upgrade" restarts the same binary one node
+at a time, which tests only the commands; upgrade.py runs two versions in one cluster."""
 
 import os
 import re
@@ -10,14 +10,17 @@ import shutil
 import subprocess
 import sys
 
-from support import DEADLINE, FAULTS, HERE, KVD, SLOW, TIMED, folder, port_block, run, spawn, tests_of
+from support import DEADLINE, FAULTS, HERE, KVD, KVLOAD, SLOW, TIMED, folder, port_block, run, spawn, tests_of
 
-# Each section, and the voters after it.
-SECTIONS = {"A cluster to practise on": "1 2 3", "Add a member": "1 2 3 4", "Remove a member": "1 2 3",
-            "Replace a member": "1 2 3", "Upgrade": "1 2 3", "Disk full": "1 2 3", "Back up": "1 2 3",
-            "Lost majority": "1 2 3", "Restore": "1 2 3"}
-GROWING = {"One node": "1", "Three nodes": "1 2 3", "Five nodes": "1 2 3 4 5", "A node crashes": "1 2 3 4 5",
-           "A disk is emptied": "1 2 3 4 5", "A machine is gone": "1 2 3 4 6", "Nobody is on call": "1 2 3 6 7"}
+PAGES = os.path.join(HERE, "../../include/raftkit/docs/operations")
+
+# The title of each section that has commands, and the voters after those commands.
+RUNBOOK = {"Set up a practice cluster": "1 2 3", "Add a member": "1 2 3 4", "Remove a member": "1 2 3",
+           "Replace a member": "1 2 3", "Upgrade": "1 2 3", "Free a full disk": "1 2 3", "Back up": "1 2 3",
+           "Recover from a lost quorum": "1 2 3", "Restore a backup": "1 2 3"}
+GROWING = {"Start one node": "1", "Grow to three nodes": "1 2 3", "Grow to five nodes": "1 2 3 4 5",
+           "Restart a crashed node": "1 2 3 4 5", "Restart a wiped node": "1 2 3 4 5",
+           "Replace a lost host": "1 2 3 4 6", "Keep a standby learner": "1 2 3 6 7"}
 
 # Only time-outs and the size of files differ from what a reader gets.
 BEFORE = r"""
@@ -28,30 +31,31 @@ kvd() {  # as start() calls it: $4 is the id. A directory that was moved to the 
     exec "$KVD" --election-ms $ELECTION --request-ms 30000 --segment-bytes 65536 --replace-after %d "$@"
 }
 inspect() { "$KVD_INSPECT" "$@"; }
-has_voters() { [ "$(ask $1 RAFT MEMBERS | grep -v learner | cut -d' ' -f1 | xargs)" = "$2" ]; }
-has_value() { [ "$(printf 'READONLY\nGET done\n' | ask $1 | tail -1)" = "$2" ]; }
+kvload() { "$KVLOAD" "$@"; }
+has_voters() { [ "$(cli $1 RAFT MEMBERS | grep -v learner | cut -d' ' -f1 | xargs)" = "$2" ]; }
+has_value() { [ "$(printf 'READONLY\nGET done\n' | cli $1 | tail -1)" = "$2" ]; }
 check() { for member in $1; do retry has_voters $member "$1"; retry has_value $member "$2"; done; }
 """ % (3 * SLOW)
 
 # Node 2 leads when its disk fills up, and hands over, as the guide says.
 FILL = r"""
-leads() { [ "$(ask 1 RAFT LEADER)" = $1 ]; }
+leads() { [ "$(cli 1 RAFT LEADER)" = $1 ]; }
 has_handed_over() { leads 1 || leads 3; }
-is_refused() { ask 2 SET filler $(printf %020000d 0) 2>&1 | grep -q 'ERR no space for the log'; }
+is_refused() { cli 2 SET filler $(printf %020000d 0) 2>&1 | grep -q 'ERR no space for the log'; }
 finds_no_room() { "$@" 2>&1 | grep -E '^ERR .*(space|room)'; }
-leads 2 || retry ask 1 RAFT TRANSFER 2
+leads 2 || retry cli 1 RAFT TRANSFER 2
 retry leads 2
 echo 'extend 28' > full2
 retry is_refused
 retry has_handed_over
-retry ask 1 GET greeting
+retry cli 1 GET greeting
 """
 
 
 def on_a_full_disk(commands):
     """There is no room for the snapshot either, so the guide's second remedy has to help."""
-    assert "\nask 2 SNAPSHOT" in commands
-    return FILL + commands.replace("\nask 2 SNAPSHOT", "\nfinds_no_room ask 2 SNAPSHOT") + "retry leads 2; rm full2"
+    assert "\ncli 2 SNAPSHOT" in commands
+    return FILL + commands.replace("\ncli 2 SNAPSHOT", "\nfinds_no_room cli 2 SNAPSHOT") + "retry leads 2; rm full2"
 
 
 def port_prefix():
@@ -60,7 +64,7 @@ def port_prefix():
 
 
 def sections_of(page, titles):
-    with open(os.path.join(HERE, "../../examples/kvd", page)) as guide:
+    with open(os.path.join(PAGES, page)) as guide:
         sections = {text.split("\n")[0]: "".join(re.findall("```sh\n(.*?)```", text, re.S))
                     for text in guide.read().split("\n## ")}
     assert [title for title in sections if sections[title]] == list(titles)
@@ -74,9 +78,9 @@ def script(sections, voters_after):
         if title == "Back up":
             backed_up = written
         lines += ["echo '## %s'" % title, re.sub("[67]10", lambda found: ports[found[0]], sections[title]),
-                  shlex.join(["check", voters, backed_up if title == "Restore" else written]),
+                  shlex.join(["check", voters, backed_up if title == "Restore a backup" else written]),
                   "for member in %s; do retry healthy $member; done" % voters,
-                  shlex.join(["retry", "ask", "1", "SET", "done", title]), shlex.join(["check", voters, title])]
+                  shlex.join(["retry", "cli", "1", "SET", "done", title]), shlex.join(["check", voters, title])]
         written = title
     return "\n".join(lines + ["for member in %s; do stop $member; done" % voters])
 
@@ -85,29 +89,30 @@ def follow(commands, election=TIMED):
     # The guides' `retry` polls less often here, and for as long as any other wait.
     commands, count = re.subn(r'\{1\.\.\d+\}(; do "\$@" && return; sleep) 0\.1', r"{1..%d}\1 0.25" % (4 * DEADLINE),
                               commands)
-    assert count == 1
+    assert count == commands.count("retry() {")
     place = folder()
     with open(os.path.join(place, "shell.log"), "w") as output:
         shell = spawn(["bash", "-c", commands], cwd=place, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
                       env=dict(os.environ, KVD=os.path.abspath(KVD), KVD_FAULTS_LIBRARY=FAULTS and os.path.abspath(FAULTS),
-                               ELECTION=election, no_proxy="127.0.0.1"), start_new_session=True)
+                               KVLOAD=os.path.abspath(KVLOAD), ELECTION=election, no_proxy="127.0.0.1"),
+                      start_new_session=True)
     assert shell.wait(4 * DEADLINE) == 0
 
 
 def test_guide():
     """after each section of the guide every member has the right voters and data, and the cluster takes writes"""
-    sections = sections_of("operating.md", SECTIONS)
+    sections = sections_of("runbook.md", RUNBOOK)
     if FAULTS:
-        sections["Disk full"] = on_a_full_disk(sections["Disk full"])
+        sections["Free a full disk"] = on_a_full_disk(sections["Free a full disk"])
     else:
-        print("no library of faults in this build: the commands of 'Disk full' run on a disk that has room")
-    follow(script(sections, SECTIONS))
+        print("this build has no fault injection library, so 'Free a full disk' runs on a disk with free space")
+    follow(script(sections, RUNBOOK))
 
 
 def test_one_to_five():
     """the same from one node to five, through a crash, an emptied disk and machines that are gone"""
     # The autopilot waits for many election timeouts at each step.
-    follow(script(sections_of("one-to-five.md", GROWING), GROWING), "%d-%d" % (300 * SLOW, 600 * SLOW))
+    follow(script(sections_of("growing-a-cluster.md", GROWING), GROWING), "%d-%d" % (300 * SLOW, 600 * SLOW))
 
 
 def test_protecting():
@@ -117,18 +122,27 @@ def test_protecting():
             capture_output=True, text=True).stderr:
         return print("raftkit: not run: kvd was built without OpenSSL (apt install libssl-dev)")
     ports = {"610": port_prefix(), "710": port_prefix()}
-    titles = ["A protected cluster", "Renewing certificates", "Users", "From plain to TLS", "A shared secret"]
+    titles = ["Start a secured cluster", "Renew certificates", "Add users", "Enable TLS in a running cluster",
+              "Use a shared secret"]
     lines = [BEFORE, "PATH+=:" + shlex.quote(os.path.join(HERE, "../../examples"))]
-    for title, commands in sections_of("../serving/protecting.md", titles).items():
+    for title, commands in sections_of("securing-servers.md", titles).items():
         if commands:
             lines += ["echo '## %s'" % title, re.sub("[67]10", lambda found: ports[found[0]], commands),
                       'check "1 2 3" "%s"' % (titles[titles.index(title) - 1] if title != titles[0] else ""),
-                      shlex.join(["retry", "ask", "1", "SET", "done", title])]
+                      shlex.join(["retry", "cli", "1", "SET", "done", title])]
     follow("\n".join(lines + ["stop 1; stop 2; stop 3"]))
+
+
+def test_kvd_page():
+    """the commands of the kvd page start a cluster, and kvload finds every acknowledged write"""
+    ports = {"610": port_prefix(), "710": port_prefix()}
+    commands = "".join(sections_of("../servers/kvd.md", ["Starting a cluster", "kvload"]).values())
+    commands = re.sub("[67]10", lambda found: ports[found[0]], commands.replace("--seconds 10", "--keys 200"))
+    follow(BEFORE + commands + "kill $(jobs -p); wait")
 
 
 if __name__ == "__main__":
     if not shutil.which("redis-cli") or not shutil.which("curl"):
         print("raftkit: not run: redis-cli or curl was not found (apt install redis-tools curl)")
         sys.exit(77)
-    run(tests_of(globals()), together=3)
+    run(tests_of(globals()), together=4)
