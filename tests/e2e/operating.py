@@ -93,14 +93,14 @@ def follow(commands, election=TIMED):
     place = folder()
     with open(os.path.join(place, "shell.log"), "w") as output:
         shell = spawn(["bash", "-c", commands], cwd=place, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
-                      env=dict(os.environ, KVD=os.path.abspath(KVD), KVD_FAULTS_LIBRARY=FAULTS and os.path.abspath(FAULTS),
-                               KVLOAD=os.path.abspath(KVLOAD), ELECTION=election, no_proxy="127.0.0.1"),
+                      env=dict(os.environ, KVD=os.path.abspath(KVD), KVLOAD=os.path.abspath(KVLOAD), ELECTION=election,
+                               KVD_FAULTS_LIBRARY=FAULTS and os.path.abspath(FAULTS), no_proxy="127.0.0.1"),
                       start_new_session=True)
     assert shell.wait(4 * DEADLINE) == 0
 
 
 def test_guide():
-    """after each section of the guide every member has the right voters and data, and the cluster takes writes"""
+    """after each section of the runbook every member has the right voters and data, and the cluster takes writes"""
     sections = sections_of("runbook.md", RUNBOOK)
     if FAULTS:
         sections["Free a full disk"] = on_a_full_disk(sections["Free a full disk"])
@@ -110,16 +110,16 @@ def test_guide():
 
 
 def test_one_to_five():
-    """the same from one node to five, through a crash, an emptied disk and machines that are gone"""
+    """a cluster grows from one node to five, and recovers from a crash, a wiped disk and lost hosts"""
     # The autopilot waits for many election timeouts at each step.
     follow(script(sections_of("growing-a-cluster.md", GROWING), GROWING), "%d-%d" % (300 * SLOW, 600 * SLOW))
 
 
 def test_protecting():
-    """the guide to TLS and users: the cluster keeps its data through every change of certificates and of --tls-cluster"""
+    """the secured cluster keeps its data through every change of certificates and of --tls-cluster"""
     if "built without OpenSSL" in subprocess.run(
-            [KVD, "--id", "1", "--cluster", "1=127.0.0.1:1", "--client", "127.0.0.1:2", "--data", folder(), "--tls-port", "2"],
-            capture_output=True, text=True).stderr:
+            [KVD, "--id", "1", "--cluster", "1=127.0.0.1:1", "--client", "127.0.0.1:2", "--data", folder(),
+             "--tls-port", "2"], capture_output=True, text=True).stderr:
         return print("raftkit: not run: kvd was built without OpenSSL (apt install libssl-dev)")
     ports = {"610": port_prefix(), "710": port_prefix()}
     titles = ["Start a secured cluster", "Renew certificates", "Add users", "Enable TLS in a running cluster",
