@@ -1,11 +1,9 @@
-// The table in tests/README.md: every scenario and every known bug of other systems, and the tests
-// that cover it. The tests say so themselves, in comments; the table says it the other way round,
-// and this test compares the two. RAFTKIT_REWRITE=1 writes the third column anew.
+// Compares the rows of tests/scenarios.md with the comments in which tests name the rows that they
+// cover. Every row needs a test or a remark, and every number in a comment needs a row.
 #include "support/coverage.hpp"
 
 #include <doctest/doctest.h>
 
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -17,15 +15,13 @@ namespace {
 namespace fs = std::filesystem;
 using namespace coverage;
 
-const std::string readme_path = RAFTKIT_SOURCE_DIRECTORY "/tests/README.md";
-
 std::string read(const fs::path& path) {
     std::ifstream file(path, std::ios::binary);
     REQUIRE_MESSAGE(file.is_open(), path.string());
     return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
 }
 
-// What all tests claim, sorted.
+// Returns the claims of all tests.
 std::vector<claim> all_claims() {
     const fs::path root = RAFTKIT_SOURCE_DIRECTORY "/tests";
     std::vector<claim> all;
@@ -42,26 +38,7 @@ std::vector<claim> all_claims() {
         const language in = cpp ? language::cpp : python ? language::python : language::script;
         for (claim& each : claims_in(file, read(path), in)) all.push_back(std::move(each));
     }
-    std::sort(all.begin(), all.end());
     return all;
-}
-
-std::string line_of(const row& of, const std::string& covered) {
-    return "| " + of.number + " | " + of.what + " | " + covered + " | " + of.remark +
-           (of.remark.empty() ? "|" : " |");
-}
-
-void rewrite(const std::string& readme, const std::vector<row>& rows,
-             const std::vector<claim>& claims) {
-    std::string made;
-    std::size_t from = 0;
-    for (const row& each : rows) {
-        made.append(readme, from, each.begin - from);
-        made += line_of(each, covered_by(claims, each.number));
-        from = each.end;
-    }
-    made.append(readme, from);
-    std::ofstream(readme_path, std::ios::binary) << made;
 }
 
 std::vector<std::string> numbers_of(const std::vector<claim>& claims) {
@@ -72,12 +49,12 @@ std::vector<std::string> numbers_of(const std::vector<claim>& claims) {
 
 }  // namespace
 
-TEST_CASE("every scenario and every known bug has its tests in the table, or the reason why not") {
+TEST_CASE("every row of scenarios.md has a test or a remark, and every claimed number has a row") {
     const std::vector<claim> claims = all_claims();
     CHECK(claims.size() > 300);
-    const std::string readme = read(readme_path);
-    const std::vector<row> rows = rows_in(readme);
-    if (std::getenv("RAFTKIT_REWRITE") != nullptr) return rewrite(readme, rows, claims);
+    std::set<std::string> claimed;
+    for (const claim& each : claims) claimed.insert(each.number);
+    const std::vector<row> rows = rows_in(read(RAFTKIT_SOURCE_DIRECTORY "/tests/scenarios.md"));
 
     std::set<std::string> known;
     int scenarios = 0, bugs = 0;
@@ -85,13 +62,11 @@ TEST_CASE("every scenario and every known bug has its tests in the table, or the
         CAPTURE(each.number);
         CHECK(known.insert(each.number).second);
         (is_number(each.number, true) ? scenarios : bugs) += 1;
-        CHECK_FALSE(each.what.empty());
-        CHECK_MESSAGE(each.covered == covered_by(claims, each.number),
-                      "the sources differ: RAFTKIT_REWRITE=1 writes the table anew");
-        CHECK_MESSAGE((!each.covered.empty() || !each.remark.empty()),
-                      "neither a test nor a reason");
+        CHECK_FALSE(each.description.empty());
+        CHECK_MESSAGE((claimed.contains(each.number) || !each.remark.empty()),
+                      "no test names this row, and the row has no remark that explains why");
     }
-    // The lists that they come from: 106 scenarios, the last of them K147, and bugs 1 to 100.
+    // These counts detect a row that was deleted or is malformed.
     CHECK(scenarios == 106);
     CHECK(known.contains("A1"));
     CHECK(known.contains("K147"));
@@ -100,8 +75,8 @@ TEST_CASE("every scenario and every known bug has its tests in the table, or the
     for (const claim& each : claims) {
         CAPTURE(each.file);
         CAPTURE(each.test);
-        CHECK_MESSAGE(known.contains(each.number), each.number);
-        CHECK_MESSAGE(each.test != "?", each.number << ": the comment stands at no test");
+        CHECK_MESSAGE(known.contains(each.number), each.number << " has no row in scenarios.md");
+        CHECK_MESSAGE(each.test != "?", each.number << ": the comment belongs to no test");
     }
 }
 
@@ -129,19 +104,14 @@ TEST_CASE("a comment belongs to the test that it stands in, or before which it s
                                language::script)) == std::vector<std::string>{"A1 "});
 }
 
-TEST_CASE("a row is a number, what it is about, its tests and a remark") {
+TEST_CASE("a row has a number, a description and a remark") {
     const auto rows = rows_in(
-        "| No. | What |\n|---|---|---|---|\n| D4 | it \\| they | x | |\n"
-        "| 17 | this | `f` a | only so |\nD5 | no | no | no |\n");
+        "| No. | Behaviour | Remark |\n|---|---|---|\n| D4 | first | |\n"
+        "| 17 | second | a reason |\nD5 | no leading bar | |\n| D6 | too | many | cells |\n");
     REQUIRE(rows.size() == 2);
     CHECK(rows[0].number == "D4");
-    CHECK(rows[0].what == "it \\| they");
+    CHECK(rows[0].description == "first");
     CHECK(rows[0].remark.empty());
-    CHECK(line_of(rows[1], "y") == "| 17 | this | y | only so |");
-    CHECK(line_of(rows[0], "y") == "| D4 | it \\| they | y | |");
-    const std::vector<claim> claims{{"17", "a_test.cpp", "one | two"},
-                                    {"17", "a_test.cpp", "one | two"},
-                                    {"17", "scripts/b.txt", ""}};
-    CHECK(covered_by(claims, "17") == "`a_test.cpp` one \\| two<br>`scripts/b.txt`");
-    CHECK(covered_by(claims, "1").empty());
+    CHECK(rows[1].number == "17");
+    CHECK(rows[1].remark == "a reason");
 }

@@ -1,4 +1,4 @@
-"""Checks Markdown pages. README.md in this folder describes the rules.
+"""Checks Markdown pages. The section "Documentation tests" of tests/README.md describes the rules.
 
   check.py links [PAGE...]     links, file names, and the markers that say how each code block is tested
   check.py compile [PAGE...]   compiles the C++ blocks with $CXX

@@ -1,6 +1,6 @@
 #pragma once
-// Which test covers which scenario and which known bug, as the comments of the tests say, and as
-// the table in tests/README.md says. A comment belongs to a test:
+// Reads the rows of tests/scenarios.md, and the comments in which tests name the scenarios and
+// known bugs that they cover. A comment belongs to a test:
 //
 //   // scenario D47, known bugs 43, 44           at the left margin: the next test
 //   TEST_CASE("...") {  // known bug 31          anything else: the test that it stands in
@@ -8,7 +8,6 @@
 // A golden script (tests/*/scripts/*.txt) is one test; in Python a test is a function test_*.
 
 #include <algorithm>
-#include <compare>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -31,7 +30,6 @@ struct test_place {
 
 struct claim {  // this test says that it covers this number
     std::string number, file, test;
-    friend auto operator<=>(const claim&, const claim&) = default;
 };
 
 enum class language { cpp, python, script };
@@ -197,55 +195,31 @@ inline std::vector<claim> claims_in(const std::string& file, std::string_view te
 
 // ---- the table -------------------------------------------------------------------------------
 
-// | number | what | covered by | remark |
+// | number | description | remark |
 struct row {
-    std::string number, what, covered, remark;
-    std::size_t begin = 0, end = 0;  // of its line
+    std::string number, description, remark;
 };
 
-inline std::vector<row> rows_in(std::string_view readme) {
+inline std::vector<row> rows_in(std::string_view page) {
     std::vector<row> rows;
-    std::size_t begin = 0;
-    for (std::string_view line : tidy::lines_of(readme)) {
+    for (std::string_view line : tidy::lines_of(page)) {
         std::vector<std::string> cells;
         std::string cell;
-        for (std::size_t i = 0; i < line.size(); ++i) {
-            if (line[i] == '\\' && i + 1 < line.size()) {
-                cell += line[i];
-                cell += line[++i];
-            } else if (line[i] == '|') {
+        for (const char c : line) {
+            if (c == '|') {
                 cells.push_back(std::exchange(cell, {}));
             } else {
-                cell += line[i];
+                cell += c;
             }
         }
         for (std::string& each : cells) {
             each.erase(0, each.find_first_not_of(' '));
             each.erase(each.find_last_not_of(' ') + 1);
         }
-        if (cells.size() == 5 && (is_number(cells[1], true) || is_number(cells[1], false)))
-            rows.push_back({cells[1], cells[2], cells[3], cells[4], begin, begin + line.size()});
-        begin += line.size() + 1;
+        if (cells.size() == 4 && (is_number(cells[1], true) || is_number(cells[1], false)))
+            rows.push_back({cells[1], cells[2], cells[3]});
     }
     return rows;
-}
-
-// The third cell of a row, as the sources have it.
-inline std::string covered_by(const std::vector<claim>& sorted, std::string_view number) {
-    std::string cell;
-    const claim* before = nullptr;
-    for (const claim& each : sorted) {
-        if (each.number != number || (before != nullptr && each == *before)) continue;
-        before = &each;
-        if (!cell.empty()) cell += "<br>";
-        cell += "`" + each.file + "`";
-        if (!each.test.empty()) cell += " ";
-        for (const char c : each.test) {
-            if (c == '|') cell += '\\';
-            cell += c;
-        }
-    }
-    return cell;
 }
 
 }  // namespace coverage
