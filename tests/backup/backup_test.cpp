@@ -66,8 +66,7 @@ TEST_CASE("words that mean nothing are refused, and so are days that never were"
     }
     for (const char* when : {"2026-02-31T12:00:00Z", "2026-01-31", "-5", "5x", "0", "''"}) {
         CHECK(here.run(std::string("backup restore bucket shelf ") + when)
-                  .starts_with(
-                      "backup: an option or argument can't be used: give an index, or a time"));
+                  .starts_with("backup: invalid option or argument: give an index, or a time"));
         CHECK(here.status == 1);
     }
 }
@@ -124,8 +123,8 @@ TEST_CASE("the keys for S3 are in the environment, or in the file that AWS's too
     const auto refused = [&](const std::string& code) {
         return "backup: the object store does not accept the credentials (http://" + address +
                "/b: " + code +
-               ", HTTP status 403). Check the access key, the secret key, and the session token if "
-               "they came with one\n";
+               ", HTTP status 403). Check the access key, the secret key and, if there is one, "
+               "the session token\n";
     };
     CHECK(said == "environment\n" + refused("InvalidAccessKeyId") + "file\n" +
                       refused("SignatureDoesNotMatch"));

@@ -92,9 +92,9 @@ TEST_CASE("without its key a bucket is not damaged: the message names the key an
                                       "backup drill bucket drill", "inspect verify bucket"}) {
         const int status = command.starts_with("backup") ? 1 : 3;
         CHECK(here.says(command + " --key-file other", status, "key 1, which is not in other"));
-        CHECK(here.says(command + " --key-file wrong", status, "key 1 in wrong does not open"));
+        CHECK(here.says(command + " --key-file wrong", status, "key 1 in wrong does not decrypt"));
     }
-    CHECK(!has(here.said, "amaged"));
+    CHECK((!has(here.said, "amaged") && !has(here.said, "orrupt")));
     CHECK(!has(here.said, "DAMAGED"));
 }
 
@@ -105,7 +105,7 @@ TEST_CASE("a byte that was changed in a sealed bucket is damage, and nothing is 
         "for each in bucket/*/*/data/*/*; do printf changed | "
         "dd of=$each bs=1 seek=40 conv=notrunc; done");
     CHECK(here.says("inspect verify bucket --key-file keys", 1, "  DAMAGED bucket/raftkit/"));
-    CHECK(here.says("backup restore bucket shelf --key-file keys", 1, "damaged"));
+    CHECK(here.says("backup restore bucket shelf --key-file keys", 1, "corruption detected"));
 }
 
 TEST_CASE("a past that is sealed does not go on unsealed when the option is forgotten") {
@@ -140,7 +140,7 @@ TEST_CASE("SIGHUP changes the key of a node that runs, and a bad file changes no
     CHECK(said ==
           "backup: reload failed, so the previous keys stay in use: the key file keys, line 2: the "
           "key has more than 64 "
-          "hex digits. Copy it again, or make a new one with openssl rand -hex 32\n"
+          "hex digits. Copy the key again, or generate a new one with openssl rand -hex 32\n"
           "backup: keys reloaded: new data is encrypted with key 2\n");
     CHECK(here.says("backup list bucket --key-file keys", 0, "encrypted with keys 1, 2\n"));
     CHECK(here.says("backup restore bucket shelf --key-file keys", 0, "shelf/"));
@@ -170,7 +170,7 @@ TEST_CASE("the drill passes with keys, and tries them on the real backup") {
 TEST_CASE("a key file that can't be used ends the program before anything is written") {
     keeper here;
     CHECK(here.says("chmod 644 keys; backup serve bucket one --key-file keys </dev/null", 2,
-                    "backup: keys (mode 0644) is open to others"));
+                    "backup: keys (mode 0644) is accessible to other users"));
     CHECK(here.says("inspect list . --key-file none", 3, "inspect: can't open none"));
     CHECK(here.says("inspect list . --key-file", 2, "--key-file needs a value"));
     for (const char* option : {"--key-file", "--key-file ''", "--key-file=a --key-file=b"})

@@ -165,7 +165,7 @@ TEST_CASE("without a leader a wait ends at its deadline, at the node's limit or 
     REQUIRE(node.members(20s));
     const error nobody = node.wait_for_leader(300ms).error();
     CHECK(nobody.code == errc::not_leader);
-    CHECK(to_string(nobody).find("waits for node 2") != std::string::npos);
+    CHECK(to_string(nobody).find("waiting for node 2") != std::string::npos);
     CHECK(node.wait_for_leader(0s).error().code == errc::not_leader);
     node.execute("a", expiring_timeout, [&](sized reply) { late.set_value(reply.error()); });
     CHECK(to_string(late.get_future().get()) == to_string(nobody));

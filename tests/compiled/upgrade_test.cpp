@@ -103,6 +103,6 @@ TEST_CASE(
     const auto older = open<tally<2>>(place.of(1));
     REQUIRE_FALSE(older);
     CHECK(older.why().code == errc::incompatible);
-    CHECK(to_string(older.why()).find("commands up to number 3") != std::string::npos);
+    CHECK(to_string(older.why()).find("command version 3") != std::string::npos);
     CHECK(open<tally<3>>(place.of(1))->execute("count", seconds(20)).value_or(0) == 2);
 }

@@ -152,7 +152,7 @@ def test_wiped_founder():
         # The founder stops at the first contact, so only one of the others may meet it.
         advice = wait_until(lambda: re.search("to bring node 1 back.*", "".join(
             node.log_text() for node in cluster.nodes[1:])), what="advice from a member")[0]
-        logged(founder, "another data directory")
+        logged(founder, "a different data directory")
         founder.kill()
         assert "its data is valid" not in founder.log_text()
         del founder.words
@@ -245,8 +245,8 @@ def test_superseded_founder():
         for node in cluster.nodes[1:]:
             node.start()
         assert founder.process.wait(DEADLINE) == 3
-        logged(founder, "remove this member on its leader, and add it again with a new directory and the cluster id.*"
-                        "has writes that you need, inspect recover makes a new cluster of it")
+        logged(founder, "on that cluster's leader, then add it again with a new directory and the cluster id.*"
+                        "has writes that you need, run inspect recover to make a new cluster from it")
         second.nodes[0].data = founder.data
         recover(second.nodes[0])
         assert second.leader().ask("GET", "second") == b"v"
@@ -263,7 +263,7 @@ def test_original_directory_still_exists():
         node.kill()
         volume, node.data = node.data, node.data + "-unmounted"
         node.start()
-        logged(node, "If this node's newest directory is another one and still exists, start this node with it")
+        logged(node, "If a newer directory of this node exists, start this node with it")
         node.kill()
         cluster.write(20, "late")
         node.data = volume
@@ -307,7 +307,7 @@ def test_removal_for_a_level_raise():
         node = cluster.followers()[0]
         node.kill()
         cluster.write(20)
-        wait_until(lambda: "Start that node or remove it, then ask again" in cluster.leader().ask("RAFT", "LEVEL", 2),
+        wait_until(lambda: "Start or remove that node, then try again" in cluster.leader().ask("RAFT", "LEVEL", 2),
                    what="a refusal that names the offline member")
         for command in ("RAFT REMOVE %d" % node.id, "RAFT LEVEL 2"):
             wait_until(lambda: send_to_leader(cluster, command), what=command)
@@ -333,7 +333,7 @@ def test_replacement_by_the_same_id():
         cluster.write(20)
         node = cluster.followers()[0]
         refusal = cluster.leader().ask("RAFT", "REPLACE", node.id, node.id, "127.0.0.1:%d" % node.peer)
-        assert "remove this one, add it again and promote it" in refusal, refusal
+        assert "remove the member, add it again and promote it" in refusal, refusal
         remove_and_add_again(cluster, node)
         check_data(cluster)
 
@@ -352,7 +352,7 @@ def test_replacement_at_another_address():
         new = cluster.nodes[3] = Node(cluster, 4)
         restart_in_new_directory(new, "--join", cluster_id_of(leader))
         replace = "RAFT REPLACE %d 4 127.0.0.1:%d" % (old.id, new.peer)
-        wait_until(lambda: "remove that learner, and ask again" in leader.ask(*replace.split()), what="the refusal")
+        wait_until(lambda: "remove the learner and try again" in leader.ask(*replace.split()), what="the refusal")
         for command in ("RAFT REMOVE 4", replace):
             wait_until(lambda: send_to_leader(cluster, command), what=command)
         old.kill()

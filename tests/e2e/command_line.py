@@ -149,7 +149,7 @@ def test_log_levels():
             def page():
                 with urllib.request.urlopen("http://127.0.0.1:%d/overview.json" % node.client) as answer:
                     return answer.read().decode()
-            wait_until(lambda: "first start: waits for node 2" in page(), what="a warning on the page")
+            wait_until(lambda: "first start: waiting for node 2" in page(), what="a warning on the page")
             assert "is new" not in page() and "--log" not in page(), page()
             cluster.nodes[1].start()
             cluster.leader()
@@ -401,7 +401,7 @@ def test_mixed_value_limits():
         late.start()
         cluster.caught_up(late)
         for node in cluster.nodes:
-            assert "damaged" not in node.log_text(), node.log_text()
+            assert "damaged" not in node.log_text() and "corrupt" not in node.log_text(), node.log_text()
 
 
 def written_node():
@@ -597,7 +597,7 @@ def test_full_disk_at_first_start():
         node.start(wait=False, env=dict(os.environ, LD_PRELOAD=FAULTS, KVD_FAULTS=switch))
         wait_until(node.dead, what="the end")
         assert node.process.returncode == 1, node.process.returncode
-        assert "make room" in node.log_text().rstrip("\n").split("\n")[-1], node.log_text()
+        assert "Free some disk space" in node.log_text().rstrip("\n").split("\n")[-1], node.log_text()
         os.unlink(switch)
         node.start()
         assert cluster.leader().ask("SET", "k", "v") == "OK"

@@ -14,7 +14,7 @@ SMALL_SEGMENTS = ["--segment-bytes", 16384]
 OTHER_CLUSTER = SMALL_SEGMENTS + ["--cluster-name", "other"]
 DAMAGE_ADVICE = ("ask their leader to remove this node. Only after the removal has succeeded, "
                  "start this node with a new --data and --join, and add it again")
-FOREIGN_LOG_ADVICE = "Move the files that were copied into the data directory elsewhere, and keep the others"
+FOREIGN_LOG_ADVICE = "If files were copied into the data directory, move them elsewhere. Keep all other files"
 
 
 def failed_start(node, **options):
@@ -95,7 +95,7 @@ def replace_disk_after(call):
             except (Closed, ConnectionError):  # A background write may fail first.
                 pass
             assert node.process.wait(DEADLINE) == 1
-        logged(node, "Input/output error.*copy its data before replacing it")
+        logged(node, "Input/output error.*copy the data before you replace the disk")
         old, node.data = node.data, node.data + "-new-disk"
         subprocess.run(["cp", "-a", old, node.data], check=True)
         shutil.rmtree(old)
@@ -114,7 +114,7 @@ def test_swapped_directories():
     with Cluster(3, SMALL_SEGMENTS, ELECTION) as cluster:
         one, other = stop_with_unshared_writes(cluster)
         one.data, other.data = other.data, one.data
-        advice = r"directory (\S+) belongs to another node, whose id is (\d+)\. Keep that directory for that node"
+        advice = r"directory (\S+) belongs to another node, whose id is (\d+)\. Keep that directory for node \2"
         for directory, owner in [re.search(advice, failed_start(node)).groups() for node in (one, other)]:
             cluster.nodes[int(owner) - 1].data = directory
         one.start()
@@ -127,7 +127,7 @@ def test_identity_of_another_member():
     with Cluster(3, SMALL_SEGMENTS, ELECTION) as cluster:
         victim, behind = stop_with_unshared_writes(cluster)
         shutil.copy(identity_file(behind), victim.data)
-        assert "give this node its own" in failed_start(victim)
+        assert "give this node a different directory" in failed_start(victim)
         bring_back_in_new_directory(cluster, victim, behind)
 
 
@@ -141,7 +141,7 @@ def test_directory_of_another_cluster():
         node.kill()
         owner.kill()
         node.data = owner.data
-        assert "keep this directory and name a new one" in failed_start(node)
+        assert "keep this directory and use a new one" in failed_start(node)
         node.data, node.options = os.path.join(cluster.folder, "new"), []
         node.start("--join", cluster_id_of(cluster.nodes[1]))
         follow_way_back(cluster, node, logged(node, "to bring node 1 back.*")[0])
@@ -155,7 +155,7 @@ def test_identity_of_another_cluster():
     with Cluster(3, SMALL_SEGMENTS, ELECTION) as cluster, Cluster(3, OTHER_CLUSTER, ELECTION) as other:
         victim, behind = stop_with_unshared_writes(cluster)
         shutil.copy(identity_file(other.nodes[victim.id - 1]), victim.data)
-        assert "keep this directory and name a new one" in failed_start(victim)
+        assert "keep this directory and use a new one" in failed_start(victim)
         bring_back_in_new_directory(cluster, victim, behind)
 
 
@@ -182,7 +182,7 @@ def test_corrupt_identity():
         victim, behind = stop_with_unshared_writes(cluster)
         overwrite_start(identity_file(victim))
         refusal = inspect("recover", victim.data, victim.data + "-recovered").stderr
-        assert "remove this member there; once that has succeeded, add it again with a new directory" in refusal
+        assert "member there. After the removal has succeeded, add the node again with a new directory" in refusal
         replace_damaged(cluster, victim, behind)
 
 

@@ -49,12 +49,12 @@ def test_running_node():
         assert keys_of(place, leader) == 550
         cluster.caught_up(follower)
         status, _, remarks = inspect("export", follower.data, place + "-2")
-        assert status == 0 and "node %d follows node %d" % (follower.id, leader.id) in remarks, remarks
+        assert status == 0 and "node %d is a follower of node %d" % (follower.id, leader.id) in remarks, remarks
         assert keys_of(place + "-2", follower) == 550
         for node in cluster.followers():
             node.kill()
         status, _, remarks = inspect("export", leader.data, place + "-3")
-        assert status == 0 and "reaches no majority" in remarks, remarks
+        assert status == 0 and "cannot reach a quorum" in remarks, remarks
 
 
 def test_no_snapshot_yet():
@@ -160,7 +160,7 @@ def test_bounds():
     with Cluster(1) as cluster:
         node = cluster.leader()
         cluster.write(10)
-        assert ask(node, b"SNAPSHOT\n").startswith(b"refused this server knows one request")
+        assert ask(node, b"SNAPSHOT\n").startswith(b"refused unknown request")
         assert ask(node, b"x" * 5000).startswith(b"refused ")
         crowd, begun = [], time.monotonic()
         for _ in range(4):

@@ -67,8 +67,8 @@ def test_first_start_waits_for_all():
         two.start()
         wait_until(lambda: "3" in waited_for(one) and "2" not in waited_for(one), what="the name of node 3")
         for node in (one, two):
-            wait_until(lambda: node.ask("SET", "k", "v") == "CLUSTERDOWN no leader elected (first start: waits for "
-                       "node 3: every member must be started once)", what="an answer that names node 3")
+            wait_until(lambda: node.ask("SET", "k", "v") == "CLUSTERDOWN no leader elected (first start: waiting for "
+                       "node 3. A new cluster forms only after every member has started)", what="an answer that names node 3")
             assert node.ask("PING") == "PONG"
             seen = node.raft()
             assert seen["role"] == "follower" and seen["leader_id"] == 0 and seen["members"] == "1,2,3", seen

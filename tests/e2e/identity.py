@@ -48,7 +48,7 @@ def test_superseded_founder():
         for _ in range(2):
             founder.start(wait=False)
             assert founder.process.wait(DEADLINE) == 3
-        assert len(re.findall("founded a second cluster", founder.log_text())) >= 2
+        assert len(re.findall("two separate clusters have the same id", founder.log_text())) >= 2
         assert cluster.leader().ask("GET", "k0") == b"v0" + b"x" * 20
 
 
@@ -68,7 +68,7 @@ def test_second_cluster_with_other_options():
         for node in cluster.nodes:
             node.start("--join", cluster_id)
         assert founder.process.wait(DEADLINE) == 3
-        assert "founded a second cluster" in founder.log_text()
+        assert "two separate clusters have the same id" in founder.log_text()
 
 
 def test_second_cluster_with_a_raised_level():
@@ -157,7 +157,7 @@ def test_replaced_directory_returns():
             wait_until_ready(node.start())
         old.start()
         try:
-            wait_until(lambda: "refuses this node" in old.log_text(), what="the old directory to be rejected")
+            wait_until(lambda: "rejected this node" in old.log_text(), what="the old directory to be rejected")
             one.kill()  # From now on every write needs the replacement.
             wait_until(lambda: cluster.leader().ask("SET", "late", "1") == "OK", what="a write")
             assert cluster.leader().ask("DBSIZE") == 6

@@ -473,7 +473,7 @@ def check_logs(cluster):
     leaders = {}
     for node in cluster.nodes:
         for line in node.log_text().split("\n"):
-            assert not any(word in line for word in ("ssert", "Sanitizer", "damage file=")), line
+            assert not any(word in line for word in ("ssert", "Sanitizer", "corruption found file=")), line
             if " role=leader " in line:
                 term = line.split("term=")[1].split(" ")[0]
                 assert leaders.setdefault(term, node.id) == node.id, "two leaders in term " + term

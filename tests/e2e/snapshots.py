@@ -189,13 +189,13 @@ def test_options_of_the_first_start():
         shutil.copytree(os.path.join(snap, next(name for name in os.listdir(snap) if name.startswith("snap-"))), backup)
         with Cluster(1, start=False) as new:  # directories around the snapshot, and one without any
             broken = shutil.copytree(backup, backup + "-broken", ignore=shutil.ignore_patterns("manifest.snap"))
-            for place, said in ((node.data, "no snapshot, but " + snap), (snap, "no snapshot, but " + snap),
-                                (old.folder, "a file manifest.snap"), (node.log, "inspect import"),
+            for place, said in ((node.data, "the snapshot " + snap), (snap, "the snapshot " + snap),
+                                (old.folder, "the file manifest.snap"), (node.log, "inspect import"),
                                 (broken, "no manifest")):
                 new.nodes[0].start("--begin-with", place, wait=False)
                 assert new.nodes[0].process.wait(DEADLINE) == 3
                 text = new.nodes[0].log_text().splitlines()[-1]
-                assert said in text and ("damage" in text) == (place == broken), text
+                assert said in text and ("corrupt" in text) == (place == broken), text
         with Cluster(1, ["--begin-with", backup]) as new:
             node = new.leader()
             new.write(20, "more")

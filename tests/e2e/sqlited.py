@@ -153,7 +153,7 @@ def test_first_start():
         def told():  # it answers before its log is open
             status, said = node.post("/db/execute", ["CREATE TABLE t(a)"])
             assert status == 503, said
-            return said["error"].startswith("no leader is known. ") and "first start: waits for node 2" in said["error"]
+            return said["error"].startswith("no leader is known. ") and "first start: waiting for node 2" in said["error"]
         wait_until(told, what="an answer that names node 2")
         wait_until(lambda: "sqlited[1] first start: %s is new. --log nothing" % node.data in node.log_text())
 
@@ -872,10 +872,10 @@ def test_refused_changes_of_members():
                 ("remove", "id=9", 409, "the members are 1,2,3"), ("promote", "id=1", 409, "already"),
                 ("transfer", '{"id": 2}', 400, "accepts only id="), ("transfer", "id=", 400, "accepts only id="),
                 ("transfer", "id=%ff", 400, "id: give"), ("transfer", "&" * 40000, 400, "in at most"),
-                ("transfer", "id=9", 409, "no voter"), ("transfer", "id=%d" % leader.id, 409, "leads already"),
+                ("transfer", "id=9", 409, "not a voter"), ("transfer", "id=%d" % leader.id, 409, "already the leader"),
                 ("replace", "id=1", 400, "by: give"), ("replace", "id=1&by=4", 400, "HOST:PORT"),
                 ("replace", "id=9&by=4&address=127.0.0.1:%d" % dead.peer, 409, "9"), ("level", "level=1", 400, "level: give"),
-                ("add", "id=4&voter=true&address=127.0.0.1:%d" % dead.peer, 409, "Raise the level"),
+                ("add", "id=4&voter=true&address=127.0.0.1:%d" % dead.peer, 409, "Raise the feature level"),
                 ("client-peers", "list=1=nowhere", 400, "HOST:PORT")):
             status, said = leader.order("/nodes/" + path, form)
             assert status == wanted and words in said, (path, form[:50], status, said)
@@ -994,7 +994,7 @@ def test_options():
     for names in ("http://db.example.com", "db.example.com:6101", "*", "a,,b", "a b", ""):
         done = subprocess.run([SqlNode.program, "--allowed-hosts", names], capture_output=True, text=True,
                               timeout=DEADLINE)
-        assert done.returncode == 2 and "--allowed-hosts: give names" in done.stderr, (names, done)
+        assert done.returncode == 2 and "--allowed-hosts: expected host names" in done.stderr, (names, done)
 
 
 def test_configuration_file():

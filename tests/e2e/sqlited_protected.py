@@ -353,7 +353,7 @@ def test_reload():
             assert exchange(stays, "GET /status", cluster.logins["read"]).status == 200
             write(node.users, "app:%s:admin\n" % new_password())
             got = node.http("POST /protection/reload")
-            assert got.status == 409 and "the old users stay" in got.text, got
+            assert got.status == 409 and "keeping the old users" in got.text, got
             assert json.loads(node.http("GET /protection").text)["reload"].startswith("refused")
             assert node.http("GET /status", "none", headers=bearer).status == 401
 

@@ -128,7 +128,7 @@ def test_strangers():
         written = leader.raft()["commit_index"]
         name = "node-%d.%s" % (stranger.id, NAME)
         ended = ours.for_node(stranger.id, begins=-3 * DAY, ends=-DAY)
-        unproven = "refuses this node, whose certificate or secret does not speak for its id"
+        unproven = "rejected this node's certificate or shared secret"
 
         def refused(leaf, by, why, here, there, dials=True):
             """Only one side reaches the other: each direction has checks of its own."""
@@ -141,30 +141,30 @@ def test_strangers():
             by.forget()
             stranger.forget()
             stranger.start()
-            by.says("is refused", here)
+            by.says("was rejected", here)
             stranger.says(there)
             assert by.metric("raftkit_tls_refused_total", why=why) > counted, why
             seen = stranger.raft()
             assert seen["leader_id"] == 0 and seen["last_log_index"] < written, (why, seen)
             stranger.kill()
         # A log holds back what has the same cause for some seconds, so those go to different nodes.
-        refused(None, leader, "plain", "it speaks plain TCP, and --tls-cluster yes wants TLS",
-                "something accepts connections there, but is no member")
+        refused(None, leader, "plain", "it uses plain TCP, but --tls-cluster yes requires TLS",
+                "accepts connections, but does not respond as a raftkit node")
         refused(foreign.for_node(stranger.id), leader, "unknown_ca",
                 'no CA in %s signed its certificate (issuer "CN=foreign")' % leader.ca,
-                "refuses this node: unknown CA: its CA file lacks the issuer of " + stranger.pem)
+                "rejected this node: unknown CA: its CA file does not contain the issuer of " + stranger.pem)
         refused(leader.leaf, other, "other_name",
-                "its certificate is for node-%d.%s, localhost, not for %s: another node's file, or "
-                "another --tls-expected-peer-name" % (leader.id, NAME, name), unproven)
+                "its certificate is for node-%d.%s, localhost, not for %s. Check that the certificate belongs to that "
+                "node, has no wildcard, and matches --tls-expected-peer-name" % (leader.id, NAME, name), unproven)
         refused(ours.for_client(), leader, "other_name", "is for app, not for " + name, unproven)
-        refused(ended, leader, "ended", "its certificate ended " + time_text(ended.not_after),
-                "refuses this node: %s or its CA has ended" % stranger.pem)
-        refused(ours.for_node(stranger.id, begins=DAY), leader, "not_begun", "is a clock wrong?",
-                "has not begun by its clock")
+        refused(ended, leader, "ended", "its certificate expired at " + time_text(ended.not_after),
+                "rejected this node: %s or its CA has expired" % stranger.pem)
+        refused(ours.for_node(stranger.id, begins=DAY), leader, "not_begun", "Check the clocks",
+                "is not valid yet according to the peer's clock")
         refused(ours.for_node(stranger.id, usage="serverAuth"), other, "other_usage",
-                "is not for clients (extendedKeyUsage lacks clientAuth)", "lacks a usage")
+                "is not valid for clients (extendedKeyUsage lacks clientAuth)", "lacks a required extendedKeyUsage")
         refused(ours.for_node(stranger.id, usage="clientAuth"), leader, "other_usage",
-                "is not for servers (extendedKeyUsage lacks serverAuth)", "lacks a usage",
+                "is not valid for servers (extendedKeyUsage lacks serverAuth)", "lacks a required extendedKeyUsage",
                 dials=False)
         assert terms(cluster) == before
         del stranger.address_of
@@ -185,18 +185,18 @@ def test_wrong_files():
         ended = ours.for_node(1, begins=-3 * DAY, ends=-DAY)
         unusable = [
             (lambda: os.unlink(node.pem), ("--tls-cert-file", node.pem)),
-            (lambda: write(node.pem, ""), (pem + ": no certificate in it; it is empty",)),
-            (lambda: write(node.pem, joined(good.key)), (pem, "are the files swapped?")),
-            (lambda: write(node.pem, joined(good.pem)[:300]), (pem, "is cut off or damaged")),
-            (lambda: write(node.key, joined(good.key)[:150]), (key, "is cut off or damaged")),
+            (lambda: write(node.pem, ""), (pem + ": no certificate found: the file is empty",)),
+            (lambda: write(node.pem, joined(good.key)), (pem, "Check whether the files are swapped")),
+            (lambda: write(node.pem, joined(good.pem)[:300]), (pem, "is truncated or corrupt")),
+            (lambda: write(node.key, joined(good.key)[:150]), (key, "is truncated or corrupt")),
             (lambda: write(node.key, joined(ended.key)), (key + " is not the key of " + pem,)),
             (lambda: os.chmod(node.key, 0o644), ("--tls-key-file", node.key, "chmod 600")),
             (lambda: node.give(encrypted(good, new_password())),
-             (key + ": it is encrypted: give its passphrase in TLS_KEY_FILE_PASS",)),
-            (lambda: write(node.ca, "nothing\n"), (ca + ": no certificate in it",))]
+             (key + ": the key is encrypted. Supply its passphrase with TLS_KEY_FILE_PASS",)),
+            (lambda: write(node.ca, "nothing\n"), (ca + ": no certificate found",))]
         unwelcome = [
-            (ended, node.pem + " ended " + time_text(ended.not_after)),
-            (ours.for_node(1, begins=DAY), "is a clock wrong?"),
+            (ended, node.pem + " expired at " + time_text(ended.not_after)),
+            (ours.for_node(1, begins=DAY), "Check the clocks"),
             (ours.for_node(2), "is for node-2.orders, localhost, not for node-1.orders"),
             (ours.issue("*." + NAME), "is for *.orders, localhost, not for node-1.orders"),
             (Authority("foreign").for_node(1), 'signed %s (issuer "CN=foreign")' % node.pem),
@@ -212,7 +212,7 @@ def test_wrong_files():
             mend()
         soon = ours.for_node(1, ends=13 * DAY + 3600)
         for leaf, parts in [(leaf, ("others will refuse", part)) for leaf, part in unwelcome] + [
-                (soon, ("%s ends in 13 days, %s" % (node.pem, time_text(soon.not_after)),)),
+                (soon, ("%s expires in 13 days (validity ends %s)" % (node.pem, time_text(soon.not_after)),)),
                 (ours.for_node(1, hosts=()), ("clients are redirected to 127.0.0.1", "IP:127.0.0.1"))]:
             node.give(leaf)
             node.forget()
@@ -221,7 +221,7 @@ def test_wrong_files():
         mend()
         node.forget()
         node.start()
-        assert not re.search("refuse|reject the certificate", node.news()) and "ends in" not in node.news(), node.news()
+        assert not re.search("refuse|rejected|reject the certificate", node.news()) and "expires in" not in node.news(), node.news()
         with Watched(node.tls, context) as open_all_along:
             for spoil, parts in unusable + [(lambda leaf=leaf: node.give(leaf), (part,))
                                             for leaf, part in unwelcome]:
@@ -271,7 +271,7 @@ def test_passphrase_and_reloads():
         node = cluster.nodes[0]
         node.give(encrypted(node.leaf, passphrase))
         said = node.refuses_to_start(env=dict(os.environ, TLS_KEY_FILE_PASS=new_password()))
-        assert "another passphrase than TLS_KEY_FILE_PASS" in said, said
+        assert "cannot be decrypted with the passphrase from TLS_KEY_FILE_PASS" in said, said
         for days, by_time in ((100, False), (110, True)):
             node.start("--reload-after", "1" if by_time else "3600",
                        env=dict(os.environ, TLS_KEY_FILE_PASS=passphrase))
@@ -488,9 +488,9 @@ def test_shared_secret():
     with Guarded(3) as cluster:
         for node in cluster.nodes:
             node.options += [*YES, "--tls-cluster-secret-file", node.secrets]
-        for text, mode, part in ((first[:40], 0o600, "line 1: a secret is 32 to 64 random bytes"),
-                                 (first[6:], 0o600, "line 1: write NAME:HEX"),
-                                 (first + other, 0o600, "line 2: that name is there twice"),
+        for text, mode, part in ((first[:40], 0o600, "line 1: a secret must be 32 to 64 random bytes"),
+                                 (first[6:], 0o600, "line 1: expected NAME:HEX"),
+                                 (first + other, 0o600, "line 2: the name is already used"),
                                  (first, 0o644, "chmod 600")):
             write(node.secrets, text, mode)
             assert part in node.refuses_to_start(), node.news()
@@ -504,8 +504,8 @@ def test_shared_secret():
             load.goes_on()
             write(stranger.secrets, other)
             stranger.start()
-            leader.says("is refused", "it dials with no secret of " + leader.secrets)
-            stranger.says("refuses this node", "does not have the first secret")
+            leader.says("was rejected", "its shared secret is not in " + leader.secrets)
+            stranger.says("rejected this node", "does not have the first secret")
             assert stranger.raft()["leader_id"] == 0
             write(stranger.secrets, first)
             assert stranger.ask("RAFT", "RELOAD") == "OK"
@@ -543,7 +543,7 @@ def test_the_script():
         cluster.start()
         node, authority = cluster.nodes[0], joined(ca)
         assert all_links(cluster) and answers(node.tls, client_context(ca, app))
-        assert not re.search("refuse|reject the certificate", node.log_text()), node.log_text()
+        assert not re.search("refuse|rejected|reject the certificate", node.log_text()), node.log_text()
         make("--days", "100")
         assert joined(ca) == authority and node.ask("RAFT", "RELOAD") == "OK"
         renewed = Leaf(place + "/node-1.pem", None, None)

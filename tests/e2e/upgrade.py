@@ -69,7 +69,7 @@ def judged_load(cluster):
     judged = subprocess.run([os.environ["KVD_JUDGE"], history.path], capture_output=True, text=True)
     assert judged.returncode == 0, judged.stdout
     for node in cluster.nodes:
-        assert "damaged" not in node.log_text(), node.log_text()
+        assert "damaged" not in node.log_text() and "corrupt" not in node.log_text(), node.log_text()
 
 
 def test_rolling():
@@ -166,7 +166,7 @@ def test_level():
         leader, other, last = cluster.nodes
         cluster.make_leader(leader)
         cluster.write(20)
-        wait_until(lambda: "node 3 runs a program" in leader.ask("RAFT", "LEVEL", 2), what="the refusal")
+        wait_until(lambda: "node 3 runs a software version" in leader.ask("RAFT", "LEVEL", 2), what="the refusal")
         assert (leader.raft()["level"], leader.raft()["level_waits_for"]) == (1, 3)
         assert "Node 3 runs version 0.1" in overview(leader)
         assert other.ask("RAFT", "LEVEL", 2).startswith("MOVED")
@@ -210,7 +210,7 @@ def test_level():
         time.sleep(0.5)  # Gives a faulty leader time to send entries.
         assert last.raft()["last_log_index"] == 0
         assert leader.raft()["level_waits_for"] == last.id
-        assert "damaged" not in last.log_text()
+        assert "damaged" not in last.log_text() and "corrupt" not in last.log_text()
         last.stop()
         begin(last, KVD)
         cluster.caught_up(last)

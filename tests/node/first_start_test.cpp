@@ -79,7 +79,7 @@ TEST_CASE("the first start says for whom it waits, in the log and in the error o
         CHECK(first->call("word", seconds(20)));
         CHECK(logged("all members have joined"));
         CHECK(log == "raftkit[1] first start: " + files.path +
-                         "/one is new. open_options::log = false turns these lines off\n"
+                         "/one is new. Set open_options::log = false to turn off this log\n"
                          "raftkit[1] " +
                          waits + "\nraftkit[1] all members have joined\n");
     }

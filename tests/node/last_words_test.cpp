@@ -106,7 +106,7 @@ TEST_CASE("the last line of a process whose apply throws names the entry, its si
     CAPTURE(seen.said);
     CHECK(seen.aborted);
     CHECK(has(seen.last_line(), "apply threw at entry 3 (3 bytes): boom. "));
-    CHECK(has(seen.last_line(), "Run a program on all members whose apply"));
+    CHECK(has(seen.last_line(), "Deploy a version on all members whose apply"));
     const ended odd = apply_all<thrower>({"number"});
     CHECK(odd.aborted);
     CHECK(has(odd.last_line(), "apply threw at entry 1 (6 bytes): "));
@@ -116,7 +116,7 @@ TEST_CASE("a lack of memory is first told as one: more of it may be all that is 
     const ended seen = apply_all<thrower>({"a", "large"});
     CAPTURE(seen.said);
     CHECK(seen.aborted);
-    CHECK(has(seen.last_line(), "at entry 2 (5 bytes): std::bad_alloc. If memory was short"));
+    CHECK(has(seen.last_line(), "at entry 2 (5 bytes): std::bad_alloc. If the process ran out"));
 }
 
 TEST_CASE("of a machine that takes ranges the last reply tells where it threw") {

@@ -144,8 +144,8 @@ TEST_CASE("a snapshot on its way says to whom, and how far it is") {
         const raftkit::error why{raftkit::errc::busy, 0, "sender: the peer is busy"};
         sends.on(raftkit::snapshot_progress{raftkit::bulk_use::send, {}, {3}, 0, 2000, {}, why});
         now.add_progress(sends);
-        CHECK(has(judge(now).text, "Node 3 is waiting for a snapshot: the other node can't take"));
-        CHECK(has(overview_json(now), R"("waits":"the other node)"));
+        CHECK(has(judge(now).text, "Node 3 is waiting for a snapshot: the receiving node cannot"));
+        CHECK(has(overview_json(now), R"("waits":"the receiving node)"));
         CHECK(has(overview_page(now, "n"), "waiting to be sent to node 3"));
     }
     SUBCASE("after that it is what was reported") {

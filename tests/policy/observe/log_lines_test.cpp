@@ -36,8 +36,9 @@ TEST_CASE("each line has its time, the program and the node, and names cause and
     tell(log, stopped{});
     CHECK(said(errors) ==
           "words[7] role=leader term=3 leader=7\nwords[7] snapshot failed index=9 why=no_space: "
-          "the disk has 12 bytes left, too few for a snapshot. Nothing is lost: make room there, "
-          "or lower snapshot_free_min\nwords[7] apply took 4.0 s (index 17), which delayed later "
+          "the disk has only 12 bytes free, which is too little for a snapshot. Free some space, "
+          "or lower snapshot_free_min. No data is lost\nwords[7] apply took 4.0 s (index 17), "
+          "which delayed later "
           "commands: split slow commands into smaller ones\nwords[7] stopped\n");
 }
 
@@ -85,8 +86,8 @@ TEST_CASE(
           "words[1] snapshot in progress use=receive index=51 from=2 bytes=30 of=50 "
           "seconds=20\nwords[1] snapshot in progress use=send index=51 to=4 bytes=30 of=50 "
           "seconds=20\nwords[1] snapshot failed index=51 from=2 bytes=30 of=50 why=no_space: there "
-          "is no space left. Nothing that was acknowledged is lost: make room on the "
-          "disk\nwords[1] snapshot not installed index=51 to=4 bytes=50 why=cancelled: node 4 did "
+          "is no space left. Free some disk space. No acknowledged write is "
+          "lost\nwords[1] snapshot not installed index=51 to=4 bytes=50 why=cancelled: node 4 did "
           "not install the snapshot. Check its log output for the cause, such as a full "
           "disk\nwords[1] snapshot sent index=51 to=4\n");
 }
@@ -202,6 +203,6 @@ TEST_CASE("a snapshot that has waited long for its turn is a problem, and the li
              snapshot_progress{bulk_use::send, {{{51}, {2}}, 7}, {6}, 0, 50, seconds(waited), why});
     CHECK(said(errors) ==
           "words[1] snapshot transfer is queued index=51 to=6 seconds=10: this node is already "
-          "sending as many snapshots as it may (snapshot_sends_max is 4). This one starts when "
-          "another ends\n");
+          "sending the maximum number of snapshots (snapshot_sends_max is 4). This transfer will "
+          "start when another one finishes\n");
 }
