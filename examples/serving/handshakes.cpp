@@ -85,7 +85,7 @@ void handshakes::refuse(caller& who) {
     before.at = now;
     loop_->warn(
         "client=" + who.host + " count=" + std::to_string(std::exchange(before.held_back, 0)) +
-        (why.cause == raftkit::tls::fault::by_peer ? " refuses this node: " : " refused: ") +
+        (why.cause == raftkit::tls::fault::by_peer ? " rejects this node: " : " rejected: ") +
         why.text);
 }
 
