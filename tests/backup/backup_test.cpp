@@ -26,7 +26,7 @@ TEST_CASE("what a stopped node was told is in the bucket, and an index is one of
     (void)here.run("backup restore bucket newest 5");
     CHECK(here.status == 0);
     CHECK(here.run("cat newest/snap-*/section-*").find("d=1") != std::string::npos);
-    CHECK(here.run("backup restore bucket none 8").find("entries are missing") !=
+    CHECK(here.run("backup restore bucket none 8").find("the log archive has a gap") !=
           std::string::npos);
     CHECK(here.status == 1);
 }

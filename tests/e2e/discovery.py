@@ -312,7 +312,7 @@ def test_advice_for_a_joined_member():
         take_in(new, leader)
         cluster.make_leader(new)
         advice = old.ask("SET", "k", "v")
-        for entry, option in re.findall(r"add (4=\S+) to (?:its )?(--[a-z-]+)", advice):
+        for entry, option in re.findall(r"add (4=\S+) to (?:this node's )?(--[a-z-]+)", advice):
             words[words.index(option) + 1] += "," + entry.replace("HOST:PORT", "127.0.0.1:%d" % new.client)
         assert old.stop() == 0
         old.words = lambda: words

@@ -866,15 +866,15 @@ def test_refused_changes_of_members():
         members = lambda: [(one["id"], one["address"]) for one in json.loads(leader.http("GET", "/nodes")[2])]
         before = members()
         for path, form, wanted, words in (
-                ("add", "id=4", 400, "HOST:PORT"), ("remove", "", 400, "id: give"), ("remove", "id=0", 400, "id: give"),
+                ("add", "id=4", 400, "HOST:PORT"), ("remove", "", 400, "id: expected"), ("remove", "id=0", 400, "id: expected"),
                 ("add", "id=1&address=127.0.0.1:%d" % dead.peer, 409, "a member already"),
                 ("remove?id=1", "id=2", 400, "each at most once"), ("remove", "id=1&force=no", 400, "true or false"),
                 ("remove", "id=9", 409, "the members are 1,2,3"), ("promote", "id=1", 409, "already"),
                 ("transfer", '{"id": 2}', 400, "accepts only id="), ("transfer", "id=", 400, "accepts only id="),
-                ("transfer", "id=%ff", 400, "id: give"), ("transfer", "&" * 40000, 400, "in at most"),
+                ("transfer", "id=%ff", 400, "id: expected"), ("transfer", "&" * 40000, 400, "in at most"),
                 ("transfer", "id=9", 409, "not a voter"), ("transfer", "id=%d" % leader.id, 409, "already the leader"),
-                ("replace", "id=1", 400, "by: give"), ("replace", "id=1&by=4", 400, "HOST:PORT"),
-                ("replace", "id=9&by=4&address=127.0.0.1:%d" % dead.peer, 409, "9"), ("level", "level=1", 400, "level: give"),
+                ("replace", "id=1", 400, "by: expected"), ("replace", "id=1&by=4", 400, "HOST:PORT"),
+                ("replace", "id=9&by=4&address=127.0.0.1:%d" % dead.peer, 409, "9"), ("level", "level=1", 400, "level: expected"),
                 ("add", "id=4&voter=true&address=127.0.0.1:%d" % dead.peer, 409, "Raise the feature level"),
                 ("client-peers", "list=1=nowhere", 400, "HOST:PORT")):
             status, said = leader.order("/nodes/" + path, form)

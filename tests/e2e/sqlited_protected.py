@@ -429,7 +429,7 @@ def test_forwarding():
             return got
 
         for leaf, trusts, words in ((foreign.for_node(leader.id), ours, "no CA in"),
-                                    (ours.for_node(leader.id, hosts=()), ours, "not for 127.0.0.1"),
+                                    (ours.for_node(leader.id, hosts=()), ours, "not valid for 127.0.0.1"),
                                     (leader.leaf, foreign, "could not forward")):
             with StandIn(leaf, trusts) as stand_in:
                 follower.is_told(leader, stand_in.address)

@@ -153,7 +153,8 @@ TEST_CASE("I-3, I-4, I-9: commit indexes that nobody made, or that are not owned
              now.lead(1, 1);
              now.commit(1, 1);
          }},
-        {"commits an entry that is not in its log",  // its log begins behind what damage has left of it
+        // Corruption has moved the start of its log past that entry.
+        {"commits an entry that is not in its log",
          [](play& now) {
              now.lead(1, 1);
              for (const u64 id : {2u, 3u}) now.follow(id, 1);

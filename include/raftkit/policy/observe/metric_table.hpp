@@ -148,7 +148,7 @@ inline constexpr metric metrics[] = {
      "Attempts to take a snapshot on this node, by result (ok, error, cancelled) and cause.",
      counter, unit::number, write_saves, "raft_snapshot_save_total"},
     {"snapshot_save_duration_seconds",
-     "Time taken to take a snapshot, from the capture request until the snapshot is durable.",
+     "Duration of a snapshot, from the capture request until the snapshot is durable.",
      buckets, unit::seconds, RAFTKIT_SAMPLES(out.add(of.counted.save)),
      "raft_snapshot_save_time raft_snapshot_save_duration_seconds snapshot_take_time"},
     {"snapshot_capture_duration_seconds",
