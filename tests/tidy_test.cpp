@@ -137,8 +137,9 @@ TEST_CASE("no virtual functions, std::function, exceptions or RTTI outside the a
     CHECK(refuses(banned_words, "core/log.hpp", "int a = 1'000; virtual f(); int b = 1'000;"));
     CHECK_FALSE(refuses(banned_words, "core/log.hpp", "auto a = R\"x(\" virtual)x\";"));
     CHECK_FALSE(refuses(banned_words, "adapters/a.hpp", "struct a { virtual int f(); };"));
-    CHECK_FALSE(refuses(banned_words, "port/machine_call.hpp", "int f() { try { throw 1; } }"));
-    CHECK(refuses(banned_words, "port/machine_call.hpp", "struct a { virtual int f(); };"));
+    CHECK_FALSE(
+        refuses(banned_words, "port/detail/machine_call.hpp", "int f() { try { throw 1; } }"));
+    CHECK(refuses(banned_words, "port/detail/machine_call.hpp", "struct a { virtual int f(); };"));
     CHECK(refuses(banned_words, "node/applier.hpp", "int f() { try { } catch (...) { } }"));
     check_all(headers(), banned_words);
 }

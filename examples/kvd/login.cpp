@@ -1,6 +1,6 @@
 // AUTH, HELLO with AUTH, and what a role may do, in the words of Redis 7.0.
 
-#include <raftkit/io/secret.hpp>
+#include <raftkit/io/detail/secret.hpp>
 
 #include "local_commands.hpp"
 #include "session.hpp"

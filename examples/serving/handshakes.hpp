@@ -6,7 +6,7 @@
 #include <list>
 #include <map>
 
-#include <raftkit/base/time_share.hpp>
+#include <raftkit/base/detail/time_share.hpp>
 #include <raftkit/io/timer.hpp>
 
 #include "channel.hpp"

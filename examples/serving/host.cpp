@@ -2,7 +2,7 @@
 
 #include <cstdarg>
 
-#include <raftkit/io/error_output.hpp>
+#include <raftkit/io/detail/error_output.hpp>
 
 #include "damage_place.hpp"
 

@@ -25,8 +25,8 @@
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/thread.hpp>
+#include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/drive/loop.hpp>
-#include <raftkit/node/first_start.hpp>
 #include <raftkit/policy/observe/prometheus.hpp>
 #include <raftkit/policy/observe/tee.hpp>
 #include <raftkit/snapshot/store/file.hpp>

@@ -10,7 +10,7 @@
 
 #include <raftkit/config.hpp>
 #include <raftkit/io/clock.hpp>
-#include <raftkit/io/error_output.hpp>
+#include <raftkit/io/detail/error_output.hpp>
 
 #include "data_place.hpp"
 #include "new_user.hpp"

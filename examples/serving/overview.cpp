@@ -5,7 +5,7 @@
 
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/config.hpp>
-#include <raftkit/io/error_output.hpp>
+#include <raftkit/io/detail/error_output.hpp>
 
 #include "readiness.hpp"
 #include "size_text.hpp"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include <raftkit/base/instant.hpp>
-#include <raftkit/node/first_start.hpp>
+#include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/status.hpp>
 #include <raftkit/policy/observe/tally.hpp>
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include <raftkit/io/clock.hpp>
-#include <raftkit/io/error_output.hpp>
+#include <raftkit/io/detail/error_output.hpp>
 
 #include "signals.hpp"
 

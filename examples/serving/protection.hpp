@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include <raftkit/io/kept_file.hpp>
+#include <raftkit/io/detail/kept_file.hpp>
 #include <raftkit/io/timer.hpp>
 
 #include "certificates.hpp"

@@ -8,7 +8,7 @@
 #include <memory>
 
 #include <raftkit/base/checksum.hpp>
-#include <raftkit/base/typed_lines.hpp>
+#include <raftkit/base/detail/typed_lines.hpp>
 
 namespace serving {
 

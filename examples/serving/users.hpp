@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include <raftkit/io/secret.hpp>
+#include <raftkit/io/detail/secret.hpp>
 
 #include "role.hpp"
 

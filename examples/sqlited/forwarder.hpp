@@ -4,7 +4,7 @@
 
 #include <list>
 
-#include <raftkit/io/resolver.hpp>
+#include <raftkit/io/detail/resolver.hpp>
 #include <raftkit/io/timer.hpp>
 
 #include "leader_link.hpp"

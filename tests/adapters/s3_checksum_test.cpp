@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include <raftkit/adapters/s3_checksum.hpp>
+#include <raftkit/adapters/detail/s3_checksum.hpp>
 
 #include <string>
 #include <vector>

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include <raftkit/adapters/s3_listing.hpp>
+#include <raftkit/adapters/detail/s3_listing.hpp>
 
 using namespace raftkit;
 

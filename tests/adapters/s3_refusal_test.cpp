@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include <raftkit/adapters/s3_refusal.hpp>
+#include <raftkit/adapters/detail/s3_refusal.hpp>
 
 #include <string>
 

@@ -1,9 +1,9 @@
 // The tables by their definitions: the sum a bit at a time, and zeros that are really appended.
-#include <raftkit/base/checksum_tables.hpp>
+#include <raftkit/base/detail/checksum_tables.hpp>
 
 #include <doctest/doctest.h>
 
-#include <raftkit/base/checksum_shift.hpp>
+#include <raftkit/base/detail/checksum_shift.hpp>
 
 using namespace raftkit;
 

@@ -1,4 +1,4 @@
-#include <raftkit/base/few.hpp>
+#include <raftkit/base/detail/few.hpp>
 
 #include <algorithm>
 #include <utility>

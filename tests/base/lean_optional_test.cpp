@@ -1,4 +1,4 @@
-#include <raftkit/base/lean_optional.hpp>
+#include <raftkit/base/detail/lean_optional.hpp>
 
 #include <memory>
 

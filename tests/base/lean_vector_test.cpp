@@ -1,4 +1,4 @@
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 
 #include <memory>
 #include <string>

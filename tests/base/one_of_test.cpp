@@ -1,4 +1,4 @@
-#include <raftkit/base/one_of.hpp>
+#include <raftkit/base/detail/one_of.hpp>
 
 #include <memory>
 #include <string>

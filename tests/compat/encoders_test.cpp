@@ -44,7 +44,7 @@ struct encoder_row {
 };
 
 constexpr encoder_row encoder_rows[] = {
-    {"adapters/s3_checksum.hpp", 1, no_format, "the padding of a hash"},
+    {"adapters/detail/s3_checksum.hpp", 1, no_format, "the padding of a hash"},
     {"adapters/zstd_codec.hpp", 1, released_bytes, "a compressed chunk"},
     {"base/bytes.hpp", 15, no_format, "the tools of all others"},
     {"base/checksum.hpp", 3, released_bytes, "a digest, as two numbers"},
@@ -58,7 +58,8 @@ constexpr encoder_row encoder_rows[] = {
     {"core/snapshot_meta.hpp", 14, released_bytes,
      "what names a snapshot, with a list of version 1"},
     {"node/impl/options.hpp", 3, released_bytes, "what a cluster's id is the digest of"},
-    {"node/keyed_requests.hpp", 1, nothing, "the name of a node's session, for frames of keys"},
+    {"node/detail/requests/keyed_requests.hpp", 1, nothing,
+     "the name of a node's session, for frames of keys"},
     {"node/state_digest.hpp", 4, released_bytes, "the claim of a digest"},
     {"policy/codec/chain.hpp", 2, released_bytes, "what its codecs write"},
     {"policy/codec/identity.hpp", 1, released_bytes, "a chunk as it is"},

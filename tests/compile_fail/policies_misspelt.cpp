@@ -1,7 +1,7 @@
 // expect: raftkit: Policies has a policy under a name that the node ignores; name the member
 // expect: `trigger`, `compaction`, `retention`, `throttle`, `conflict`, `corruption`, `observer`,
 // expect: `quota` or `archive`; see docs/reference/concepts.md
-#include <raftkit/concepts/diagnose/policies.hpp>
+#include <raftkit/concepts/detail/diagnose/policies.hpp>
 #include <raftkit/policy/defaults.hpp>
 
 struct rules : raftkit::default_policies {

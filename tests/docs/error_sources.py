@@ -28,35 +28,35 @@ INDIRECT = [
     ("core/recovered.hpp", r"\w+ ", "corrupt"),
     ("io/files.hpp", r"io/files\.", FILE_CODES),
     ("io/poller.hpp", r"io/poller\.(add|change)", "io not_found"),
-    ("io/private_file.hpp", r"io/files\.", FILE_CODES),
+    ("io/detail/private_file.hpp", r"io/files\.", FILE_CODES),
     ("io/socket.hpp", r"io/socket\.[a-z_]+$", "io"),
     ("node/driver/keyed.hpp", "propose$", "busy not_leader not_member not_started invalid_option reply_lost"),
     ("node/driver/requests.hpp", "request$", REQUEST_CODES),
     ("node/impl/first_start.hpp", "first start: (node|waits)", "not_leader"),
-    ("node/keyed_requests.hpp", "request$", REQUEST_CODES),
-    ("node/member_replacement.hpp", "request$", REQUEST_CODES),
-    ("node/member_replacement.hpp", "replace_member: begun", "outcome_unknown"),
+    ("node/detail/requests/keyed_requests.hpp", "request$", REQUEST_CODES),
+    ("node/detail/leader/member_replacement.hpp", "request$", REQUEST_CODES),
+    ("node/detail/leader/member_replacement.hpp", "replace_member: begun", "outcome_unknown"),
     ("node/pending.hpp", "propose($|: applied)", "outcome_unknown"),
     ("node/requests.hpp", "request$", REQUEST_CODES),
     ("node/requests.hpp", "change_members: committed", "outcome_unknown"),
-    ("node/snapshots/ship.hpp", "sender: ", "timed_out"),
-    ("node/snapshots/ship.hpp", "sender$", "no_snapshot no_space"),
+    ("node/detail/snapshots/ship.hpp", "sender: ", "timed_out"),
+    ("node/detail/snapshots/ship.hpp", "sender$", "no_snapshot no_space"),
     ("node/startup/recovered.hpp", "the |beyond repair", "corrupt"),
-    ("node/startup/repair.hpp", "beyond repair", "corrupt"),
+    ("node/detail/startup/repair.hpp", "beyond repair", "corrupt"),
     ("snapshot/coordinator/requests.hpp", "snapshot_now$", "cancelled timed_out"),
     ("snapshot/store/file/reference.hpp", "snapshot/store/file: .* missing", "corrupt"),
     ("storage/wal/impl/scrub.hpp", "wal/scrub: ", "corrupt"),
     ("storage/wal/recover.hpp", "wal: (node|the log|the newest|a frame)", "corrupt"),
     ("transport/tcp/greet.hpp", "transport: (of another|another|runs)", "foreign"),
-    ("transport/tcp/reasons.hpp", "transport: (?!damaged|hangs)", "foreign"),
-    ("transport/tcp/reasons.hpp", "transport: damaged", "corrupt"),
-    ("transport/tcp/reasons.hpp", "transport: hangs", "too_large"),
+    ("transport/detail/tcp/reasons.hpp", "transport: (?!damaged|hangs)", "foreign"),
+    ("transport/detail/tcp/reasons.hpp", "transport: damaged", "corrupt"),
+    ("transport/detail/tcp/reasons.hpp", "transport: hangs", "too_large"),
     ("transport/wire/notes.hpp", r"transport/wire\.\w+$", "corrupt"),
 ]
 
 # These headers only copy a `where` that another header, or a third-party library, has made.
-FORWARDING = {"adapters/zstd_codec.hpp", "node/damage_verdicts.hpp", "node/recover_offline.hpp",
-              "node/snapshots/install.hpp", "snapshot/manifest.hpp"}
+FORWARDING = {"adapters/zstd_codec.hpp", "node/detail/startup/damage_verdicts.hpp", "node/recover_offline.hpp",
+              "node/detail/snapshots/install.hpp", "snapshot/manifest.hpp"}
 
 STRING = r'"(?:[^"\\\n]|\\.)*"'
 NOISE = re.compile(rf"({STRING})|//[^\n]*|/\*.*?\*/|(?<!\w)'(?:[^'\\\n]|\\.)+'", re.S)

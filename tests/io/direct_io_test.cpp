@@ -1,5 +1,5 @@
-#include <raftkit/io/direct_io.hpp>
-#include <raftkit/io/file_system_kind.hpp>
+#include <raftkit/io/detail/direct_io.hpp>
+#include <raftkit/io/detail/file_system_kind.hpp>
 
 #include <doctest/doctest.h>
 

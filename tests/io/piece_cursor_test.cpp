@@ -1,4 +1,4 @@
-#include <raftkit/io/piece_cursor.hpp>
+#include <raftkit/io/detail/piece_cursor.hpp>
 
 #include <algorithm>
 #include <string>

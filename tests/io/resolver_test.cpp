@@ -1,4 +1,4 @@
-#include <raftkit/io/resolver.hpp>
+#include <raftkit/io/detail/resolver.hpp>
 
 #include <poll.h>
 

@@ -1,9 +1,9 @@
 // When a leader raises the commands of its cluster by itself. Peers are what a test says of them.
-#include <raftkit/node/level_keeper.hpp>
+#include <raftkit/node/detail/leader/level_keeper.hpp>
 
 #include <doctest/doctest.h>
 
-#include <raftkit/port/reply_codec.hpp>
+#include <raftkit/port/detail/reply_codec.hpp>
 
 #include <support/lone_core.hpp>
 

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include <raftkit/concepts/diagnose/misspelt_policy.hpp>
+#include <raftkit/concepts/detail/diagnose/misspelt_policy.hpp>
 #include <raftkit/policy/snapshot_quota.hpp>
 
 using namespace raftkit;

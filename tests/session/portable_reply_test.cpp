@@ -1,12 +1,12 @@
 // The portable form of replies, which is a storage and wire format, and the way back from it.
 
-#include <raftkit/session/portable_reply.hpp>
+#include <raftkit/session/detail/portable_reply.hpp>
 
 #include <doctest/doctest.h>
 
 #include <array>
 
-#include <raftkit/node/reply.hpp>
+#include <raftkit/node/detail/requests/reply.hpp>
 
 using namespace raftkit;
 using namespace std::string_literals;

@@ -1,7 +1,7 @@
 // Which reply types are known to contain pointers, and which bytes are padding. Members that were
 // built by different compilers must agree on both, and no type may break the build.
 
-#include <raftkit/session/reply_layout.hpp>
+#include <raftkit/session/detail/reply_layout.hpp>
 
 #include <doctest/doctest.h>
 

@@ -101,12 +101,16 @@ inline findings layer_arrows(const std::string& path, std::string_view text) {
 }
 
 // Classes that are too big for one page, each with a folder of its own name.
-inline constexpr std::array<std::string_view, 10> classes_with_folders = {
-    "node/background",      "node/driver",
-    "node/snapshots",       "snapshot/coordinator",
-    "snapshot/receiver",    "snapshot/sender",
-    "snapshot/store/coded", "snapshot/store/deduplicating",
-    "snapshot/store/file",  "snapshot/store/object"};
+inline constexpr std::array<std::string_view, 9> classes_with_folders = {
+    "node/driver",
+    "node/detail/snapshots",
+    "snapshot/coordinator",
+    "snapshot/receiver",
+    "snapshot/sender",
+    "snapshot/store/coded",
+    "snapshot/store/deduplicating",
+    "snapshot/store/file",
+    "snapshot/store/object"};
 
 // Only the class includes from its folder, and headers that keep an earlier path.
 inline findings class_folders(const std::string& path, std::string_view text) {
@@ -153,7 +157,7 @@ inline findings banned_words(const std::string& path, std::string_view text) {
     if (layer_of(path) == "adapters") return found;
     const std::string code = code_of(text);
     // The one place that hears of what a user's state machine throws.
-    const bool hears = path == "include/raftkit/port/machine_call.hpp";
+    const bool hears = path == "include/raftkit/port/detail/machine_call.hpp";
     const auto report = [&](std::size_t at, std::string_view word) {
         if (hears && (word == "throw" || word == "try")) return;
         found.push_back({path, line_at(code, at), "'" + std::string(word) + "' is banned"});

@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include <raftkit/base/time_share.hpp>
+#include <raftkit/base/detail/time_share.hpp>
 #include <support/odd_stream.hpp>
 
 #include "transport/stream_support.hpp"

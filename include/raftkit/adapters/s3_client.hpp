@@ -31,11 +31,11 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/adapters/s3_checksum.hpp>
-#include <raftkit/adapters/s3_listing.hpp>
-#include <raftkit/adapters/s3_redirect.hpp>
-#include <raftkit/adapters/s3_refusal.hpp>
-#include <raftkit/base/error_subject.hpp>
+#include <raftkit/adapters/detail/s3_checksum.hpp>
+#include <raftkit/adapters/detail/s3_listing.hpp>
+#include <raftkit/adapters/detail/s3_redirect.hpp>
+#include <raftkit/adapters/detail/s3_refusal.hpp>
+#include <raftkit/base/detail/error_subject.hpp>
 #include <raftkit/base/instant.hpp>
 #include <raftkit/concepts/object_client.hpp>
 

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include <raftkit/base/error_text.hpp>
-#include <raftkit/io/private_file.hpp>
+#include <raftkit/io/detail/private_file.hpp>
 #include <raftkit/policy/codec/key_file.hpp>
 #include <raftkit/policy/codec/sealed.hpp>
 
@@ -35,7 +35,7 @@ public:
     static constexpr u32 id = 3;
     static constexpr u32 overhead = nonce_bytes + crypto_aead_xchacha20poly1305_ietf_ABYTES;
 
-    // Blocks. A file that only its owner can read (io/private_file.hpp), or a pipe.
+    // Blocks. A file that only its owner can read (io/detail/private_file.hpp), or a pipe.
     static result<sodium_cipher> from_file(const std::string& path);
     // Blocks. Snapshots that are begun afterwards get the last line's key; one that is being
     // written keeps its own. After an error the keys are as they were.

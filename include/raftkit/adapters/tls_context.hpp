@@ -8,7 +8,7 @@
 #include <vector>
 
 #include <raftkit/adapters/tls_files.hpp>
-#include <raftkit/io/kept_file.hpp>
+#include <raftkit/io/detail/kept_file.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

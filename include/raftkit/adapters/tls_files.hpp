@@ -9,8 +9,8 @@
 #include <vector>
 
 #include <raftkit/adapters/tls_judge.hpp>
-#include <raftkit/base/typed_lines.hpp>
-#include <raftkit/io/secret.hpp>
+#include <raftkit/base/detail/typed_lines.hpp>
+#include <raftkit/io/detail/secret.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -6,7 +6,7 @@
 
 #include <raftkit/base/block_pool.hpp>
 #include <raftkit/base/bytes.hpp>
-#include <raftkit/base/exchange.hpp>
+#include <raftkit/base/detail/exchange.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -10,8 +10,8 @@
 #include <type_traits>
 
 #include <raftkit/base/bytes.hpp>
-#include <raftkit/base/checksum_shift.hpp>
-#include <raftkit/base/checksum_tables.hpp>
+#include <raftkit/base/detail/checksum_shift.hpp>
+#include <raftkit/base/detail/checksum_tables.hpp>
 
 #if defined(__ARM_FEATURE_CRC32)
 #include <arm_acle.h>

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include <raftkit/base/error_subject.hpp>
+#include <raftkit/base/detail/error_subject.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

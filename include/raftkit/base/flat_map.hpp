@@ -5,7 +5,7 @@
 
 #include <utility>
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -14,7 +14,7 @@
 #include <utility>
 
 #include <raftkit/base/assert.hpp>
-#include <raftkit/base/exchange.hpp>
+#include <raftkit/base/detail/exchange.hpp>
 #include <raftkit/base/ordinal.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -5,10 +5,10 @@
 // Optional members that are there but do not fit are named too: otherwise a forgotten noexcept
 // would switch a refinement off in silence.
 
-#include <raftkit/concepts/diagnose/codec.hpp>
-#include <raftkit/concepts/diagnose/object_client.hpp>
-#include <raftkit/concepts/diagnose/policies.hpp>
-#include <raftkit/concepts/diagnose/snapshot_store.hpp>
-#include <raftkit/concepts/diagnose/state_machine.hpp>
-#include <raftkit/concepts/diagnose/storage.hpp>
-#include <raftkit/concepts/diagnose/transport.hpp>
+#include <raftkit/concepts/detail/diagnose/codec.hpp>
+#include <raftkit/concepts/detail/diagnose/object_client.hpp>
+#include <raftkit/concepts/detail/diagnose/policies.hpp>
+#include <raftkit/concepts/detail/diagnose/snapshot_store.hpp>
+#include <raftkit/concepts/detail/diagnose/state_machine.hpp>
+#include <raftkit/concepts/detail/diagnose/storage.hpp>
+#include <raftkit/concepts/detail/diagnose/transport.hpp>

@@ -28,7 +28,7 @@
 
 #include <raftkit/concepts/needs.hpp>
 #include <raftkit/port/apply.hpp>
-#include <raftkit/port/machine_call.hpp>
+#include <raftkit/port/detail/machine_call.hpp>
 #include <raftkit/port/manifest.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include <raftkit/base/few.hpp>
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/core/configuration.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -3,7 +3,7 @@
 // is appended (Raft §6) and undone when it is truncated; older ones are kept back to the base,
 // because a snapshot must hold the one at its own index, not the newest (known bug 37).
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/core/configuration.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -7,7 +7,7 @@
 // Threads: one, the raft context. Every call is noexcept; a steady state allocates nothing. The
 // bodies are in core/consensus/*.hpp, a file for each thing that can happen.
 
-#include <raftkit/base/few.hpp>
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/core/configuration_change.hpp>
 #include <raftkit/core/configuration_history.hpp>
 #include <raftkit/core/effects.hpp>

@@ -10,7 +10,7 @@
 
 #include <algorithm>
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/ring.hpp>
 #include <raftkit/core/run.hpp>
 

@@ -2,7 +2,7 @@
 // What the programs of peers have said of themselves. Volatile: a transport says it again on each
 // connection. The host fills it, also before there is a core, and lends it to that.
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/core/note.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -9,7 +9,7 @@
 // snapshotting sends no entries. Always match < next, and match only rises within a term (known bug
 // 25).
 
-#include <raftkit/base/one_of.hpp>
+#include <raftkit/base/detail/one_of.hpp>
 #include <raftkit/core/log_tail.hpp>
 #include <raftkit/core/status.hpp>
 

@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/impl/host.hpp>
 #include <raftkit/impl/open_compiled.hpp>
 #include <raftkit/node/compiled/impl/drives.hpp>

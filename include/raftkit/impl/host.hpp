@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/impl/logged.hpp>
 #include <raftkit/node/drive/loop.hpp>
 #include <raftkit/open.hpp>

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include <raftkit/node/first_start.hpp>
+#include <raftkit/node/detail/startup/first_start.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -5,8 +5,8 @@
 #include <type_traits>
 #include <utility>
 
-#include <raftkit/node/compiled/machine.hpp>
 #include <raftkit/node/compiled/policies.hpp>
+#include <raftkit/node/detail/compiled/machine.hpp>
 #include <raftkit/open.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

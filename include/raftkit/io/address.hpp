@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include <raftkit/base/error_subject.hpp>
+#include <raftkit/base/detail/error_subject.hpp>
 #include <raftkit/base/result.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -22,13 +22,13 @@
 #include <vector>
 
 #include <raftkit/base/bytes.hpp>
-#include <raftkit/base/few.hpp>
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/result.hpp>
-#include <raftkit/io/direct_io.hpp>
-#include <raftkit/io/file_error.hpp>
-#include <raftkit/io/file_system_kind.hpp>
-#include <raftkit/io/kept_descriptors.hpp>
-#include <raftkit/io/piece_cursor.hpp>
+#include <raftkit/io/detail/direct_io.hpp>
+#include <raftkit/io/detail/file_error.hpp>
+#include <raftkit/io/detail/file_system_kind.hpp>
+#include <raftkit/io/detail/kept_descriptors.hpp>
+#include <raftkit/io/detail/piece_cursor.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

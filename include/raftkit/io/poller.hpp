@@ -12,8 +12,8 @@
 #include <limits>
 #include <utility>
 
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/instant.hpp>
-#include <raftkit/base/lean_vector.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/io/watcher.hpp>
 

@@ -18,7 +18,7 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/node/clocks.hpp>
 #include <raftkit/node/delta_states.hpp>

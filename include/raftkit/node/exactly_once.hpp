@@ -9,10 +9,10 @@
 #include <type_traits>
 #include <utility>
 
-#include <raftkit/node/reply.hpp>
+#include <raftkit/node/detail/requests/reply.hpp>
 #include <raftkit/node/simple_machine.hpp>
-#include <raftkit/session/image.hpp>
-#include <raftkit/session/portable_reply.hpp>
+#include <raftkit/session/detail/image.hpp>
+#include <raftkit/session/detail/portable_reply.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -1,4 +1,4 @@
 #pragma once
 // The former place of what snapshots.hpp has for a store that keeps nothing.
 
-#include <raftkit/node/snapshots.hpp>
+#include <raftkit/node/detail/snapshots.hpp>

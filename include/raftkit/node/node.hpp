@@ -6,8 +6,8 @@
 
 #include <utility>
 
-#include <raftkit/concepts/diagnose/policies.hpp>
-#include <raftkit/concepts/diagnose/state_machine.hpp>
+#include <raftkit/concepts/detail/diagnose/policies.hpp>
+#include <raftkit/concepts/detail/diagnose/state_machine.hpp>
 #include <raftkit/concepts/together.hpp>
 #include <raftkit/fwd.hpp>
 #include <raftkit/policy/defaults.hpp>
@@ -15,7 +15,7 @@
 #if RAFTKIT_BODIES
 #include <raftkit/node/impl/node.hpp>
 #else
-#include <raftkit/node/compiled/node.hpp>
+#include <raftkit/node/detail/compiled/node.hpp>
 #endif
 
 RAFTKIT_NAMESPACE_BEGIN

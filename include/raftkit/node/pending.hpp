@@ -18,7 +18,7 @@
 
 #include <algorithm>
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/ring.hpp>
 #include <raftkit/core/run.hpp>
 #include <raftkit/port/operation.hpp>

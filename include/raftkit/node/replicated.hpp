@@ -9,10 +9,10 @@
 #include <string>
 #include <utility>
 
-#include <raftkit/base/exchange.hpp>
+#include <raftkit/base/detail/exchange.hpp>
 #include <raftkit/io/clock.hpp>
+#include <raftkit/node/detail/requests/reply.hpp>
 #include <raftkit/node/options.hpp>
-#include <raftkit/node/reply.hpp>
 #include <raftkit/node/status.hpp>
 #include <raftkit/node/waited.hpp>
 

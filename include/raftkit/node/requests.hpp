@@ -12,7 +12,7 @@
 #include <initializer_list>
 #include <utility>
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/ring.hpp>
 #include <raftkit/node/pending.hpp>
 #include <raftkit/port/operation.hpp>

@@ -31,8 +31,8 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/base/exchange.hpp>
-#include <raftkit/concepts/diagnose/state_machine.hpp>
+#include <raftkit/base/detail/exchange.hpp>
+#include <raftkit/concepts/detail/diagnose/state_machine.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 

@@ -1,4 +1,4 @@
 #pragma once
 // The former name of snapshots.hpp.
 
-#include <raftkit/node/snapshots.hpp>
+#include <raftkit/node/detail/snapshots.hpp>

@@ -1,4 +1,4 @@
 #pragma once
 // The former place of what snapshots.hpp knows of snapshots on their way.
 
-#include <raftkit/node/snapshots.hpp>
+#include <raftkit/node/detail/snapshots.hpp>

@@ -1,4 +1,4 @@
 #pragma once
-// An earlier name of node/startup/plan.hpp.
+// An earlier name of node/detail/startup/plan.hpp.
 
-#include <raftkit/node/startup/plan.hpp>
+#include <raftkit/node/detail/startup/plan.hpp>

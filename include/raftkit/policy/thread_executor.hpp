@@ -12,7 +12,7 @@
 
 #include <utility>
 
-#include <raftkit/base/exchange.hpp>
+#include <raftkit/base/detail/exchange.hpp>
 #include <raftkit/port/operation.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -11,7 +11,7 @@
 
 #include <raftkit/base/result.hpp>
 #include <raftkit/concepts/policies.hpp>
-#include <raftkit/policy/parts.hpp>
+#include <raftkit/policy/detail/parts.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -8,7 +8,7 @@
 
 #include <utility>
 
-#include <raftkit/concepts/policy_kind.hpp>
+#include <raftkit/concepts/detail/policy_kind.hpp>
 #include <raftkit/policy/defaults.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

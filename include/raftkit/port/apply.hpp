@@ -3,8 +3,8 @@
 // replies. Chunks are the pieces in which images, stores and restore writers exchange snapshot
 // bytes.
 
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/error.hpp>
-#include <raftkit/base/lean_vector.hpp>
 #include <raftkit/core/run.hpp>
 #include <raftkit/port/request_key.hpp>
 

@@ -8,7 +8,7 @@
 #include <mutex>
 #include <utility>
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/io/waker.hpp>
 #include <raftkit/port/completion_port.hpp>
 #include <raftkit/port/events.hpp>

@@ -18,7 +18,7 @@
 #include <raftkit/base/checksum.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/port/request_key.hpp>
-#include <raftkit/session/record.hpp>
+#include <raftkit/session/detail/record.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

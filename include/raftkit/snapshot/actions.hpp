@@ -9,8 +9,8 @@
 #include <algorithm>
 #include <optional>
 
-#include <raftkit/base/lean_vector.hpp>
-#include <raftkit/base/one_of.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/base/detail/one_of.hpp>
 #include <raftkit/core/effects.hpp>
 #include <raftkit/port/manifest.hpp>
 #include <raftkit/snapshot/jobs/work_job.hpp>

@@ -11,8 +11,8 @@
 #include <algorithm>
 #include <vector>
 
-#include <raftkit/base/few.hpp>
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/concepts/policies.hpp>
 #include <raftkit/port/manifest.hpp>
 

@@ -14,8 +14,8 @@
 #include <algorithm>
 #include <optional>
 
-#include <raftkit/base/few.hpp>
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/core/effects.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -32,11 +32,11 @@
 
 #include <vector>
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/snapshot/actions.hpp>
 #include <raftkit/snapshot/bounds.hpp>
-#include <raftkit/snapshot/install_phase.hpp>
+#include <raftkit/snapshot/detail/install_phase.hpp>
 #include <raftkit/snapshot/options.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -15,7 +15,7 @@
 #include <optional>
 #include <string_view>
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/snapshot/bounds.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

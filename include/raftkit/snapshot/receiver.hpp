@@ -38,13 +38,13 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/base/lean_vector.hpp>
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/snapshot/actions.hpp>
 #include <raftkit/snapshot/bounds.hpp>
 #include <raftkit/snapshot/copy_plan.hpp>
-#include <raftkit/snapshot/install_phase.hpp>
+#include <raftkit/snapshot/detail/install_phase.hpp>
 #include <raftkit/snapshot/install_rules.hpp>
 #include <raftkit/snapshot/jobs/receive_job.hpp>
 #include <raftkit/snapshot/manifest.hpp>

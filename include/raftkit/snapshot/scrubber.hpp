@@ -10,7 +10,7 @@
 #include <optional>
 #include <utility>
 
-#include <raftkit/base/lean_optional.hpp>
+#include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/snapshot/actions.hpp>
 #include <raftkit/snapshot/bounds.hpp>
 #include <raftkit/snapshot/jobs/work_job.hpp>

@@ -26,8 +26,8 @@
 #include <optional>
 #include <utility>
 
-#include <raftkit/base/lean_vector.hpp>
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/snapshot/actions.hpp>

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include <raftkit/base/assert.hpp>
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/port/manifest.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

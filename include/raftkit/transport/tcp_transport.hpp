@@ -13,7 +13,7 @@
 
 #include <string>
 
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/core/types.hpp>
 #include <raftkit/port/completion_port.hpp>
 #include <raftkit/transport/tcp_options.hpp>

@@ -1,7 +1,7 @@
 #!/bin/sh
 # check.sh OBJECT [WORDS]: a node has no virtual function, no std::function and no type information of its
 # own; and none of WORDS, an extended regular expression. Only what a state machine throws becomes another
-# exception, which needs both (port/machine_call.hpp).
+# exception, which needs both (port/detail/machine_call.hpp).
 set -eu
 symbols=$(nm -C "$1")
 if ! printf '%s\n' "$symbols" | grep -q 'raftkit::.*node<.*>::poll'; then

@@ -1,6 +1,6 @@
 // The start plan's row 7: an install that a crash interrupted is looked at before the log is given
 // up for it.
-#include <raftkit/node/startup/plan.hpp>
+#include <raftkit/node/detail/startup/plan.hpp>
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include <raftkit/transport/tcp/connect.hpp>
+#include <raftkit/transport/detail/tcp/connect.hpp>
 
 #include <atomic>
 #include <string>

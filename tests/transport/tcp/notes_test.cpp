@@ -1,5 +1,5 @@
 // Wire 2 over TCP: who speaks it, what programs say of themselves, and a process that ends.
-#include <raftkit/transport/tcp/notes.hpp>
+#include <raftkit/transport/detail/tcp/notes.hpp>
 
 #include <map>
 #include <string>

@@ -1,4 +1,4 @@
-#include <raftkit/transport/tcp/send.hpp>
+#include <raftkit/transport/detail/tcp/send.hpp>
 
 #include <string>
 

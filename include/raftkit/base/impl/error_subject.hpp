@@ -4,7 +4,7 @@
 #include <atomic>
 #include <cstring>
 
-#include <raftkit/base/error_subject.hpp>
+#include <raftkit/base/detail/error_subject.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <utility>
 
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/error_text.hpp>
-#include <raftkit/base/few.hpp>
 #include <raftkit/base/impl/error_phrases.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -3,7 +3,7 @@
 // configuration, in force at once; when it commits, the leader appends the one that leaves it. Both
 // sit in the log as full configurations.
 
-#include <raftkit/base/few.hpp>
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/core/consensus.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

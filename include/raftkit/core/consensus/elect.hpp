@@ -1,7 +1,7 @@
 #pragma once
 // Time, campaigns and roles (Raft §5.2, §5.4.1; thesis §4.2.3, §9.6).
 
-#include <raftkit/base/few.hpp>
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/core/consensus.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -4,7 +4,7 @@
 // wiped node is a new server. The rules M1 to M8 are stated in node/README.md and model-checked in
 // tests/models/identity_test.cpp.
 
-#include <raftkit/base/few.hpp>
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/core/consensus.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

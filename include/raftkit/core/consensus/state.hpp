@@ -1,7 +1,7 @@
 #pragma once
 // Construction, the effects' mechanics and status: what every other body uses.
 
-#include <raftkit/base/few.hpp>
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/core/consensus.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -4,7 +4,7 @@
 
 #include <raftkit/fwd.hpp>
 #include <raftkit/io/watcher.hpp>
-#include <raftkit/node/compiled/node.hpp>
+#include <raftkit/node/detail/compiled/node.hpp>
 #include <raftkit/policy/execute.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -7,8 +7,8 @@
 
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/policy/compaction/combine.hpp>
+#include <raftkit/policy/detail/parts.hpp>
 #include <raftkit/policy/execute.hpp>
-#include <raftkit/policy/parts.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -6,8 +6,8 @@
 //   close(): hand over, last snapshot -> operations end -> queue drained -> storage and transport
 //            closed -> stopped
 
-#include <raftkit/base/few.hpp>
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/node/driver.hpp>
 

@@ -5,7 +5,7 @@
 
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
-#include <raftkit/node/first_start.hpp>
+#include <raftkit/node/detail/startup/first_start.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

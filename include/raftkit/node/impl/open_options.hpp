@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include <raftkit/base/few.hpp>
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/node/open_options.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

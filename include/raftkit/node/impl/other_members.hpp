@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
-#include <raftkit/base/few.hpp>
-#include <raftkit/node/other_members.hpp>
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/node/detail/peers/other_members.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

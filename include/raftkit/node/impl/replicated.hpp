@@ -1,7 +1,7 @@
 #pragma once
 // What a handle of open() does for every machine.
 
-#include <raftkit/node/first_start.hpp>
+#include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/replicated.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -6,8 +6,8 @@
 #include <optional>
 #include <utility>
 
-#include <raftkit/base/few.hpp>
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/concepts/observer.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

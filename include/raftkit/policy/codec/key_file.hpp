@@ -14,9 +14,9 @@
 #include <string_view>
 #include <vector>
 
-#include <raftkit/base/error_subject.hpp>
+#include <raftkit/base/detail/error_subject.hpp>
+#include <raftkit/base/detail/typed_lines.hpp>
 #include <raftkit/base/result.hpp>
-#include <raftkit/base/typed_lines.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

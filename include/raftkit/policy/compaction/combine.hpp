@@ -5,7 +5,7 @@
 #include <tuple>
 
 #include <raftkit/concepts/refinements.hpp>
-#include <raftkit/policy/parts.hpp>
+#include <raftkit/policy/detail/parts.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -10,7 +10,7 @@
 
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
-#include <raftkit/io/error_output.hpp>
+#include <raftkit/io/detail/error_output.hpp>
 #include <raftkit/policy/observe/log_lines.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -6,7 +6,7 @@
 #include <tuple>
 
 #include <raftkit/concepts/policies.hpp>
-#include <raftkit/policy/parts.hpp>
+#include <raftkit/policy/detail/parts.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

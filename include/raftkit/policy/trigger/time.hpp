@@ -8,7 +8,7 @@
 
 #include <raftkit/base/prng.hpp>
 #include <raftkit/concepts/policies.hpp>
-#include <raftkit/policy/parts.hpp>
+#include <raftkit/policy/detail/parts.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -18,8 +18,8 @@
 #include <vector>
 
 #include <raftkit/concepts/state_machine.hpp>
-#include <raftkit/snapshot/capture/map_delta.hpp>
 #include <raftkit/snapshot/capture/persistent_map.hpp>
+#include <raftkit/snapshot/detail/capture/map_delta.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -19,7 +19,7 @@
 #include <utility>
 
 #include <raftkit/base/checksum.hpp>
-#include <raftkit/snapshot/capture/shard_tree.hpp>
+#include <raftkit/snapshot/detail/capture/shard_tree.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

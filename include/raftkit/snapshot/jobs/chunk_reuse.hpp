@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/base/lean_optional.hpp>
+#include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -8,8 +8,8 @@
 #include <optional>
 #include <utility>
 
-#include <raftkit/base/lean_optional.hpp>
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_optional.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/snapshot/jobs/chunk_reuse.hpp>

@@ -16,7 +16,7 @@
 #include <string>
 #include <utility>
 
-#include <raftkit/base/lean_optional.hpp>
+#include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/snapshot/delta.hpp>

@@ -17,7 +17,7 @@
 #include <optional>
 #include <utility>
 
-#include <raftkit/base/lean_optional.hpp>
+#include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/snapshot/chunk_pump.hpp>
 #include <raftkit/snapshot/jobs/work_job.hpp>

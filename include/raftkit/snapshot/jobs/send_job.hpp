@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include <raftkit/base/lean_optional.hpp>
+#include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/snapshot/jobs/work_job.hpp>
 #include <raftkit/snapshot/read_through.hpp>

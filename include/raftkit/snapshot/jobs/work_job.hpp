@@ -12,7 +12,7 @@
 // a store, an image or a machine, never inside one. What a job holds (images, writers, readers)
 // dies on the executor, because letting go of it may block.
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/concepts/policies.hpp>
 #include <raftkit/port/mailbox.hpp>
 #include <raftkit/port/operation.hpp>

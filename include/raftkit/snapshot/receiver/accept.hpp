@@ -2,8 +2,8 @@
 // What becomes of an offer: refused, taken for what runs already, or the beginning of an install.
 // Included by receiver.hpp alone.
 
-#include <raftkit/base/few.hpp>
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/snapshot/receiver.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -2,8 +2,8 @@
 // The bytes of a snapshot come from its leader, or from peers that have it as well, and go into the
 // store. Included by receiver.hpp alone.
 
-#include <raftkit/base/few.hpp>
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/snapshot/receiver.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

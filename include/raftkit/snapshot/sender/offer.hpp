@@ -2,7 +2,7 @@
 // How a transfer begins: a snapshot is chosen, or waited for, its reader opened, and it is offered.
 // Included by sender.hpp alone.
 
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/snapshot/sender.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

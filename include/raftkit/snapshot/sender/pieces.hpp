@@ -2,7 +2,7 @@
 // What a peer wants is read and sent, piece by piece, one peer after the other. Included by
 // sender.hpp alone.
 
-#include <raftkit/base/few.hpp>
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/snapshot/sender.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <utility>
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

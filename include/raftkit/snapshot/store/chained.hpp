@@ -24,8 +24,8 @@
 #include <vector>
 
 #include <raftkit/snapshot/chain.hpp>
+#include <raftkit/snapshot/detail/store/inner_recovery.hpp>
 #include <raftkit/snapshot/store/decorator.hpp>
-#include <raftkit/snapshot/store/inner_recovery.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -19,10 +19,10 @@
 #include <tuple>
 #include <type_traits>
 
+#include <raftkit/snapshot/detail/store/inner_recovery.hpp>
 #include <raftkit/snapshot/store/coded/reader.hpp>
 #include <raftkit/snapshot/store/coded/writer.hpp>
 #include <raftkit/snapshot/store/decorator.hpp>
-#include <raftkit/snapshot/store/inner_recovery.hpp>
 #include <raftkit/snapshot/store/stored_sizes.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -15,8 +15,8 @@
 #include <string>
 #include <vector>
 
-#include <raftkit/base/lean_vector.hpp>
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/snapshot/store/file/reader.hpp>
 #include <raftkit/snapshot/store/file/writer.hpp>

@@ -17,8 +17,8 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/flat_map.hpp>
-#include <raftkit/base/lean_vector.hpp>
 #include <raftkit/port/apply.hpp>
 #include <raftkit/snapshot/manifest.hpp>
 #include <raftkit/snapshot/store/byte_ranges.hpp>

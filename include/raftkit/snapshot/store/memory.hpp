@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/snapshot/store/frame_builder.hpp>
 #include <raftkit/snapshot/store/read_range.hpp>

@@ -22,7 +22,7 @@
 
 #include <raftkit/concepts/diagnose.hpp>
 #include <raftkit/snapshot/copy.hpp>
-#include <raftkit/snapshot/store/inner_recovery.hpp>
+#include <raftkit/snapshot/detail/store/inner_recovery.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

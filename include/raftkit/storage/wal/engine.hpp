@@ -14,7 +14,7 @@
 #include <atomic>
 #include <mutex>
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/port/mailbox.hpp>
 #include <raftkit/storage/identity.hpp>
 #include <raftkit/storage/wal/draft.hpp>

@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/core/configuration.hpp>
 #include <raftkit/storage/wal/frame.hpp>
 

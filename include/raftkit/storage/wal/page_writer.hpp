@@ -12,7 +12,7 @@
 #include <array>
 #include <cstring>
 
-#include <raftkit/io/direct_io.hpp>
+#include <raftkit/io/detail/direct_io.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/storage/wal/options.hpp>
 #include <raftkit/storage/wal/segment.hpp>

@@ -17,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/storage/wal/page_writer.hpp>
 

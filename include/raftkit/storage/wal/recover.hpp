@@ -3,8 +3,8 @@
 // reads; what follows from the verdict is done by reopen.hpp. Every row has a mark, and a test that
 // names it.
 
-#include <raftkit/base/few.hpp>
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/port/events.hpp>
 #include <raftkit/storage/wal/replay.hpp>
 #include <raftkit/storage/wal/scan.hpp>

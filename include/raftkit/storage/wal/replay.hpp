@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/base/few.hpp>
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/core/configuration.hpp>
 #include <raftkit/storage/wal/catalog.hpp>
 

@@ -4,7 +4,7 @@
 
 #include <mutex>
 
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/storage/wal/prepare.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

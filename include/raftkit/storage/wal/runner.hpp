@@ -22,7 +22,7 @@
 #include <memory>
 #include <mutex>
 
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/thread.hpp>
 #include <raftkit/port/mailbox.hpp>

@@ -10,7 +10,7 @@
 
 #include <string>
 
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/base/result.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

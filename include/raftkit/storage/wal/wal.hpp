@@ -9,7 +9,7 @@
 // every call is a turn of its own. Format, orders and the recovery table: README.md beside this
 // file.
 
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/core/types.hpp>
 #include <raftkit/port/completion_port.hpp>
 #include <raftkit/storage/wal/options.hpp>

@@ -21,7 +21,7 @@
 
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/thread.hpp>
-#include <raftkit/testing/conform/state_machine/restarts.hpp>
+#include <raftkit/testing/conform/detail/state_machine/restarts.hpp>
 #include <raftkit/testing/conform/state_machine/user.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

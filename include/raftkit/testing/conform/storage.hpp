@@ -19,12 +19,12 @@
 // One check, one sentence, one reason to fail; `why` says what was seen. What an absent optional
 // member leaves unchecked is reported too: report.hpp.
 
-#include <raftkit/concepts/diagnose/storage.hpp>
+#include <raftkit/concepts/detail/diagnose/storage.hpp>
+#include <raftkit/testing/conform/detail/storage/costs.hpp>
+#include <raftkit/testing/conform/detail/storage/optional.hpp>
+#include <raftkit/testing/conform/detail/storage/rare_batches.hpp>
 #include <raftkit/testing/conform/report.hpp>
-#include <raftkit/testing/conform/storage/costs.hpp>
-#include <raftkit/testing/conform/storage/optional.hpp>
 #include <raftkit/testing/conform/storage/power_cuts.hpp>
-#include <raftkit/testing/conform/storage/rare_batches.hpp>
 #include <raftkit/testing/conform/storage/user.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

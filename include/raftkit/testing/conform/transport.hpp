@@ -23,14 +23,14 @@
 
 #include <memory>
 
-#include <raftkit/concepts/diagnose/transport.hpp>
+#include <raftkit/concepts/detail/diagnose/transport.hpp>
 #include <raftkit/io/clock.hpp>
-#include <raftkit/io/context_switches.hpp>
-#include <raftkit/testing/conform/optional.hpp>
+#include <raftkit/io/detail/context_switches.hpp>
+#include <raftkit/testing/conform/detail/optional.hpp>
+#include <raftkit/testing/conform/detail/transport/cluster.hpp>
+#include <raftkit/testing/conform/detail/transport/notes.hpp>
+#include <raftkit/testing/conform/detail/transport/pace.hpp>
 #include <raftkit/testing/conform/report.hpp>
-#include <raftkit/testing/conform/transport/cluster.hpp>
-#include <raftkit/testing/conform/transport/notes.hpp>
-#include <raftkit/testing/conform/transport/pace.hpp>
 #include <raftkit/testing/conform/transport/user.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include <raftkit/node/compiled/machine.hpp>
+#include <raftkit/node/detail/compiled/machine.hpp>
 #include <raftkit/testing/simulation/member.hpp>
 #include <raftkit/testing/simulation/watched_machine.hpp>
 

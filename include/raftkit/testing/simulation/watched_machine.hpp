@@ -9,9 +9,9 @@
 #include <utility>
 
 #include <raftkit/base/error_text.hpp>
-#include <raftkit/node/reply.hpp>
+#include <raftkit/node/detail/requests/reply.hpp>
 #include <raftkit/node/simple_machine.hpp>
-#include <raftkit/session/portable_reply.hpp>
+#include <raftkit/session/detail/portable_reply.hpp>
 #include <raftkit/testing/conform/state_machine/user.hpp>
 #include <raftkit/testing/simulation/shared.hpp>
 

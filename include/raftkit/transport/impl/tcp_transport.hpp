@@ -5,7 +5,7 @@
 #include <utility>
 
 #include <raftkit/port/mailbox.hpp>
-#include <raftkit/transport/tcp/state.hpp>
+#include <raftkit/transport/detail/tcp/state.hpp>
 #include <raftkit/transport/tcp_transport.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -1,7 +1,7 @@
 #pragma once
 // The hellos at the start of a connection, and who may talk to us.
 
-#include <raftkit/transport/tcp/state.hpp>
+#include <raftkit/transport/detail/tcp/state.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/flat_map.hpp>
-#include <raftkit/base/lean_vector.hpp>
 #include <raftkit/base/prng.hpp>
 #include <raftkit/core/types.hpp>
 #include <raftkit/transport/tcp/connection.hpp>

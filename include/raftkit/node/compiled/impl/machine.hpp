@@ -1,7 +1,7 @@
 #pragma once
 // Calls of an image. Only the compiled part makes them, and so only it instantiates their results.
 
-#include <raftkit/node/compiled/machine.hpp>
+#include <raftkit/node/detail/compiled/machine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include <raftkit/node/compiled/impl/snapshots.hpp>
-#include <raftkit/node/compiled/node.hpp>
+#include <raftkit/node/detail/compiled/node.hpp>
 #include <raftkit/node/impl/node.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -1,7 +1,7 @@
 #pragma once
 // The call of a reader. Only the compiled part makes it, and so only it instantiates its result.
 
-#include <raftkit/node/compiled/reader.hpp>
+#include <raftkit/node/detail/compiled/reader.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

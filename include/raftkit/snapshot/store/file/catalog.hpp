@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/base/few.hpp>
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/snapshot/manifest.hpp>
 #include <raftkit/snapshot/store/durable_files.hpp>

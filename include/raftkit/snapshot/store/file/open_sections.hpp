@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/base/few.hpp>
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/snapshot/store/file/layout.hpp>
 

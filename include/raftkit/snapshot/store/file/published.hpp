@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/base/error_subject.hpp>
-#include <raftkit/base/few.hpp>
+#include <raftkit/base/detail/error_subject.hpp>
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/snapshot/store/file/impl/reader.hpp>
 

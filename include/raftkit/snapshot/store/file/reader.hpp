@@ -5,7 +5,7 @@
 
 #include <span>
 
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/port/apply.hpp>
 #include <raftkit/port/manifest.hpp>
 

@@ -15,8 +15,8 @@
 // compacted because of it. So the directory is synced before anything is listed, and before the
 // files of trash are touched.
 
-#include <raftkit/base/few.hpp>
-#include <raftkit/base/lean_vector.hpp>
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/snapshot/store/impl/file.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -6,7 +6,7 @@
 // same snapshot. That one reads back what is there: frames say themselves which they are, so there
 // is no other list of them, and what a power cut took is fetched again.
 
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/port/apply.hpp>
 #include <raftkit/port/manifest.hpp>
 

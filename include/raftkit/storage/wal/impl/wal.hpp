@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/storage/identity.hpp>

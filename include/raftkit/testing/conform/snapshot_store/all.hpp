@@ -1,15 +1,15 @@
 #pragma once
 // Runs the checks of conform/snapshot_store.hpp, and reports those that it has to leave out.
 
-#include <raftkit/concepts/diagnose/snapshot_store.hpp>
-#include <raftkit/testing/conform/optional.hpp>
+#include <raftkit/concepts/detail/diagnose/snapshot_store.hpp>
+#include <raftkit/testing/conform/detail/optional.hpp>
+#include <raftkit/testing/conform/detail/snapshot_store/costs.hpp>
+#include <raftkit/testing/conform/detail/snapshot_store/leftovers.hpp>
+#include <raftkit/testing/conform/detail/snapshot_store/reading.hpp>
 #include <raftkit/testing/conform/report.hpp>
 #include <raftkit/testing/conform/snapshot_store/checks.hpp>
-#include <raftkit/testing/conform/snapshot_store/costs.hpp>
 #include <raftkit/testing/conform/snapshot_store/endurance.hpp>
-#include <raftkit/testing/conform/snapshot_store/leftovers.hpp>
 #include <raftkit/testing/conform/snapshot_store/power_cuts.hpp>
-#include <raftkit/testing/conform/snapshot_store/reading.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -9,8 +9,8 @@
 
 #include <raftkit/base/prng.hpp>
 #include <raftkit/concepts/state_machine.hpp>
-#include <raftkit/node/reply.hpp>
-#include <raftkit/session/portable_reply.hpp>
+#include <raftkit/node/detail/requests/reply.hpp>
+#include <raftkit/session/detail/portable_reply.hpp>
 #include <raftkit/snapshot/chunk_pump.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

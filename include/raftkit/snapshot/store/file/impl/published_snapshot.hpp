@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include <raftkit/base/lean_optional.hpp>
+#include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/port/apply.hpp>
 #include <raftkit/snapshot/manifest.hpp>
 #include <raftkit/snapshot/store/file/catalog.hpp>

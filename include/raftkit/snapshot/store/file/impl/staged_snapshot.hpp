@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include <raftkit/base/lean_optional.hpp>
-#include <raftkit/base/owned.hpp>
+#include <raftkit/base/detail/lean_optional.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/snapshot/store/file/catalog.hpp>
 #include <raftkit/snapshot/store/file/open_sections.hpp>

@@ -1,0 +1,106 @@
+#pragma once
+// What S3 answers instead of what it was asked for, and what that means for the request:
+//
+//   <Error><Code>SlowDown</Code><Message>..</Message> ..</Error>
+//
+// Only the code is read. What stands beside it may quote the request, with its session token.
+
+#include <algorithm>
+#include <iterator>
+#include <string_view>
+
+#include <raftkit/adapters/detail/s3_listing.hpp>
+#include <raftkit/base/error.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+enum class s3_repeat : u8 {
+    no,
+    later,             // S3 itself says that it passes
+    with_credentials,  // that are new
+};
+
+struct s3_refusal {
+    error why;                // `detail`: the status of HTTP
+    std::string_view code{};  // S3's own word for it; empty if somebody else answered
+    s3_repeat repeat = s3_repeat::no;
+};
+
+struct s3_reason {
+    std::string_view code;
+    errc means;
+    const char* where;
+    s3_repeat repeat = s3_repeat::no;
+};
+inline constexpr const char* s3_refused = "s3_client: refused";
+inline constexpr const char* s3_not_now = "s3_client: not now";
+inline constexpr s3_reason s3_reasons[] = {
+    {"NoSuchBucket", errc::invalid_option, "s3_client: no such bucket"},
+    {"NoSuchKey", errc::not_found, "s3_client: no such object"},
+    {"EntityTooLarge", errc::too_large, s3_refused},
+
+    {"SlowDown", errc::io, s3_not_now, s3_repeat::later},
+    {"ServiceUnavailable", errc::io, s3_not_now, s3_repeat::later},
+    {"InternalError", errc::io, s3_not_now, s3_repeat::later},
+    {"OperationAborted", errc::io, s3_not_now, s3_repeat::later},
+    {"ConditionalRequestConflict", errc::io, s3_not_now, s3_repeat::later},
+    {"RequestTimeout", errc::timed_out, s3_not_now, s3_repeat::later},
+    {"BadDigest", errc::io, "s3_client: damaged on the way", s3_repeat::later},
+    {"IncompleteBody", errc::io, "s3_client: damaged on the way", s3_repeat::later},
+
+    // The clock may be right in a moment: it often is wrong until a machine has found its time.
+    {"RequestTimeTooSkewed", errc::io, "s3_client: clocks differ"},
+    {"ExpiredToken", errc::unauthentic, "s3_client: credentials ended",
+     s3_repeat::with_credentials},
+    {"TokenRefreshRequired", errc::unauthentic, "s3_client: credentials ended",
+     s3_repeat::with_credentials},
+    {"InvalidAccessKeyId", errc::unauthentic, "s3_client: credentials unknown"},
+    {"InvalidToken", errc::unauthentic, "s3_client: credentials unknown"},
+    {"SignatureDoesNotMatch", errc::unauthentic, "s3_client: credentials unknown"},
+    {"AccessDenied", errc::unauthentic, "s3_client: access denied"},
+    {"AuthorizationHeaderMalformed", errc::invalid_option, "s3_client: region"},
+    {"IllegalLocationConstraintException", errc::invalid_option, "s3_client: region"},
+    {"PermanentRedirect", errc::invalid_option, "s3_client: region"},
+};
+
+// Empty if there is none, or if it is no word.
+inline std::string_view s3_code_of(std::string_view text) {
+    const std::size_t begins = text.find("<Error");
+    if (begins == text.npos) return {};
+    const std::string_view code = xml_element(text.substr(begins), "Code").value_or("");
+    const bool word = std::all_of(code.begin(), code.end(), [](char each) {
+        return (each >= 'a' && each <= 'z') || (each >= 'A' && each <= 'Z');
+    });
+    return word && code.size() <= 64 ? code : std::string_view();
+}
+
+// No error: it is an answer. S3 names its reason, sometimes after a 200 that came too early;
+// without one a 404 or 416 says nothing about the object.
+inline s3_refusal s3_refusal_of(long status, std::string_view text) {
+    const bool fine = status >= 200 && status < 300;
+    if (fine && text.find("<Error") == text.npos) return {};
+    const std::string_view code = s3_code_of(text);
+    const auto because = [&](errc means, const char* where, s3_repeat repeat = s3_repeat::no) {
+        return s3_refusal{{means, 0, where, static_cast<u64>(status)}, code, repeat};
+    };
+    const auto known = std::find_if(std::begin(s3_reasons), std::end(s3_reasons),
+                                    [&](const s3_reason& each) { return each.code == code; });
+    if (known != std::end(s3_reasons)) return because(known->means, known->where, known->repeat);
+    if (status == 404 || status == 416)
+        return because(errc::io, "s3_client: no reason: a proxy answered, not S3");
+    if (status == 401 || status == 403) return because(errc::unauthentic, s3_refused);
+    if (status == 413) return because(errc::too_large, s3_refused);
+    if (status == 507) return because(errc::no_space, s3_refused);
+    // 307: for a while another place has the bucket. 409: another request was there first.
+    const bool passes = status < 300 || status == 307 || status == 408 || status == 409 ||
+                        status == 429 || status >= 500;
+    if (!passes) return because(errc::invalid_option, s3_refused);
+    if (code.empty() || status == 501) return because(errc::io, s3_refused);
+    return because(errc::io, s3_not_now, s3_repeat::later);
+}
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,44 @@
+#pragma once
+// What a class owns and does not show: std::unique_ptr without the fifth of a second that <memory>
+// costs every unit, and without its forty functions for each type. As with that, whoever has one as
+// a member declares its destructor and moves, and defines them where `T` is complete.
+
+#include <raftkit/base/detail/exchange.hpp>
+#include <raftkit/config.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+template <class T>
+class owned {
+public:
+    owned() noexcept = default;
+    explicit owned(T* one) noexcept : one_(one) {}
+    owned(owned&& other) noexcept : one_(other.release()) {}
+    owned& operator=(owned&& other) noexcept {
+        reset(other.release());
+        return *this;
+    }
+    ~owned() { delete one_; }
+
+    explicit operator bool() const noexcept { return one_ != nullptr; }
+    T* operator->() const noexcept { return one_; }
+    T& operator*() const noexcept { return *one_; }
+    T* get() const noexcept { return one_; }
+
+    [[nodiscard]] T* release() noexcept { return lean_exchange(one_, nullptr); }
+    void reset(T* next = nullptr) noexcept { delete lean_exchange(one_, next); }
+
+private:
+    T* one_ = nullptr;
+};
+
+template <class T, class... Arguments>
+owned<T> make_owned(Arguments&&... arguments) {
+    return owned<T>(new T(static_cast<Arguments&&>(arguments)...));
+}
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

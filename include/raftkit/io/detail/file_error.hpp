@@ -1,0 +1,48 @@
+#pragma once
+// What a failed call of a disk is, and of which file.
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include <array>
+#include <string>
+
+#include <raftkit/base/detail/error_subject.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+[[gnu::cold, gnu::noinline]] inline error file_error(const char* where, int os,
+                                                     u64 detail = 0) noexcept {
+    switch (os) {
+        case ENOENT: return {errc::not_found, os, where, detail};
+        case ENOSPC:
+        case EDQUOT: return {errc::no_space, os, where, detail};
+        default: return {errc::io, os, where, detail};
+    }
+}
+[[gnu::cold, gnu::noinline]] inline error path_error(const char* where, int os,
+                                                     const std::string& path) noexcept {
+    return about(file_error(where, os), path);
+}
+// The name of an open file is the system's to say, where it has such a call.
+[[gnu::cold, gnu::noinline]] inline error handle_error(const char* where, int os, int fd,
+                                                       u64 offset = 0) noexcept {
+    const error why = file_error(where, os, offset);
+#if defined(__linux__)
+    std::array<char, 32> link{};
+    std::snprintf(link.data(), link.size(), "/proc/self/fd/%d", fd);
+    std::array<char, 1024> path;
+    const auto size = ::readlink(link.data(), path.data(), path.size());
+    if (size > 0) return about_numbered(why, {path.data(), static_cast<std::size_t>(size)});
+#else
+    (void)fd;
+#endif
+    return why;
+}
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,148 @@
+#pragma once
+// Names become addresses without anybody waiting: the system's resolver may take many seconds, and
+// can't be interrupted. So each question has a thread of its own, which nobody joins; what it finds
+// out after its asker has gone is thrown away.
+//
+//   ask(key, "db2:7001") ─▶ thread: getaddrinfo ─▶ answers, wake ─▶ fd() is readable ─▶ take()
+
+#include <pthread.h>
+#include <signal.h>
+
+#include <atomic>
+#include <memory>
+#include <new>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/base/detail/owned.hpp>
+#include <raftkit/io/socket.hpp>
+#include <raftkit/io/waker.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+// Numeric hosts of a name, the preferred one first. Called on other threads.
+using host_lookup = std::vector<std::string> (*)(const std::string& name);
+
+class resolver {
+public:
+    struct answer {
+        u64 key = 0;
+        std::string address;                // as it was given, with the name
+        std::vector<socket_address> found;  // none: why
+        error why;
+        answer* next = nullptr;
+    };
+
+    // `hosts`: null: the system's resolver.
+    explicit resolver(host_lookup hosts = nullptr) noexcept : hosts_(hosts) {}
+    resolver(resolver&&) = delete;
+    ~resolver() { leave(shared_); }
+
+    // Readable when there are answers; -1 before the first question.
+    int fd() const noexcept { return shared_ == nullptr ? -1 : shared_->wakes.fd(); }
+
+    // `busy`: too many questions are open, or the system has no thread for it.
+    result<void> ask(u64 key, const std::string& address) noexcept;
+    // The answers since the last call.
+    lean_vector<owned<answer>> take() noexcept;
+
+private:
+    static constexpr u32 questions_max = 16;
+
+    // Outlives its owner for as long as a question is open.
+    struct shared_state {
+        waker wakes;
+        std::atomic<answer*> answers{nullptr};
+        std::atomic<u32> users{1};  // the owner, and each question
+    };
+    struct question {
+        shared_state* to;
+        host_lookup hosts;
+        owned<answer> into;
+    };
+
+    static void* run(void* with) noexcept;
+    static void leave(shared_state* state) noexcept;
+
+    host_lookup hosts_;
+    shared_state* shared_ = nullptr;
+};
+
+inline result<void> resolver::ask(u64 key, const std::string& address) noexcept {
+    if (shared_ == nullptr) {
+        owned<shared_state> made(new (std::nothrow) shared_state);
+        if (!made) return error{errc::busy, ENOMEM, "io/resolver.ask"};
+        if (const auto opened = made->wakes.open(); !opened) return opened;
+        shared_ = made.release();
+    }
+    if (shared_->users.load(std::memory_order_relaxed) > questions_max)
+        return error{errc::busy, 0, "io/resolver.ask: earlier names are still looked up"};
+    auto lookup = make_owned<question>(
+        question{shared_, hosts_, make_owned<answer>(answer{key, address, {}, {}, nullptr})});
+    shared_->users.fetch_add(1, std::memory_order_relaxed);
+    pthread_attr_t alone;
+    ::pthread_attr_init(&alone);
+    ::pthread_attr_setdetachstate(&alone, PTHREAD_CREATE_DETACHED);
+    sigset_t all, before;
+    ::sigfillset(&all);
+    ::pthread_sigmask(SIG_SETMASK, &all, &before);  // signals are for the host's own threads
+    pthread_t id{};
+    const int failure = ::pthread_create(&id, &alone, &resolver::run, lookup.get());
+    ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+    ::pthread_attr_destroy(&alone);
+    if (failure != 0) {
+        leave(shared_);
+        return error{errc::busy, failure, "io/thread.start"};
+    }
+    (void)lookup.release();  // the thread's
+    return {};
+}
+
+inline void* resolver::run(void* with) noexcept {
+    const owned<question> lookup(static_cast<question*>(with));
+    answer& made = *lookup->into;
+    auto found = addresses_of(made.address, lookup->hosts);
+    if (found) {
+        made.found = *std::move(found);
+    } else {
+        made.why = found.why();
+    }
+    shared_state& to = *lookup->to;
+    made.next = to.answers.load(std::memory_order_relaxed);
+    while (!to.answers.compare_exchange_weak(made.next, &made, std::memory_order_release,
+                                             std::memory_order_relaxed)) {
+    }
+    (void)lookup->into.release();  // in the list
+    to.wakes.wake();
+    leave(&to);
+    return nullptr;
+}
+
+inline lean_vector<owned<resolver::answer>> resolver::take() noexcept {
+    lean_vector<owned<answer>> taken;
+    if (shared_ == nullptr) return taken;
+    shared_->wakes.drain();
+    answer* next = shared_->answers.exchange(nullptr, std::memory_order_acquire);
+    while (next != nullptr) {
+        taken.emplace_back(next);
+        next = std::exchange(next->next, nullptr);
+    }
+    return taken;
+}
+
+inline void resolver::leave(shared_state* state) noexcept {
+    if (state == nullptr || state->users.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
+    for (answer* left = state->answers.load(std::memory_order_acquire); left != nullptr;) {
+        const owned<answer> gone(left);
+        left = gone->next;
+    }
+    delete state;
+}
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,244 @@
+#pragma once
+// A state machine as the compiled part sees it: one table of functions for each type, made where
+// the type is known. One call is a range of entries, never one command. What a machine can do
+// beyond the least is a null pointer where it can't.
+//
+//   your unit                                     the compiled part
+//   machine ◀── machine_calls_of<Machine> ◀────── machine_stand_in, in the node's applier
+//   its image, its restore writer ◀────────────── image_stand_in, writer_stand_in, in the jobs
+
+#include <utility>
+
+#include <raftkit/base/detail/exchange.hpp>
+#include <raftkit/concepts/refinements.hpp>
+#include <raftkit/node/simple_machine.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+// Owns the image, and destroys it where it is destroyed.
+class image_stand_in : public stand_in {
+public:
+    struct calls {
+        result<image_step> (*next)(void*, std::span<std::byte>);
+        std::optional<section_meta> (*section)(const void*);
+        std::optional<log_id> (*at)(const void*) noexcept;
+        void (*destroy)(void*) noexcept;
+    };
+
+    image_stand_in(void* image, const calls& how) noexcept : image_(image), calls_(&how) {}
+    image_stand_in(image_stand_in&& other) noexcept
+        : image_(lean_exchange(other.image_, nullptr)), calls_(other.calls_) {}
+    image_stand_in& operator=(image_stand_in&& other) noexcept {
+        lean_swap(image_, other.image_);
+        lean_swap(calls_, other.calls_);
+        return *this;
+    }
+    ~image_stand_in() {
+        if (image_ != nullptr) calls_->destroy(image_);
+    }
+
+    result<image_step> next(std::span<std::byte> chunk);
+    std::optional<section_meta> section() const;
+    std::optional<log_id> at() const noexcept;
+
+private:
+    void* image_;
+    const calls* calls_;
+};
+
+class writer_stand_in : public stand_in {
+public:
+    struct calls {
+        result<void> (*write)(void*, const chunk&);
+        void (*commit)(void*) noexcept;
+        void (*destroy)(void*) noexcept;
+    };
+
+    writer_stand_in(void* writer, const calls& how) noexcept : writer_(writer), calls_(&how) {}
+    writer_stand_in(writer_stand_in&& other) noexcept
+        : writer_(lean_exchange(other.writer_, nullptr)), calls_(other.calls_) {}
+    writer_stand_in& operator=(writer_stand_in&& other) noexcept {
+        lean_swap(writer_, other.writer_);
+        lean_swap(calls_, other.calls_);
+        return *this;
+    }
+    ~writer_stand_in() {
+        if (writer_ != nullptr) calls_->destroy(writer_);
+    }
+
+    result<void> write(const chunk& piece) { return calls_->write(writer_, piece); }
+    void commit() noexcept { calls_->commit(writer_); }
+
+private:
+    void* writer_;
+    const calls* calls_;
+};
+
+struct machine_calls {
+    error (*apply)(void*, const run_view&, reply_sink&, machine_call* failed);
+    result<image_stand_in> (*capture)(void*);
+    result<writer_stand_in> (*restore)(void*, const snapshot_meta&);
+    readable_check readable;
+    bool (*reads_schema)(u32 schema) noexcept;
+    u32 schema;
+    bool in_place, no_state, cuts_log;
+    // Null: the machine has no such member.
+    u64 (*digest)(const void*) noexcept;
+    log_id (*durable_index)(const void*) noexcept;
+    void (*on_membership)(void*, log_id, const configuration&);
+    bool needs_time = false;
+    u32 commands = 0;
+    instant (*latest_until)(const void*) noexcept = nullptr;
+    const reply_codec* (*reply_encoding)(const void*) noexcept = nullptr;
+};
+
+// The machine itself stays where it is.
+class machine_stand_in : public stand_in {
+public:
+    machine_stand_in(void* machine, const machine_calls& how) noexcept
+        : machine_(machine), calls_(&how) {}
+
+    error apply(const run_view& commands, reply_sink& replies, machine_call* failed) {
+        return calls_->apply(machine_, commands, replies, failed);
+    }
+    result<void> apply(const command_range& batch, reply_sink& replies);  // of the concept
+    result<image_stand_in> capture() { return calls_->capture(machine_); }
+    result<writer_stand_in> restore(const snapshot_meta& of) {
+        return calls_->restore(machine_, of);
+    }
+
+    bool can_digest() const noexcept { return calls_->digest != nullptr; }
+    u64 digest() const noexcept { return can_digest() ? calls_->digest(machine_) : 0; }
+    bool is_durable() const noexcept { return calls_->durable_index != nullptr; }
+    log_id durable_index() const noexcept { return calls_->durable_index(machine_); }
+    void on_membership(log_id at, const configuration& now) {
+        if (calls_->on_membership != nullptr) calls_->on_membership(machine_, at, now);
+    }
+    bool restores_in_place() const noexcept { return calls_->in_place; }
+    bool keeps_no_state() const noexcept { return calls_->no_state; }
+    bool needs_time() const noexcept { return calls_->needs_time; }
+    u32 commands_known() const noexcept { return calls_->commands; }
+    bool takes_keys() const noexcept { return calls_->latest_until != nullptr; }
+    instant latest_until() const noexcept { return calls_->latest_until(machine_); }
+    const reply_codec* reply_encoding() const noexcept {
+        return takes_keys() ? calls_->reply_encoding(machine_) : nullptr;
+    }
+    bool cuts_log() const noexcept { return calls_->cuts_log; }
+    u32 schema_written() const noexcept { return calls_->schema; }
+    bool reads_schema(u32 schema) const noexcept { return calls_->reads_schema(schema); }
+    detail::readable_check readable_check() const noexcept { return calls_->readable; }
+
+private:
+    void* machine_;
+    const machine_calls* calls_;
+};
+
+// Instead of the template for machines that the compiler sees.
+inline error apply_commands(machine_stand_in& machine, const run_view& commands,
+                            reply_sink& replies, machine_call* failed) {
+    return machine.apply(commands, replies, failed);
+}
+
+// ---- the tables, where the machine's type is known ----
+
+template <class T>
+void destroy(void* self) noexcept {
+    delete static_cast<T*>(self);
+}
+
+template <class Image>
+inline constexpr image_stand_in::calls image_calls_of{
+    [](void* self, std::span<std::byte> chunk) { return static_cast<Image*>(self)->next(chunk); },
+    [](const void* self) { return section_of(*static_cast<const Image*>(self)); },
+    [](const void* self) noexcept { return position_of(*static_cast<const Image*>(self)); },
+    &destroy<Image>};
+
+template <class Writer>
+inline constexpr writer_stand_in::calls writer_calls_of{
+    [](void* self, const chunk& piece) { return static_cast<Writer*>(self)->write(piece); },
+    [](void* self) noexcept { static_cast<Writer*>(self)->commit(); }, &destroy<Writer>};
+
+template <class Image>
+image_stand_in stand_in_of_image(Image image) {
+    return {new Image(std::move(image)), image_calls_of<Image>};
+}
+template <class Writer>
+writer_stand_in stand_in_of_writer(Writer writer) {
+    return {new Writer(std::move(writer)), writer_calls_of<Writer>};
+}
+// Those of simple machines are in the part.
+image_stand_in stand_in_of_image(simple_image&& image);
+writer_stand_in stand_in_of_writer(simple_restore_writer&& writer);
+
+template <class Machine>
+struct machine_table {
+    static Machine& of(void* self) noexcept { return *static_cast<Machine*>(self); }
+    static const Machine& of(const void* self) noexcept {
+        return *static_cast<const Machine*>(self);
+    }
+    static error apply(void* self, const run_view& commands, reply_sink& replies,
+                       machine_call* failed) {
+        return raftkit::apply_commands(of(self), commands, replies, failed);
+    }
+    static result<image_stand_in> capture(void* self) {
+        result<image_of<Machine>> made = of(self).capture();
+        if (!made) return made.why();
+        return stand_in_of_image(std::move(*made));
+    }
+    static result<writer_stand_in> restore(void* self, const snapshot_meta& of_what) {
+        result<restore_writer_of<Machine>> made = of(self).restore(of_what);
+        if (!made) return made.why();
+        return stand_in_of_writer(std::move(*made));
+    }
+    static bool reads(u32 schema) noexcept {
+        if constexpr (versioned_machine<Machine>) return Machine::reads(schema);
+        return schema == 0;
+    }
+    static constexpr machine_calls made() noexcept {
+        machine_calls calls{&apply,
+                            &capture,
+                            &restore,
+                            &check_readable<Machine>,
+                            &reads,
+                            0,
+                            in_place_machine<Machine>,
+                            stateless_machine<Machine>,
+                            log_cutting_machine<Machine>,
+                            nullptr,
+                            nullptr,
+                            nullptr};
+        calls.needs_time = timed_machine<Machine>;
+        calls.commands = commands_of<Machine>;
+        if constexpr (keyed_machine<Machine>) {
+            calls.latest_until = [](const void* self) noexcept { return of(self).latest_until(); };
+            calls.reply_encoding = [](const void* self) noexcept {
+                return reply_codec_of(of(self));
+            };
+        }
+        if constexpr (versioned_machine<Machine>) calls.schema = Machine::schema;
+        if constexpr (digesting_machine<Machine>)
+            calls.digest = [](const void* self) noexcept { return of(self).digest(); };
+        if constexpr (durable_machine<Machine>)
+            calls.durable_index = [](const void* self) noexcept {
+                return of(self).durable_index();
+            };
+        if constexpr (membership_machine<Machine>) {
+            calls.on_membership = [](void* self, log_id at, const configuration& now) {
+                of(self).on_membership(at, now);
+            };
+        }
+        return calls;
+    }
+};
+template <class Machine>
+inline constexpr machine_calls machine_calls_of = machine_table<Machine>::made();
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END
+
+#if RAFTKIT_BODIES
+#include <raftkit/node/compiled/impl/machine.hpp>
+#endif

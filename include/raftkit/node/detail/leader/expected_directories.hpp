@@ -1,0 +1,112 @@
+#pragma once
+// Tells the transport which data directory to expect under each peer's id, so that it rejects the
+// connections of any other (node/README.md, rule M4). The core checks every message again, so
+// safety does not depend on this; the rejection is how a wiped node and its operator find out.
+//
+// Two cases admit any directory:
+//
+//   this node is not a voter                 every peer: it may be replaying old configurations,
+//                                            and a rejection can stop a founder (rule M8)
+//   it rejected a peer while it had no       that peer, until the node has caught up or the
+//   leader or was behind                     admission expires; the peer may be a replacement
+//
+// Event-loop thread only.
+
+#include <vector>
+
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/node/parts.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+template <class Parts>
+class expected_directories {
+public:
+    explicit expected_directories(Parts& parts) noexcept : parts_(parts) {}
+    expected_directories(expected_directories&&) = delete;
+
+    /// Passes a new configuration to the transport. Requires that the core has started.
+    void announce(const configuration& members) noexcept {
+        configuration passed = members;
+        for (member& each : passed.members) {
+            if (admits_any(each.id)) each.incarnation = 0;
+        }
+        parts_.transport.members(passed);
+        update(parts_.core->peers(), members);
+    }
+
+    /// Binds each peer to the directory in `book`, or else to the one that `members` names.
+    void update(const peer_book& book, const configuration& members) noexcept;
+
+    /// The transport has rejected a connection of `peer` for its directory.
+    void rejected(node_id peer) noexcept {
+        if (!parts_.core || parts_.core->membership_is_current() || admits_any(peer)) return;
+        admitted_.push_back({peer, parts_.now + parts_.options.election_timeout_max * timeouts});
+        changed_ = true;  // The transport is reporting to us, and must not be called back now.
+    }
+
+    /// Ends admissions that are no longer needed. Requires that the core has started.
+    void advance() noexcept {
+        if (admitted_.empty()) return;
+        const bool current = parts_.core->membership_is_current();
+        const std::size_t ended = admitted_.erase_if([&](const admission& each) {
+            return current || (parts_.now >= each.until && each.peer != parts_.core->leader());
+        });
+        if (std::exchange(changed_, false) || ended != 0)
+            update(parts_.core->peers(), parts_.core->members());
+    }
+
+private:
+    // An admission expires so that the next directory under that id is rejected, too.
+    static constexpr i64 timeouts = 5;
+
+    struct admission {
+        node_id peer;
+        instant until;
+    };
+
+    bool is_voter() const noexcept {
+        const auto& core = *parts_.core;
+        return core.members().votes(parts_.self.self) &&
+               (!core.peers().newcomer || core.status().joined);
+    }
+    bool admits_any(node_id peer) const noexcept {
+        return (parts_.core && !is_voter()) ||
+               some_of(admitted_, [peer](const admission& each) { return each.peer == peer; });
+    }
+
+    Parts& parts_;
+    std::vector<node_id> bound_;
+    lean_vector<admission> admitted_;
+    bool changed_ = false;
+};
+
+template <class Parts>
+void expected_directories<Parts>::update(const peer_book& book,
+                                         const configuration& members) noexcept {
+    if constexpr (requires(node_id peer) { parts_.transport.know(peer, u64{}); }) {
+        std::vector<node_id> bound;
+        const auto bind = [&](node_id peer, u64 incarnation) {
+            if (peer == parts_.self.self || admits_any(peer)) return;
+            parts_.transport.know(peer, incarnation);
+            bound.push_back(peer);
+        };
+        for (const auto& [peer, incarnation] : book.incarnations) {
+            // A removed id may return with another directory.
+            if (members.members.empty() || members.find(peer) != nullptr) bind(peer, incarnation);
+        }
+        for (const member& each : members.members) {
+            if (each.incarnation != 0 && book.find(each.id) == 0) bind(each.id, each.incarnation);
+        }
+        for (const node_id before : bound_) {
+            if (!is_among(before, bound)) parts_.transport.know(before, 0);
+        }
+        bound_ = std::move(bound);
+    }
+}
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

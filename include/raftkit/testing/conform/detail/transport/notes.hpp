@@ -1,0 +1,109 @@
+#pragma once
+// What a transport that carries notes (wire 2) must do with them.
+
+#include <string>
+
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/testing/conform/detail/transport/cluster.hpp>
+#include <raftkit/testing/conform/report.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace conform::detail {
+
+template <class Places, class Report>
+class transport_notes : mail_cluster<Places> {
+public:
+    transport_notes(Places& places, Report& report) : base(places), report_(report) {}
+
+    void run() {
+        this->announces_ = true;
+        const bool told = this->gather() && knows(a, b) && knows(b, a) && knows(c, a);
+        // One that is derived from a transport of the kit, with a sink of its own, speaks wire 1.
+        constexpr bool own = requires {
+            requires std::is_same_v<decltype(&transport::send_note),
+                                    void (transport::*)(const core::note_envelope&) noexcept>;
+        };
+        if (!told && !own) {
+            RAFTKIT_NOT_CHECKED(report_, "notes", "drain() passes none on");
+            return this->clear();
+        }
+        say("announce_program() reaches every peer", told,
+            "a peer's take_note() never received the announcement");
+        if (told) with_programs_known();
+        this->clear();
+    }
+
+private:
+    using base = mail_cluster<Places>;
+    using base::a, base::b, base::c, base::at, base::turn, base::turns_max;
+    using typename base::transport;
+
+    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+    bool heard(node_id by, node_id from, const core::note& what) {
+        return raftkit::detail::some_of(at(by).notes, [&](const core::note_envelope& each) {
+            return each.peer == from && each.incarnation == at(from).who().incarnation &&
+                   each.body == what;
+        });
+    }
+    // Messages flow, as they do between nodes.
+    bool knows(node_id by, node_id of) {
+        for (int i = 0; i < turns_max && !heard(by, of, at(of).program); ++i) {
+            if (i % 10 == 0) at(of).send(mail_of(timeout_now{{1}}), by);
+            turn();
+        }
+        return heard(by, of, at(of).program);
+    }
+    // Its bytes are lent for the call alone.
+    void send_and_overwrite(core::note what) {
+        bytes_view* tail = nullptr;
+        if (auto* ask = std::get_if<core::pass_ask>(&what)) tail = &ask->entry;
+        if (auto* tell = std::get_if<core::pass_tell>(&what)) tail = &tell->reply;
+        if (tail != nullptr) {
+            lent_.assign(as_text(tail->bytes()));
+            *tail = bytes_view::of(as_bytes(lent_));
+        }
+        at(a).wire().send_note({b, at(a).who().incarnation, what});
+        lent_.assign(lent_.size(), '?');
+    }
+    bool note_arrives(const core::note& what) {
+        for (int i = 0; i < turns_max && !heard(b, a, what); ++i) {
+            if (i % 10 == 0) send_and_overwrite(what);
+            at(a).flush();
+            turn();
+        }
+        return heard(b, a, what) && !heard(c, a, what);
+    }
+    void with_programs_known() {
+        const std::string most(core::passed_bytes_max, 'p');
+        const core::passed_bytes large{bytes_view::of(as_bytes(most))};
+        const core::passed_bytes small{bytes_view::of(as_bytes("reply"))};
+        const bool arrive = note_arrives(core::read_ask{u64{1} << 63, true}) &&
+                            note_arrives(core::read_tell{7, {8}, {9}, errc::not_leader}) &&
+                            note_arrives(core::pass_ask{7, 500, large}) &&
+                            note_arrives(core::pass_tell{7, {8}, {}, errc::ok, small});
+        say("an extension message arrives unchanged, only at its destination, with its sender's "
+            "identity",
+            arrive, "a message was altered, misdelivered or lost");
+        core::about changed = at(a).program;
+        changed.priority = 7;
+        changed.takes_no_lease = true;
+        at(a).announce_program(changed);
+        say("a later announce_program() also reaches the peers", knows(b, a),
+            "the peer never received the new announcement");
+        say("process_ended() is not called for a running process",
+            at(a).ended.empty() && at(b).ended.empty(), "process_ended() was called");
+        const bool back = this->sit_down(b);
+        this->introduce_all();
+        say("a restarted peer and the other nodes exchange their announcements",
+            back && knows(a, b) && knows(b, a),
+            "an announcement is missing; send it on each new connection");
+    }
+
+    Report& report_;
+    std::string lent_;
+};
+
+}  // namespace conform::detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,143 @@
+#pragma once
+// The checks of conform/transport.hpp for a transport that delivers, but late. Raft repeats what it
+// misses, so such a cluster works, at the pace of its heartbeats. They count turns, never time.
+
+#include <raftkit/testing/conform/detail/transport/cluster.hpp>
+#include <raftkit/testing/conform/report.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace conform::detail {
+
+template <class Places, class Report>
+class transport_pace : mail_cluster<Places> {
+public:
+    transport_pace(Places& places, Report& report) : base(places), report_(report) {}
+
+    void run() {
+        nothing_is_held_back();
+        a_burst_arrives();
+        if constexpr (need::transport_drain<transport>) mail_wakes();  // a post always does
+        silence_does_not_wake();
+        this->clear();
+    }
+
+private:
+    using base = mail_cluster<Places>;
+    using base::a, base::b, base::turns_max, base::places_;
+    using base::arrives, base::at, base::turn;
+    using typename base::transport;
+    static constexpr u64 burst = 64;
+    static constexpr int rounds = 3, turns_to_settle = 50;
+    static constexpr bool counts_wakes = requires(Places& places) { places.wakes(node_id{}); };
+
+    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+    static own_message numbered(u64 number) { return mail_of(timeout_now{{number}}); }
+    bool connect() {
+        if (!this->gather() || !arrives(numbered(++sent_), a, b)) return false;
+        turn(turns_to_settle);
+        return true;
+    }
+    void send_burst() {
+        at(b).forget();
+        for (u64 i = 0; i < burst; ++i) at(a).queue(numbered(++sent_), b);
+        at(a).flush();
+    }
+    // A node flushes in every turn, whether it has sent something or not.
+    void turn_and_flush() {
+        turn();
+        at(a).flush();
+    }
+
+    // A message that never comes was lost, which is allowed. One that others push out was held.
+    void nothing_is_held_back() {
+        bool prompt = connect();
+        for (int round = 0; prompt && round < rounds; ++round) {
+            const std::string words = numbered(++sent_).words();
+            at(a).send(numbered(sent_), b);
+            for (int i = 0; i < turns_max && at(b).heard(words) == 0; ++i) turn_and_flush();
+            if (at(b).heard(words) != 0) continue;
+            prompt = arrives(numbered(++sent_), a, b) && at(b).heard(words) == 0;
+        }
+        say("a message is sent without waiting for further messages", prompt,
+            "the message arrived only after later ones were sent; flush() must write all buffered "
+            "messages");
+    }
+
+    // The best of some rounds counts, because threads and sockets may have a bad one.
+    void a_burst_arrives() {
+        const bool met = connect();
+        bool most = false, together = false;
+        for (int round = 0; met && round < rounds && !(most && together); ++round) {
+            send_burst();
+            at(b).deaf = true;
+            turn(turns_to_settle);
+            at(b).deaf = false;
+            u64 turns_with_mail = 0;
+            for (int i = 0; i < turns_max && at(b).mail.size() < burst; ++i) {
+                const std::size_t before = at(b).mail.size();
+                turn_and_flush();
+                turns_with_mail += at(b).mail.size() != before;
+            }
+            most = most || at(b).mail.size() >= burst / 4;
+            together = together || turns_with_mail <= burst * 3 / 4;
+        }
+        say("a burst of small messages is not dropped", most,
+            "fewer than 16 of 64 messages arrived");
+        say("queued messages are delivered in batches", together,
+            "64 messages took over 48 event-loop iterations");
+    }
+
+    bool woken() {
+        bool by_loop = false;
+        if constexpr (counts_wakes) {
+            const u64 now = places_.wakes(b);
+            by_loop = std::exchange(wakes_, now) != now;
+        }
+        return at(b).woken() || by_loop;
+    }
+    // Listens only when woken, as a node does. True if mail was left waiting.
+    bool sleeps_through_mail() {
+        (void)woken();
+        send_burst();
+        at(b).deaf = true;
+        for (int i = 0; i < turns_max; ++i) {
+            turn_and_flush();
+            if (woken()) at(b).listen();
+            if (at(b).mail.size() >= burst) return false;
+        }
+        const std::size_t before = at(b).mail.size();
+        at(b).listen();
+        return at(b).mail.size() != before;
+    }
+    void mail_wakes() {
+        constexpr bool hidden = need::transport_attach<transport> && !counts_wakes;
+        bool wakes = connect() && (!hidden || woken());
+        for (int round = 0; wakes && round < rounds; ++round) wakes = !sleeps_through_mail();
+        if (hidden && !wakes) {
+            RAFTKIT_NOT_CHECKED(report_, "waking the node",
+                                "no completion_port::wake(), and no wakes() to watch the poller");
+            return;
+        }
+        say("a message that is waiting for drain() wakes the node", wakes,
+            "the node was not woken; call completion_port::wake() after queueing a message, and "
+            "when drain() leaves messages queued");
+    }
+    void silence_does_not_wake() {
+        bool sleeps = false;
+        const bool met = connect();
+        for (int i = 0; met && !sleeps && i < turns_max; ++i) {
+            turn();
+            sleeps = !woken();
+        }
+        say("an idle transport lets the node sleep", sleeps,
+            "the node was woken in every event-loop iteration");
+    }
+
+    Report& report_;
+    u64 sent_ = 0, wakes_ = 0;
+};
+
+}  // namespace conform::detail
+
+RAFTKIT_NAMESPACE_END

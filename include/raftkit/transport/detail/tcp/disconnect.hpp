@@ -1,0 +1,125 @@
+#pragma once
+// How connections end, and when their memory is freed.
+
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/transport/detail/tcp/state.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+template <class Stream>
+void tcp_state<Stream>::end(tcp_connection& which) noexcept {
+    if (which.is_closed()) return;
+    if constexpr (Stream::secures) tell_failure(which, which.peer);
+    close(which);
+}
+
+// The object lives until free_ended(): somebody up the stack may still hold it, or what its input
+// lent.
+template <class Stream>
+void tcp_state<Stream>::close(tcp_connection& which) noexcept {
+    tcp_peer* peer = which.peer ? peers_.find(which.peer) : nullptr;
+    if constexpr (Stream::secures) {
+        if (peer != nullptr) end_secured(which, peer->link(which.lane));
+    }
+    which.close();
+    if (peer == nullptr) return;
+    tcp_link& link = peer->link(which.lane);
+    if (link.dialled == &which) {
+        link.dialled = nullptr;
+        // Who hangs up after each hello is dialled more and more seldom.
+        const bool opened = which.opened != instant{};
+        link.dropped = opened && monotonic_now() - which.opened < options_.reconnect_max;
+        if (opened && !link.dropped) link.delay.reset();
+        if (opened) link.untried.clear();
+        if (!link.untried.empty()) link.retry_at = {};  // the next address, at once
+        link.drop_parked();
+    }
+    if (link.accepted == &which) link.accepted = nullptr;
+    note_reachable(which.peer, *peer);
+    if (which.opened == instant{}) return;
+    report_program(which.peer, *peer);
+    probe_soon(*peer);
+}
+
+// By the other side, or by the network.
+template <class Stream>
+void tcp_state<Stream>::hung_up(tcp_connection& which) noexcept {
+    unanswered(which);
+    tcp_peer* peer = which.large_bytes != 0 ? peers_.find(which.peer) : nullptr;
+    if (peer != nullptr && !which.is_closed()) {
+        const instant now = monotonic_now();
+        if (now - which.large_sent >= hang_up_soon) peer->hang_ups = 0;
+        peer->refused_bytes = which.large_bytes;
+        const u32 before = std::min(peer->hang_ups++, 7U);
+        if (before != 0) peer->large_again = now + milliseconds(250) * (i64{1} << before);
+        if (before >= 2) {
+            constexpr auto reason = refusal_reason::garbage;
+            refusals_.push_back({which.peer, reason, true,
+                                 about_peer(errc::too_large, place_of(reason, true), which.peer,
+                                            address_of(which.peer, which))});
+        }
+    }
+    end(which);
+}
+
+// Strangers are counted only: anybody may make noise.
+template <class Stream>
+void tcp_state<Stream>::end_for_garbage(tcp_connection& which) noexcept {
+    ++counters_.garbage;
+    unanswered(which);
+    if (which.is_open()) {
+        constexpr auto reason = refusal_reason::garbage;
+        refusals_.push_back({which.peer, reason, false,
+                             about_peer(errc::corrupt, place_of(reason, false), which.peer,
+                                        address_of(which.peer, which))});
+    }
+    end(which);
+}
+
+// The records of an append have checksums of their own, which only their reader looks at.
+template <class Stream>
+void tcp_state<Stream>::distrust(node_id peer) noexcept {
+    if (reading_ != nullptr && reading_->peer == peer && !reading_->is_closed())
+        end_for_garbage(*reading_);
+}
+
+template <class Stream>
+void tcp_state<Stream>::end_oldest_stranger() noexcept {
+    std::size_t strangers = 0;
+    tcp_connection* oldest = nullptr;
+    for (const auto& each : connections_) {
+        if (each->dialled() || each->is_open() || each->is_closed()) continue;
+        ++strangers;
+        if (oldest == nullptr) oldest = each.get();  // they stand in the order of their arrival
+    }
+    if (strangers >= strangers_max) end(*oldest);
+}
+
+template <class Stream>
+void tcp_state<Stream>::note_reachable(node_id id, tcp_peer& peer) noexcept {
+    const bool reachable = peer.control.sender() != nullptr;
+    if (reachable == peer.reachable) return;
+    peer.reachable = reachable;
+    peer.unreached_since = peer.unreached_reported = never;
+    states_.push_back({id, reachable});
+}
+
+// Frees what ended, and peers that nobody told us about and that are gone.
+template <class Stream>
+void tcp_state<Stream>::free_ended() noexcept {
+    const auto ended = [](const auto& each) { return each->is_closed(); };
+    if (!some_of(connections_, ended)) return;
+    readable_.erase_if([](const tcp_connection* each) { return each->is_closed(); });
+    unflushed_.erase_if([](const tcp_connection* each) { return each->is_closed(); });
+    connections_.erase_if(ended);
+    for (auto at = peers_.begin(); at != peers_.end();) {
+        const tcp_peer& peer = at->second;
+        const bool unknown = !peer.listed && !peer.pinned && peer.incarnation == 0;
+        at = unknown && !peer.connected() ? peers_.erase(at) : at + 1;
+    }
+    rearm();
+}
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

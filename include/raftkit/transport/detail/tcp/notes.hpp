@@ -1,0 +1,91 @@
+#pragma once
+// Which version a connection speaks, what the peer's program says of itself, and notes on their way
+// out. All of it belongs to one connection, so a peer that was exchanged is known at once.
+//
+//   hello ─▶ marker ─▶ their first frame ─┬─ a marker: speaks 2, and `about` goes out
+//                                         └─ anything else: speaks 1
+
+#include <raftkit/transport/detail/tcp/state.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+template <class Stream>
+void tcp_state<Stream>::announce_program(const core::about& self) noexcept {
+    own_program_ = self;
+    for (const auto& each : connections_) {
+        if (each->is_open() && each->speaks >= note_version) write_note(*each, self);
+    }
+}
+
+template <class Stream>
+void tcp_state<Stream>::send_marker(tcp_connection& over) noexcept {
+    if (!own_program_ || over.lane != wire_lane::control) return;
+    encoded_frame made;
+    encode_marker({}, made);
+    over.marked = true;
+    if (!over.send(made, false)) hung_up(over);
+}
+
+template <class Stream>
+void tcp_state<Stream>::take_marker(tcp_connection& from, spoken_versions theirs) noexcept {
+    if (from.speaks != 0 || theirs.min > theirs.max || theirs.max == 0)
+        return end_for_garbage(from);
+    const u8 ours = from.marked ? core::wire_newest : wire_version;
+    if (theirs.min > ours) return refuse(from, from.peer, refusal_reason::other_version);
+    from.speaks = std::min(theirs.max, ours);
+    if (from.speaks < note_version) return take_about(from, {});
+    write_note(from, *own_program_);
+}
+
+template <class Stream>
+void tcp_state<Stream>::take_about(tcp_connection& from, const core::about& theirs) noexcept {
+    from.said = theirs;
+    tcp_peer& peer = peer_for(from.peer);
+    if (from.opened == peer.opened_last) peer.process = theirs.process;
+    report_program(from.peer, peer);
+}
+
+// The older of two connections may lead to a process that has ended since.
+template <class Stream>
+void tcp_state<Stream>::report_program(node_id id, tcp_peer& peer) noexcept {
+    const tcp_connection* newest = nullptr;
+    for (const tcp_connection* each : {peer.control.dialled, peer.control.accepted}) {
+        if (each == nullptr || !each->said) continue;
+        if (newest == nullptr || each->opened > newest->opened) newest = each;
+    }
+    if (!peer.reachable) {  // the host forgets what it was told
+        peer.program.reset();
+        programs_.erase_if([id](const core::note_envelope& each) { return each.peer == id; });
+    }
+    if (newest == nullptr || peer.program == newest->said) return;
+    peer.program = newest->said;
+    programs_.push_back({id, newest->incarnation, *newest->said});
+}
+
+// A question takes the way of the answers to appends, so that its own answer acknowledges it.
+template <class Stream>
+void tcp_state<Stream>::send_note(const core::note_envelope& mail) noexcept {
+    const tcp_peer* peer = open_ ? peers_.find(mail.peer) : nullptr;
+    if (peer == nullptr) return void(++counters_.frames_dropped);
+    const tcp_link& link = peer->control;
+    const bool asks = std::holds_alternative<core::read_ask>(mail.body) ||
+                      std::holds_alternative<core::pass_ask>(mail.body);
+    for (tcp_connection* over :
+         {asks ? link.answerer() : link.sender(), link.dialled, link.accepted}) {
+        if (over != nullptr && over->speaks >= note_version) return write_note(*over, mail.body);
+    }
+    ++counters_.frames_dropped;
+}
+
+// What a program says of itself is said once: if that is lost, so is the connection.
+template <class Stream>
+void tcp_state<Stream>::write_note(tcp_connection& over, const core::note& body) noexcept {
+    encoded_frame made;
+    if (encode_note(body, made) && write_frame(over, made)) return;
+    ++counters_.frames_dropped;
+    if (std::holds_alternative<core::about>(body)) end(over);
+}
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,52 @@
+#pragma once
+// Why two nodes don't talk, as an error that names the other one and its address. The sentences are
+// those of base/impl/error_phrases.hpp.
+
+#include <string>
+#include <string_view>
+
+#include <raftkit/base/detail/error_subject.hpp>
+#include <raftkit/core/types.hpp>
+#include <raftkit/transport/refusal.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+inline constexpr const char* unknown_refusal = "transport: refused, for an unknown reason";
+
+constexpr const char* place_of(refusal_reason reason, bool by_peer) noexcept {
+    switch (reason) {
+        case refusal_reason::other_cluster:
+            return by_peer ? "transport: refused, of another cluster"
+                           : "transport: of another cluster";
+        case refusal_reason::other_group:
+            return by_peer ? "transport: refused, of another group" : "transport: of another group";
+        case refusal_reason::wrong_target:
+            return by_peer ? "transport: another node answers" : "transport: called by another id";
+        case refusal_reason::other_incarnation:
+            return by_peer ? "transport: refused, with another directory"
+                           : "transport: with another directory";
+        case refusal_reason::own_id:
+            return by_peer ? "transport: refused, runs twice" : "transport: has this node's id";
+        case refusal_reason::garbage:
+            return by_peer ? "transport: hangs up on large entries" : "transport: damaged";
+        case refusal_reason::other_version:
+            return by_peer ? "transport: refused, of another version"
+                           : "transport: of another version";
+        case refusal_reason::certificate:
+            return by_peer ? "transport: refused, not proven" : "transport: not proven";
+    }
+    return unknown_refusal;
+}
+
+// `address`: where it is called, or the host that it called from.
+inline error about_peer(errc code, const char* place, node_id peer, std::string_view address) {
+    std::string who = peer ? "node " + std::to_string(peer.value) : "a node";
+    if (!address.empty()) who.append(" at ").append(address);
+    return about({code, 0, place}, who);
+}
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,139 @@
+#pragma once
+// Input: connections that the poller marked are read, and their frames go to the sink.
+
+#include <raftkit/transport/detail/tcp/state.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+// Control lanes first: a flood of chunks must not stand before a heartbeat.
+template <class Stream>
+template <class Sink>
+void tcp_state<Stream>::drain(Sink& sink) noexcept {
+    if (timer_.fd() < 0 && open_) tick(monotonic_now());
+    draining_ = true;
+    if constexpr (Stream::secures) {
+        if (setup_.changed()) judge_again();
+    }
+    turn_.swap(readable_);
+    for (const wire_lane lane : {wire_lane::control, wire_lane::bulk}) {
+        for (tcp_connection* each : turn_) {
+            if (!each->readable || each->lane != lane) continue;
+            each->readable = false;
+            if (!each->is_closed()) read_from(*each, sink);
+        }
+    }
+    turn_.clear();
+    report(sink);
+    draining_ = false;
+    free_ended();
+    rearm();
+}
+
+template <class Stream>
+template <class Sink>
+void tcp_state<Stream>::read_from(tcp_connection& from, Sink& sink) noexcept {
+    u64 left = from.lane == wire_lane::bulk ? bulk_bytes_a_drain : control_bytes_a_drain;
+    constexpr u32 body_max = frame_body_max;
+    for (;;) {
+        const auto taken = from.read(body_max, options_.body_bytes_max());
+        if (!taken) {
+            if (taken.why().code == errc::busy) return;  // what comes later is told by the poller
+            return taken.why().code == errc::too_large ? end_for_garbage(from) : hung_up(from);
+        }
+        reading_ = &from;
+        const auto sound = from.take_frames(
+            body_max, [&](wire_frame& frame) { take_frame(from, frame, sink); },
+            [&](const core::note& body) { take_note(from, body, sink); });
+        reading_ = nullptr;
+        if (!sound && from.greets_in_other_version())
+            return refuse(from, from.peer, refusal_reason::other_version);
+        if (!sound) return end_for_garbage(from);
+        if (from.is_closed()) return;
+        if ((*taken >= left || from.read_all()) && !from.stream.unread()) return;
+        left -= std::min(left, *taken);
+    }
+}
+
+template <class Stream>
+template <class Sink>
+void tcp_state<Stream>::take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept {
+    if (const auto* refused = std::get_if<refusal>(&frame); refused != nullptr && from.peer) {
+        ++counters_.refused;
+        const bool said = refused->reason != refusal_reason::garbage;  // by no version so far
+        const char* place = said ? place_of(refused->reason, true) : unknown_refusal;
+        refusals_.push_back(
+            {from.peer, refused->reason, true,
+             about_peer(errc::foreign, place, from.peer, address_of(from.peer, from))});
+        return end(from);
+    }
+    if (from.phase == connection_phase::greeting) {
+        // One that is derived from this transport inherits announce_program(), and may drop notes.
+        if constexpr (!core::note_sink<Sink>) own_program_.reset();
+        if (const auto* greeting = std::get_if<hello>(&frame)) return take_hello(from, *greeting);
+    } else if (const auto* mail = std::get_if<envelope>(&frame);
+               mail != nullptr && from.lane == wire_lane::control) {
+        if (const auto theirs = marker_in(*mail)) return take_marker(from, *theirs);
+        if (from.speaks == 0) take_marker(from, {wire_version, wire_version});
+        ++counters_.frames_received;
+        if (std::holds_alternative<append_request>(mail->body)) choose_answerer(from);
+        return sink(*mail);
+    } else if (const auto* bulk = std::get_if<bulk_envelope>(&frame)) {
+        ++counters_.frames_received;
+        return sink(*bulk);
+    }
+    end_for_garbage(from);  // a sound frame in the wrong place
+}
+
+template <class Stream>
+template <class Sink>
+void tcp_state<Stream>::take_note(tcp_connection& from, const core::note& body,
+                                  Sink& sink) noexcept {
+    ++counters_.frames_received;
+    if (const auto* theirs = std::get_if<core::about>(&body)) return take_about(from, *theirs);
+    if constexpr (core::note_sink<Sink>) sink.take_note({from.peer, from.incarnation, body});
+}
+
+// A leader that falls back on the connection that we dialled has given up its own.
+template <class Stream>
+void tcp_state<Stream>::choose_answerer(tcp_connection& from) noexcept {
+    if (!from.dialled()) {
+        from.brought_append = true;
+    } else if (tcp_connection* theirs = peer_for(from.peer).control.accepted) {
+        theirs->brought_append = false;
+    }
+}
+
+template <class Stream>
+template <class Sink>
+void tcp_state<Stream>::report(Sink& sink) noexcept {
+    for (std::size_t i = 0; i < states_.size(); ++i) sink(peer_state(states_[i]));
+    states_.clear();
+    if constexpr (core::note_sink<Sink>) {
+        for (std::size_t i = 0; i < programs_.size(); ++i)
+            sink.take_note(core::note_envelope(programs_[i]));
+        for (std::size_t i = 0; i < gone_.size(); ++i)
+            sink.process_ended(gone_[i].peer, gone_[i].process);
+    }
+    programs_.clear();
+    gone_.clear();
+    if constexpr (requires(const peer_refused& refused) { sink(refused); }) {
+        for (std::size_t i = 0; i < refusals_.size(); ++i)
+            sink(static_cast<const peer_refused&>(refusals_[i]));
+        for (std::size_t i = 0; Stream::secures && i < explained_.size(); ++i) {
+            explained_refusal told = explained_[i];  // the sink may add others
+            told.what.text = told.text.c_str();
+            sink(static_cast<const peer_refused&>(told.what));
+        }
+    }
+    refusals_.clear();
+    explained_.clear();
+    if constexpr (requires(const peer_unreached& seen) { sink(seen); }) {
+        for (std::size_t i = 0; i < unreached_.size(); ++i)
+            sink(static_cast<const peer_unreached&>(unreached_[i]));
+    }
+    unreached_.clear();
+}
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,131 @@
+#pragma once
+// How a transport begins and ends, and what it is told of its peers.
+
+#include <raftkit/transport/detail/tcp/state.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+template <class Stream>
+result<void> tcp_state<Stream>::open(const identity& who) noexcept {
+    if (loop_ == nullptr)
+        return error{errc::not_started, 0, "transport/tcp.open: attach it to a poller first"};
+    if (const auto valid = options_.validate(); !valid) return valid;
+    if constexpr (Stream::secures) {
+        if (const auto valid = setup_.validate(who); !valid) return valid;
+    }
+    self_ = who;
+    for (auto& [id, address] : options_.addresses) {
+        if (id == self_.self) {
+            if (options_.listen.empty()) options_.listen = address;
+            continue;
+        }
+        pin_address(id, address);
+    }
+    if (const auto timed = timer_.open(); !timed) return timed;
+    if (timer_.fd() >= 0) {
+        watch_own(alarm_, timer_.fd(), [](watcher& rung, u32) noexcept {
+            tcp_state& me = *static_cast<owned_watcher&>(rung).owner;
+            me.timer_.drain();
+            me.tick(monotonic_now());
+        });
+        if (const auto added = loop_->add(alarm_, poll_in); !added) return added;
+    }
+    if (const auto listening = listen(); !listening) return listening;
+    open_ = true;
+    tick(monotonic_now());
+    return {};
+}
+
+template <class Stream>
+result<void> tcp_state<Stream>::listen() noexcept {
+    if (options_.listen.empty()) return {};
+    auto listening = listen_at(options_.listen);
+    if (!listening) return listening.why();
+    listener_socket_ = *std::move(listening);
+    if (const auto bound = local_address(listener_socket_)) listening_at_ = text_of(*bound);
+    watch_own(listener_, listener_socket_.fd(), [](watcher& waiting, u32) noexcept {
+        static_cast<owned_watcher&>(waiting).owner->accept_waiting();
+    });
+    return loop_->add(listener_, poll_in);
+}
+
+template <class Stream>
+void tcp_state<Stream>::watch_own(owned_watcher& one, int fd,
+                                  void (*ready)(watcher&, u32) noexcept) noexcept {
+    one.fd = fd;
+    one.ready = ready;
+    one.owner = this;
+}
+
+template <class Stream>
+void tcp_state<Stream>::close() noexcept {
+    if (loop_ == nullptr) return;
+    open_ = false;
+    if (listener_.fd >= 0) loop_->remove(listener_);
+    if (alarm_.fd >= 0) loop_->remove(alarm_);
+    if (names_found_.fd >= 0) loop_->remove(names_found_);
+    listener_.fd = alarm_.fd = names_found_.fd = -1;
+    listener_socket_.close();
+    for (auto& [id, peer] : peers_) {
+        peer.control = {};
+        peer.bulk = {};
+    }
+    connections_.clear();
+    readable_.clear();
+    unflushed_.clear();
+}
+
+template <class Stream>
+auto tcp_state<Stream>::peer_for(node_id id) -> tcp_peer& {
+    const auto [peer, made] = peers_.try_emplace(id);
+    if (made) peer.control.wanted = true;
+    return peer;
+}
+
+template <class Stream>
+void tcp_state<Stream>::pin_address(node_id id, const std::string& address) {
+    if (id == self_.self) return;
+    tcp_peer& peer = peer_for(id);
+    peer.moved_to(address);
+    peer.pinned = true;
+    if (open_) rearm();
+}
+
+template <class Stream>
+void tcp_state<Stream>::members(const configuration& now) noexcept {
+    configured_ = configured_ || !now.members.empty();
+    for (auto& [id, peer] : peers_) peer.listed = false;
+    for (const member& each : now.members) {
+        if (each.id == self_.self) continue;
+        tcp_peer& peer = peer_for(each.id);
+        peer.listed = true;
+        if (!peer.pinned) peer.moved_to(each.address);
+        if (each.incarnation != 0) know(each.id, each.incarnation);
+    }
+    if (open_) rearm();
+}
+
+template <class Stream>
+void tcp_state<Stream>::begin_again(u64 incarnation) noexcept {
+    self_.incarnation = incarnation;
+    for (const auto& each : connections_) end(*each);
+    if (open_) rearm();
+}
+
+template <class Stream>
+void tcp_state<Stream>::know(node_id id, u64 incarnation) noexcept {
+    if (id == self_.self) return;
+    if (incarnation == 0) {
+        if (tcp_peer* peer = peers_.find(id)) peer->incarnation = 0;
+        return;
+    }
+    peer_for(id).incarnation = incarnation;
+    for (const auto& each : connections_) {
+        const bool stranger = each->is_open() && !same_directory(each->incarnation, incarnation);
+        if (each->peer == id && stranger) refuse(*each, id, refusal_reason::other_incarnation);
+    }
+}
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,227 @@
+#pragma once
+// What stands behind a tcp_transport and stays in place while the poller points at it: listener,
+// timer, connections and peers. Its bodies are in the files beside this one, by what happens in
+// them.
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/base/detail/owned.hpp>
+#include <raftkit/base/detail/time_share.hpp>
+#include <raftkit/io/clock.hpp>
+#include <raftkit/io/detail/resolver.hpp>
+#include <raftkit/io/timer.hpp>
+#include <raftkit/port/events.hpp>
+#include <raftkit/transport/detail/tcp/reasons.hpp>
+#include <raftkit/transport/tcp/peers.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+template <class Stream>
+class tcp_state {
+public:
+    tcp_state(tcp_options options, typename Stream::setup setup)
+        : options_(std::move(options)),
+          setup_(std::move(setup)),
+          random_(draw_seed(options_.seed)),
+          names_(options_.resolve) {}
+    tcp_state(tcp_state&&) = delete;
+    ~tcp_state() { close(); }
+
+    result<void> attach(poller& loop) noexcept {
+        loop_ = &loop;
+        return {};
+    }
+    result<void> open(const identity& who) noexcept;
+    void close() noexcept;
+
+    template <class Mail>
+    void send(const Mail& mail, node_id to) noexcept;
+    void announce_program(const core::about& self) noexcept;
+    void send_note(const core::note_envelope& mail) noexcept;
+    void flush() noexcept;
+    template <class Sink>
+    void drain(Sink& sink) noexcept;
+
+    void members(const configuration& now) noexcept;
+    void pin_address(node_id peer, const std::string& address);
+    void know(node_id peer, u64 incarnation) noexcept;
+    void begin_again(u64 incarnation) noexcept;
+    void distrust(node_id peer) noexcept;
+
+    const tcp_counters& counters() const noexcept { return counters_; }
+    const std::string& listening_at() const noexcept { return listening_at_; }
+    typename Stream::setup& setup() noexcept { return setup_; }
+    template <class Look>
+    void each_stream(Look& look) const {
+        for (const auto& each : connections_) {
+            if (each->is_open()) look(each->peer, each->stream);
+        }
+    }
+
+private:
+    using tcp_connection = basic_connection<Stream>;
+    using tcp_link = basic_link<Stream>;
+    using tcp_peer = basic_peer<Stream>;
+    using connection_list = lean_vector<owned<tcp_connection>>;
+    struct owned_watcher : watcher {
+        tcp_state* owner = nullptr;
+    };
+    static constexpr std::size_t strangers_max = 64;               // accepted, hello not yet seen
+    static constexpr std::size_t peers_known_max = 2 * peers_max;  // from hellos
+    static constexpr u64 control_bytes_a_drain = 4u << 20, bulk_bytes_a_drain = 1u << 20;
+    static constexpr u64 gathered_bytes_max = 1u << 20;  // for one call; more saves nothing
+    static constexpr u64 small_frames_max = 64u << 10;   // may wait before one that fills a buffer
+    static constexpr u64 steps_an_accept_max = 8;        // of handshakes; then a caller is taken
+    static constexpr u32 spare_blocks_max = 8;
+    static constexpr duration accept_pause = milliseconds(100);
+    static constexpr duration twin_memory = seconds(10);  // one that restarts takes over only once
+    static constexpr u32 taken_over_max = 2;
+    static constexpr duration hang_up_soon = seconds(5);  // after a large frame: because of it
+    static constexpr duration unreached_again = minutes(1);
+
+    static u64 draw_seed(u64 wanted) noexcept { return wanted != 0 ? wanted : os_random(); }
+
+    // ---- setup.hpp
+    result<void> listen() noexcept;
+    void watch_own(owned_watcher& one, int fd, void (*ready)(watcher&, u32) noexcept) noexcept;
+    tcp_peer& peer_for(node_id id);
+
+    // ---- connect.hpp
+    bool to_be_dialled(node_id id, const tcp_peer& peer) const noexcept;
+    void tick(instant now) noexcept;
+    void rearm() noexcept { timer_.arm(next_due()); }
+    instant next_due() const noexcept;
+    [[gnu::cold]] void dial(node_id id, tcp_peer& peer, wire_lane lane, instant now) noexcept;
+    [[gnu::cold]] void dial_next(node_id id, tcp_peer& peer, wire_lane lane) noexcept;
+    bool resolve(node_id id, tcp_peer& peer, wire_lane lane) noexcept;
+    void resolved() noexcept;
+    void accept_waiting() noexcept;
+    tcp_connection* accept_one() noexcept;
+    void look_away_until(instant again) noexcept;
+    tcp_connection* adopt(tcp_socket socket, bool dialled) noexcept;
+    void connection_ready(tcp_connection& which, u32 events) noexcept;
+    void connected(tcp_connection& which) noexcept;
+    void unanswered(const tcp_connection& which) noexcept;
+    void unreached(node_id id, tcp_peer& peer, error why) noexcept;
+    void mark_readable(tcp_connection& which) noexcept;
+
+    // ---- secure.hpp: only for a stream that secures
+    void accept_stranger() noexcept;
+    void begin_securing(tcp_connection& which) noexcept;
+    void securing_ready(tcp_connection& which) noexcept;
+    bool stranger_step(tcp_connection& which) noexcept;
+    void resume_strangers() noexcept;
+    void secure_step(tcp_connection& which) noexcept;
+    void tell_failure(const tcp_connection& which, node_id who) noexcept;
+    void judge_again() noexcept;
+    bool dials_plain(tcp_peer& peer, wire_lane lane) noexcept;
+    bool is_plain(const tcp_link& link) const noexcept;
+    instant trial_due(const tcp_link& link) const noexcept;
+    void try_securing(tcp_link& link, instant now) noexcept;
+    void end_secured(tcp_connection& which, tcp_link& link) noexcept;
+
+    // ---- greet.hpp
+    void greet(tcp_connection& which, node_id to) noexcept;
+    [[gnu::cold]] void take_hello(tcp_connection& from, const hello& greeting) noexcept;
+    void refuse(tcp_connection& from, node_id who, refusal_reason reason,
+                const char* place = nullptr) noexcept;
+    bool runs_twice(tcp_link& link, const tcp_connection& next) noexcept;
+    bool calls_from_listed_host(const tcp_link& link, const tcp_connection& which) const noexcept;
+    std::string address_of(node_id id, const tcp_connection& over) const;
+
+    // ---- notes.hpp
+    void send_marker(tcp_connection& over) noexcept;
+    [[gnu::cold]] void take_marker(tcp_connection& from, spoken_versions theirs) noexcept;
+    [[gnu::cold]] void take_about(tcp_connection& from, const core::about& theirs) noexcept;
+    void report_program(node_id id, tcp_peer& peer) noexcept;
+    void write_note(tcp_connection& over, const core::note& body) noexcept;
+
+    // ---- crash.hpp
+    void probe_soon(tcp_peer& peer) noexcept;
+    void dial_failed(node_id id, tcp_peer& peer, const error& why) noexcept;
+
+    // ---- send.hpp
+    bool write_frame(tcp_connection& over, encoded_frame& made) noexcept;
+    template <class Mail>
+    bool write(tcp_connection* over, const Mail& mail) noexcept;
+    bool takes_large(tcp_connection& over, u64 bytes) noexcept;
+    bool park(node_id to, tcp_peer& peer, const bulk_envelope& mail) noexcept;
+    void send_parked(tcp_link& link) noexcept;
+
+    // ---- receive.hpp
+    template <class Sink>
+    void read_from(tcp_connection& from, Sink& sink) noexcept;
+    template <class Sink>
+    void take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept;
+    template <class Sink>
+    void take_note(tcp_connection& from, const core::note& body, Sink& sink) noexcept;
+    void choose_answerer(tcp_connection& from) noexcept;
+    template <class Sink>
+    void report(Sink& sink) noexcept;
+
+    // ---- disconnect.hpp
+    void end(tcp_connection& which) noexcept;
+    void close(tcp_connection& which) noexcept;
+    void hung_up(tcp_connection& which) noexcept;
+    void end_for_garbage(tcp_connection& which) noexcept;
+    void end_oldest_stranger() noexcept;
+    void note_reachable(node_id id, tcp_peer& peer) noexcept;
+    void free_ended() noexcept;
+
+    tcp_options options_;
+    typename Stream::setup setup_;
+    prng random_;
+    resolver names_;
+    poller* loop_ = nullptr;
+    identity self_;
+    bool open_ = false, host_flushes_ = false, configured_ = false, draining_ = false;
+    tcp_socket listener_socket_;
+    std::string listening_at_;
+    owned_watcher listener_, alarm_, names_found_;
+    timer timer_;
+    instant accept_again_ = never;
+    flat_map<node_id, tcp_peer> peers_;
+    block_pool blocks_{spare_blocks_max};  // of input, before those who read into them
+    connection_list connections_;
+    lean_vector<tcp_connection*> readable_, turn_, unflushed_;
+    lean_vector<peer_state> states_;
+    lean_vector<peer_refused> refusals_;
+    struct explained_refusal {
+        peer_refused what;
+        std::string text;
+    };
+    lean_vector<explained_refusal> explained_;
+    time_share strangers_time_{10, microseconds(100)};  // to accept them and shake hands
+    u64 steps_since_accept_ = 0;
+    std::size_t next_resumed_ = 0;
+    lean_vector<peer_unreached> unreached_;
+    std::optional<core::about> own_program_;  // none: the host speaks wire 1
+    lean_vector<core::note_envelope> programs_;
+    struct ended_process {
+        node_id peer;
+        u64 process;
+    };
+    lean_vector<ended_process> gone_;
+    tcp_counters counters_;
+    tcp_connection* reading_ = nullptr;  // whose frame the sink looks at
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
+
+#include <raftkit/transport/detail/tcp/connect.hpp>
+#include <raftkit/transport/detail/tcp/crash.hpp>
+#include <raftkit/transport/detail/tcp/disconnect.hpp>
+#include <raftkit/transport/detail/tcp/notes.hpp>
+#include <raftkit/transport/detail/tcp/receive.hpp>
+#include <raftkit/transport/detail/tcp/secure.hpp>
+#include <raftkit/transport/detail/tcp/send.hpp>
+#include <raftkit/transport/detail/tcp/setup.hpp>
+#include <raftkit/transport/tcp/greet.hpp>
