@@ -16,6 +16,7 @@
 
 #include <algorithm>
 
+#include <raftkit/snapshot/detail/store/assemble_chunk.hpp>
 #include <raftkit/snapshot/store/deduplicating/writer.hpp>
 #include <raftkit/snapshot/store/read_range.hpp>
 
@@ -216,29 +217,22 @@ void deduplicating<Files>::collect() noexcept {
 
 template <class Files>
 result<chunk> deduplicating<Files>::reader::read(u32 section, u64 offset, u32 bytes_max) {
-    const result<read_range> range = read_range_of(of_->plain, section, offset, bytes_max);
-    if (!range) return range.why();
-    chunk made{section, offset, buffer::allocate(range->size), range->end_of_section, range->end};
-    if (!made.bytes.valid())
-        return error{errc::no_space, 0, "snapshot.read: no memory for a chunk", range->size};
-    for (u32 before = 0; before < section; ++before) offset += of_->plain.sections[before].bytes;
-    mutable_byte_span rest{made.bytes.data(), range->size};
-    while (!rest.empty()) {
-        const auto [number, begin] = of_->chunk_at(offset);
+    const auto fill = [&](u64 at, mutable_byte_span rest) -> result<std::size_t> {
+        for (u32 before = 0; before < section; ++before) at += of_->plain.sections[before].bytes;
+        const auto [number, begin] = of_->chunk_at(at);
         const named_chunk& one = of_->chunks[number];
-        std::size_t part = std::min<std::size_t>(rest.size(), begin + one.bytes - offset);
+        const std::size_t part = std::min<std::size_t>(rest.size(), begin + one.bytes - at);
         if (part == one.bytes) {
             const result<void> read = catalog_->pool.read(one.id, rest.first(part), from_disk_);
             if (!read) return read.why();
         } else {
             const result<void> read = fetch_last(number);
             if (!read) return read.why();
-            std::memcpy(rest.data(), last_.data() + (offset - begin), part);
+            std::memcpy(rest.data(), last_.data() + (at - begin), part);
         }
-        rest = rest.subspan(part);
-        offset += part;
-    }
-    return made;
+        return part;
+    };
+    return detail::assemble_chunk(of_->plain, section, offset, bytes_max, fill);
 }
 
 template <class Files>

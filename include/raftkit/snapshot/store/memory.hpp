@@ -10,6 +10,8 @@
 
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
+#include <raftkit/snapshot/detail/store/assemble_chunk.hpp>
+#include <raftkit/snapshot/detail/store/catalog.hpp>
 #include <raftkit/snapshot/store/frame_builder.hpp>
 #include <raftkit/snapshot/store/read_range.hpp>
 
@@ -17,19 +19,9 @@ RAFTKIT_NAMESPACE_BEGIN
 
 class memory_snapshots {
     using frames = detail::lean_vector<buffer>;
-    struct stored {
-        snapshot_manifest manifest;
-        std::shared_ptr<const detail::lean_vector<frames>> sections;
-    };
-    struct shelf {
+    using section_frames = detail::lean_vector<frames>;
+    struct catalog : detail::snapshot_catalog<const section_frames> {
         u64 capacity_bytes = 0, used_bytes = 0;
-        detail::lean_vector<std::shared_ptr<const stored>> kept;  // newest first
-
-        std::size_t place_of(snapshot_id id) const noexcept {
-            std::size_t at = 0;
-            while (at < kept.size() && kept[at]->manifest.meta.id != id) ++at;
-            return at;
-        }
     };
 
 public:
@@ -37,33 +29,34 @@ public:
     class reader;
 
     memory_snapshots() : memory_snapshots(std::numeric_limits<u64>::max()) {}
-    explicit memory_snapshots(u64 capacity_bytes)
-        : shelf_(std::make_shared<shelf>(shelf{capacity_bytes, 0, {}})) {}
+    explicit memory_snapshots(u64 capacity_bytes) : catalog_(std::make_shared<catalog>()) {
+        catalog_->capacity_bytes = capacity_bytes;
+    }
 
     result<store_report> recover(const identity& who) noexcept;
     result<writer> create(const snapshot_manifest& asked) noexcept;
     result<reader> open(snapshot_id id) noexcept;
-    result<std::vector<snapshot_manifest>> list() noexcept;
+    result<std::vector<snapshot_manifest>> list() noexcept { return catalog_->manifests(); }
     result<void> remove(snapshot_id id) noexcept;
     result<void> settle(snapshot_id id) noexcept;
     result<void> quarantine(snapshot_id id) noexcept { return remove(id); }
-    result<u64> free_bytes() noexcept { return shelf_->capacity_bytes - shelf_->used_bytes; }
+    result<u64> free_bytes() noexcept { return catalog_->capacity_bytes - catalog_->used_bytes; }
 
 private:
-    std::shared_ptr<shelf> shelf_;
+    std::shared_ptr<catalog> catalog_;
 };
 
 class memory_snapshots::writer {
 public:
-    writer(std::shared_ptr<shelf> to, detail::frame_builder builder) noexcept
-        : to_(std::move(to)), builder_(std::move(builder)) {
+    writer(std::shared_ptr<catalog> to, detail::frame_builder builder) noexcept
+        : catalog_(std::move(to)), builder_(std::move(builder)) {
         sections_.resize(builder_.manifest().sections.size());
     }
 
     result<void> begin_section(const section_meta& of) noexcept {
-        if (to_ == nullptr) return ended();
+        if (catalog_ == nullptr) return ended();
         const result<void> begun = builder_.begin_section(of);
-        if (!begun) to_.reset();
+        if (!begun) catalog_.reset();
         sections_.resize(builder_.manifest().sections.size());
         return begun;
     }
@@ -90,7 +83,7 @@ private:
         };
     }
 
-    std::shared_ptr<shelf> to_;  // null after publish and after an error
+    std::shared_ptr<catalog> catalog_;  // null after publish and after an error
     detail::frame_builder builder_;
     detail::lean_vector<flat_map<u64, buffer>> sections_;  // frames by their number, as they come
     u64 bytes_ = 0;
@@ -98,70 +91,54 @@ private:
 
 class memory_snapshots::reader {
 public:
-    explicit reader(std::shared_ptr<const stored> of) noexcept : of_(std::move(of)) {}
+    explicit reader(catalog::entry snapshot) noexcept : snapshot_(std::move(snapshot)) {}
 
-    const snapshot_manifest& manifest() const noexcept { return of_->manifest; }
+    const snapshot_manifest& manifest() const noexcept { return snapshot_.manifest; }
     result<chunk> read(u32 section, u64 offset, u32 bytes_max) const noexcept;
     // digesting_reader
     result<void> digests(u32 section, u64 first, std::span<digest128> into) const noexcept;
 
 private:
-    std::shared_ptr<const stored> of_;
+    catalog::entry snapshot_;
 };
 
 inline result<store_report> memory_snapshots::recover(const identity&) noexcept {
     store_report seen;
-    seen.published = static_cast<u32>(shelf_->kept.size());
+    seen.published = static_cast<u32>(catalog_->published().size());
     return seen;
 }
 
 inline result<memory_snapshots::writer> memory_snapshots::create(
     const snapshot_manifest& asked) noexcept {
-    if (shelf_->place_of(asked.meta.id) < shelf_->kept.size()) {
-        return error{errc::invalid_option, 0, "snapshot.create: that id is stored",
-                     asked.meta.id.at.index.value};
-    }
-    result<detail::frame_builder> builder = detail::frame_builder::of(asked);
+    result<detail::frame_builder> builder = catalog_->builder_for(asked);
     if (!builder) return builder.why();
-    return writer(shelf_, std::move(*builder));
+    return writer(catalog_, std::move(*builder));
 }
 
 inline result<memory_snapshots::reader> memory_snapshots::open(snapshot_id id) noexcept {
-    const std::size_t at = shelf_->place_of(id);
-    if (at == shelf_->kept.size())
-        return error{errc::not_found, 0, "snapshot.open", id.at.index.value};
-    return reader(shelf_->kept[at]);
-}
-
-inline result<std::vector<snapshot_manifest>> memory_snapshots::list() noexcept {
-    std::vector<snapshot_manifest> listed;
-    listed.reserve(shelf_->kept.size());
-    for (const auto& each : shelf_->kept) listed.push_back(each->manifest);
-    return listed;
+    catalog::entry* const found = catalog_->find(id);
+    if (found == nullptr) return error{errc::not_found, 0, "snapshot.open", id.at.index.value};
+    return reader(*found);
 }
 
 inline result<void> memory_snapshots::remove(snapshot_id id) noexcept {
-    const std::size_t at = shelf_->place_of(id);
-    if (at == shelf_->kept.size())
-        return error{errc::not_found, 0, "snapshot.remove", id.at.index.value};
-    shelf_->used_bytes -= shelf_->kept[at]->manifest.meta.bytes;
-    shelf_->kept.erase(shelf_->kept.begin() + at);
+    catalog::entry* const found = catalog_->find(id);
+    if (found == nullptr) return error{errc::not_found, 0, "snapshot.remove", id.at.index.value};
+    catalog_->used_bytes -= found->manifest.meta.bytes;
+    catalog_->erase(found);
     return {};
 }
 
 inline result<void> memory_snapshots::settle(snapshot_id id) noexcept {
-    const std::size_t at = shelf_->place_of(id);
-    if (at == shelf_->kept.size())
-        return error{errc::not_found, 0, "snapshot.settle", id.at.index.value};
-    stored settled = *shelf_->kept[at];  // readers keep the value that they opened
-    settled.manifest.meta.installing = false;
-    shelf_->kept[at] = std::make_shared<const stored>(std::move(settled));
+    catalog::entry* const found = catalog_->find(id);
+    if (found == nullptr) return error{errc::not_found, 0, "snapshot.settle", id.at.index.value};
+    found->manifest.meta.installing = false;
     return {};
 }
 
 inline result<void> memory_snapshots::writer::keep(u32 section, u64 place,
                                                    byte_span bytes) noexcept {
-    if (bytes_ + bytes.size() > to_->capacity_bytes - to_->used_bytes) {
+    if (bytes_ + bytes.size() > catalog_->capacity_bytes - catalog_->used_bytes) {
         return error{errc::no_space, 0, "snapshot/store/memory.write", bytes_};
     }
     buffer copy = buffer::copy_of(bytes);
@@ -172,70 +149,56 @@ inline result<void> memory_snapshots::writer::keep(u32 section, u64 place,
 }
 
 inline result<void> memory_snapshots::writer::write(const chunk& piece) noexcept {
-    if (to_ == nullptr) return ended();
+    if (catalog_ == nullptr) return ended();
     const result<void> written =
         builder_.write(piece, [&](u32 section, u64 place, byte_span bytes, const digest128&) {
             return keep(section, place, bytes);
         });
-    if (!written) to_.reset();
+    if (!written) catalog_.reset();
     return written;
 }
 
 inline result<void> memory_snapshots::writer::read_back(u32 section, u64 offset,
                                                         mutable_byte_span into) noexcept {
-    if (to_ == nullptr) return ended();
+    if (catalog_ == nullptr) return ended();
     return builder_.read_back(section, offset, into, frames_back());
 }
 
 inline result<snapshot_manifest> memory_snapshots::writer::publish() noexcept {
-    if (to_ == nullptr) return ended();
-    const std::shared_ptr<shelf> to = std::move(to_);
+    if (catalog_ == nullptr) return ended();
+    const std::shared_ptr<catalog> to = std::move(catalog_);
     result<snapshot_manifest> whole = builder_.finish(frames_back());
     if (!whole) return whole;
-    if (to->place_of(whole->meta.id) < to->kept.size()) {
+    if (to->find(whole->meta.id) != nullptr) {
         return error{errc::invalid_option, 0, "snapshot.publish: that id is stored"};
     }
     if (whole->meta.bytes > to->capacity_bytes - to->used_bytes) {  // another writer was faster
         return error{errc::no_space, 0, "snapshot/store/memory.publish", whole->meta.bytes};
     }
-    detail::lean_vector<frames> sections;
+    section_frames sections;
     sections.resize(sections_.size());
     for (std::size_t at = 0; at < sections_.size(); ++at) {
         for (auto& [number, bytes] : sections_[at]) sections[at].push_back(std::move(bytes));
     }
     to->used_bytes += whole->meta.bytes;
-    stored made{*whole, std::make_shared<const detail::lean_vector<frames>>(std::move(sections))};
-    std::size_t place = 0;
-    while (place < to->kept.size() && !older(to->kept[place]->manifest.meta.id, whole->meta.id))
-        ++place;
-    to->kept.insert(to->kept.begin() + place, std::make_shared<const stored>(std::move(made)));
+    to->insert(*whole, std::make_shared<const section_frames>(std::move(sections)));
     return whole;
 }
 
 inline result<chunk> memory_snapshots::reader::read(u32 section, u64 offset,
                                                     u32 bytes_max) const noexcept {
-    const result<read_range> range = read_range_of(manifest(), section, offset, bytes_max);
-    if (!range) return range.why();
-    const u32 size = range->size;
-    chunk read{section, offset, buffer::allocate(size), range->end_of_section, range->end};
-    if (!read.bytes.valid())
-        return error{errc::no_space, 0, "snapshot.read: no memory for a chunk", size};
     const u32 frame_bytes = manifest().chunk_bytes;
-    for (u32 done = 0; done < size;) {
-        const u64 at = offset + done;
-        const byte_span from =
-            (*of_->sections)[section][at / frame_bytes].bytes().subspan(at % frame_bytes);
-        const std::size_t part = std::min<std::size_t>(from.size(), size - done);
-        std::memcpy(read.bytes.data() + done, from.data(), part);
-        done += static_cast<u32>(part);
-    }
-    return read;
+    const auto fill = [&](u64 at, mutable_byte_span rest) -> result<std::size_t> {
+        const buffer& frame = (*snapshot_.place)[section][at / frame_bytes];
+        return detail::copy_prefix(frame.bytes().subspan(at % frame_bytes), rest);
+    };
+    return detail::assemble_chunk(manifest(), section, offset, bytes_max, fill);
 }
 
 inline result<void> memory_snapshots::reader::digests(u32 section, u64 first,
                                                       std::span<digest128> into) const noexcept {
     if (const error why = check_digests(manifest(), section, first, into.size())) return why;
-    for (digest128& each : into) each = digest_of((*of_->sections)[section][first++].bytes());
+    for (digest128& each : into) each = digest_of((*snapshot_.place)[section][first++].bytes());
     return {};
 }
 

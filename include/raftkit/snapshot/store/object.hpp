@@ -67,15 +67,9 @@ private:
     u32 find_left_over(const names& data, Wanted&& wanted);
     result<void> set_aside(snapshot_id id, u64 draw);
     error unwritable() const noexcept {
-        if (!catalog_->ready()) return not_ready();
+        if (!catalog_->ready()) return detail::store_not_recovered();
         if (!catalog_->options.read_only) return {};
         return {errc::invalid_option, 0, "object_snapshots: read_only"};
-    }
-    static error not_ready() noexcept {
-        return {errc::not_started, 0, "snapshot store: recover() comes first"};
-    }
-    static error not_there(snapshot_id id) noexcept {
-        return {errc::not_found, 0, "snapshot store: no such snapshot", id.at.index.value};
     }
 
     std::shared_ptr<catalog> catalog_;
@@ -85,46 +79,35 @@ template <class Client>
 result<typename object_snapshots<Client>::writer> object_snapshots<Client>::create(
     const snapshot_manifest& asked) {
     if (const error why = unwritable()) return why;
-    const snapshot_id id = asked.meta.id;
-    if (catalog_->place_of(id) < catalog_->kept.size()) {
-        return error{errc::invalid_option, 0, "snapshot.create: that id is stored",
-                     id.at.index.value};
-    }
-    if (std::find(catalog_->staged.begin(), catalog_->staged.end(), id) != catalog_->staged.end())
-        return error{errc::busy, 0, "snapshot.create: that id is being written", id.at.index.value};
-    result<detail::frame_builder> builder = detail::frame_builder::of(asked);
+    result<detail::frame_builder> builder = catalog_->builder_for(asked);
     if (!builder) return builder.why();
     return writer(catalog_, std::move(*builder));
 }
 
 template <class Client>
 result<typename object_snapshots<Client>::reader> object_snapshots<Client>::open(snapshot_id id) {
-    if (!catalog_->ready()) return not_ready();
-    const std::size_t at = catalog_->place_of(id);
-    if (at == catalog_->kept.size()) return not_there(id);
-    return reader(catalog_->client, catalog_->options.read_bytes, catalog_->kept[at].manifest,
-                  catalog_->kept[at].place);
+    if (!catalog_->ready()) return detail::store_not_recovered();
+    auto* const found = catalog_->find(id);
+    if (found == nullptr) return detail::no_such_snapshot(id);
+    return reader(catalog_->client, catalog_->options.read_bytes, found->manifest, found->place);
 }
 
 template <class Client>
 result<std::vector<snapshot_manifest>> object_snapshots<Client>::list() {
-    if (!catalog_->ready()) return not_ready();
+    if (!catalog_->ready()) return detail::store_not_recovered();
     catalog_->sweep(erased_per_call);
-    std::vector<snapshot_manifest> listed;
-    listed.reserve(catalog_->kept.size());
-    for (const auto& each : catalog_->kept) listed.push_back(each.manifest);
-    return listed;
+    return catalog_->manifests();
 }
 
 template <class Client>
 result<void> object_snapshots<Client>::remove(snapshot_id id) {
     if (const error why = unwritable()) return why;
-    const std::size_t at = catalog_->place_of(id);
-    if (at == catalog_->kept.size()) return not_there(id);
-    const result<void> gone = catalog_->client.erase(catalog_->kept[at].place->manifest);
+    auto* const found = catalog_->find(id);
+    if (found == nullptr) return detail::no_such_snapshot(id);
+    const result<void> gone = catalog_->client.erase(found->place->manifest);
     if (!gone) return gone;
-    catalog_->trash.push_back(std::move(catalog_->kept[at].place));
-    catalog_->kept.erase(catalog_->kept.begin() + std::ptrdiff_t(at));
+    catalog_->trash.push_back(std::move(found->place));
+    catalog_->erase(found);
     catalog_->sweep(erased_per_call);
     return {};
 }
@@ -132,9 +115,9 @@ result<void> object_snapshots<Client>::remove(snapshot_id id) {
 template <class Client>
 result<void> object_snapshots<Client>::settle(snapshot_id id) {
     if (const error why = unwritable()) return why;
-    const std::size_t at = catalog_->place_of(id);
-    if (at == catalog_->kept.size()) return not_there(id);
-    auto& [manifest, place] = catalog_->kept[at];
+    auto* const found = catalog_->find(id);
+    if (found == nullptr) return detail::no_such_snapshot(id);
+    auto& [manifest, place] = *found;
     if (!manifest.meta.installing) return {};
     snapshot_manifest settled = manifest;
     settled.meta.installing = false;
@@ -146,10 +129,10 @@ result<void> object_snapshots<Client>::settle(snapshot_id id) {
 template <class Client>
 result<void> object_snapshots<Client>::quarantine(snapshot_id id) {
     if (const error why = unwritable()) return why;
-    const std::size_t at = catalog_->place_of(id);
-    if (at == catalog_->kept.size()) return not_there(id);
-    const result<void> aside = set_aside(id, catalog_->kept[at].place->frames.draw);
-    if (aside) catalog_->kept.erase(catalog_->kept.begin() + std::ptrdiff_t(at));
+    auto* const found = catalog_->find(id);
+    if (found == nullptr) return detail::no_such_snapshot(id);
+    const result<void> aside = set_aside(id, found->place->frames.draw);
+    if (aside) catalog_->erase(found);
     return aside;
 }
 

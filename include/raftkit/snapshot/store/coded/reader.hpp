@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/snapshot/detail/store/assemble_chunk.hpp>
 #include <raftkit/snapshot/read_through.hpp>
 #include <raftkit/snapshot/store/coded/layout.hpp>
 #include <raftkit/snapshot/store/read_range.hpp>
@@ -80,23 +81,16 @@ private:
 template <class Inner, class Codecs>
 result<chunk> coded_reader<Inner, Codecs>::read(u32 section, u64 offset, u32 bytes_max) {
     if (codec_id() == 0) return inner_.read(section, offset, bytes_max);
-    const result<read_range> range = read_range_of(manifest_, section, offset, bytes_max);
-    if (!range) return range.why();
-    chunk made{section, offset, buffer::allocate(range->size), range->end_of_section, range->end};
-    if (!made.bytes.valid())
-        return error{errc::no_space, 0, "snapshot.read: no memory for a chunk", range->size};
-    mutable_byte_span rest{made.bytes.data(), range->size};
-    while (!rest.empty()) {
-        const chunk_at which{section, offset / manifest_.chunk_bytes};
-        const std::size_t skipped = offset % manifest_.chunk_bytes, whole = bytes_of(which);
+    const auto fill = [&](u64 at, mutable_byte_span rest) -> result<std::size_t> {
+        const chunk_at which{section, at / manifest_.chunk_bytes};
+        const std::size_t skipped = at % manifest_.chunk_bytes, whole = bytes_of(which);
         const std::size_t part = std::min(whole - skipped, rest.size());
         const result<void> got = part == whole ? fetch(which, rest.first(part)) : fetch_last(which);
         if (!got) return got.why();
         if (part != whole) std::memcpy(rest.data(), last_.bytes.data() + skipped, part);
-        rest = rest.subspan(part);
-        offset += part;
-    }
-    return made;
+        return part;
+    };
+    return detail::assemble_chunk(manifest_, section, offset, bytes_max, fill);
 }
 
 template <class Inner, class Codecs>

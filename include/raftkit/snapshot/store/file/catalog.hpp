@@ -3,7 +3,6 @@
 // staged, and what waits to be reclaimed. One work thread uses it; only a stored_place is shared
 // with readers, which may read and end elsewhere, and after the store.
 
-#include <algorithm>
 #include <atomic>
 #include <memory>
 #include <mutex>
@@ -12,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/result.hpp>
+#include <raftkit/snapshot/detail/store/catalog.hpp>
 #include <raftkit/snapshot/manifest.hpp>
 #include <raftkit/snapshot/store/durable_files.hpp>
 #include <raftkit/snapshot/store/file/layout.hpp>
@@ -53,17 +52,10 @@ private:
 };
 
 template <class Files>
-struct file_catalog {
-    struct listed {
-        snapshot_manifest manifest;
-        std::shared_ptr<stored_place> place;
-    };
-
+struct file_catalog : detail::snapshot_catalog<stored_place> {
     Files files;
     std::string root;
     std::optional<typename Files::handle> lock;  // held from recover() on
-    detail::lean_vector<listed> kept;            // newest first
-    detail::lean_vector<snapshot_id> staged;
     // An install that ended early, of this process or the last: its staging waits for a writer.
     std::optional<snapshot_manifest> suspended;
     bool suspended_unproven = false;  // the last process may have seen a sync of it fail
@@ -77,18 +69,6 @@ struct file_catalog {
     bool ready() const noexcept { return lock.has_value(); }
     std::string path(std::string_view prefix, snapshot_id id) const {
         return root + "/" + std::string(prefix) + name_of(id);
-    }
-    std::size_t place_of(snapshot_id id) const noexcept {
-        std::size_t at = 0;
-        while (at < kept.size() && kept[at].manifest.meta.id != id) ++at;
-        return at;
-    }
-    [[gnu::cold]] void insert(snapshot_manifest manifest, std::string directory) {
-        const auto at = detail::first_where(kept, [&](const listed& each) {
-            return older(each.manifest.meta.id, manifest.meta.id);
-        });
-        kept.insert(
-            at, listed{std::move(manifest), std::make_shared<stored_place>(std::move(directory))});
     }
 
     // Requires: no writer stages its id.

@@ -41,7 +41,7 @@ result<store_report> basic_file_snapshots<Files>::recover(const identity&) noexc
     if (!seen) return seen.why();
     result<store_report> report = clean(*names, std::move(*seen));
     if (!report) {
-        catalog().kept.clear();
+        catalog().clear_published();
         return report;
     }
     catalog().lock.emplace(std::move(*lock));
@@ -107,8 +107,7 @@ std::optional<snapshot_manifest> basic_file_snapshots<Files>::find_resumable(
     for (const std::string& name : names) {
         const auto id = snapshot_disk::id_in(name, snapshot_disk::staging_prefix);
         if (!id || (found && older(*id, found->meta.id))) continue;
-        if (!catalog().kept.empty() && !older(catalog().kept.front().manifest.meta.id, *id))
-            continue;
+        if (catalog().supersedes(*id)) continue;
         const result<std::vector<std::byte>> bytes =
             snapshot_disk::load_manifest_bytes(files(), catalog().root + "/" + name, false);
         if (!bytes) continue;
@@ -127,7 +126,8 @@ result<store_report> basic_file_snapshots<Files>::clean(
     for (inspected& each : seen) {
         const std::string directory = catalog().root + "/" + each.name;
         if (each.manifest) {
-            catalog().insert(std::move(*each.manifest), directory);
+            catalog().insert(std::move(*each.manifest),
+                             std::make_shared<snapshot_disk::stored_place>(directory));
             ++report.published;
             continue;
         }

@@ -1,14 +1,12 @@
 #pragma once
 // The bodies of basic_file_snapshots; those of recover() are in ../file/recover.hpp.
 
-#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include <raftkit/base/detail/few.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/snapshot/store/file/catalog.hpp>
@@ -20,17 +18,11 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace snapshot_disk {
 
-inline error not_ready() noexcept {
-    return {errc::not_started, 0, "snapshot store: recover() comes first"};
-}
-inline error not_there(snapshot_id id) noexcept {
-    return {errc::not_found, 0, "snapshot store: no such snapshot", id.at.index.value};
-}
 // Who tries a removal again takes `not_found` for done: a sync that failed is made up for first.
 template <class Catalog>
-error gone_for_good(Catalog& of, snapshot_id id) noexcept {
+error not_found_after_sync(Catalog& of, snapshot_id id) noexcept {
     const result<void> synced = of.sync_trash();
-    return synced ? not_there(id) : synced.why();
+    return synced ? detail::no_such_snapshot(id) : synced.why();
 }
 
 }  // namespace snapshot_disk
@@ -75,17 +67,9 @@ Files& basic_file_snapshots<Files>::files() noexcept {
 template <class Files>
 result<typename basic_file_snapshots<Files>::writer> basic_file_snapshots<Files>::create(
     const snapshot_manifest& wanted) noexcept {
-    if (!catalog().ready()) return snapshot_disk::not_ready();
+    if (!catalog().ready()) return detail::store_not_recovered();
     catalog().sweep();
-    const snapshot_id id = wanted.meta.id;
-    if (catalog().place_of(id) < catalog().kept.size()) {
-        return error{errc::invalid_option, 0, "snapshot.create: that id is stored",
-                     id.at.index.value};
-    }
-    if (detail::is_among(id, catalog().staged)) {
-        return error{errc::busy, 0, "snapshot.create: that id is being written", id.at.index.value};
-    }
-    result<detail::frame_builder> builder = detail::frame_builder::of(wanted);
+    result<detail::frame_builder> builder = catalog().builder_for(wanted);
     if (!builder) return builder.why();
     auto begun =
         snapshot_disk::staged_snapshot<Files>::begin(shared_->catalog, std::move(*builder));
@@ -96,33 +80,28 @@ result<typename basic_file_snapshots<Files>::writer> basic_file_snapshots<Files>
 template <class Files>
 result<typename basic_file_snapshots<Files>::reader> basic_file_snapshots<Files>::open(
     snapshot_id id) noexcept {
-    if (!catalog().ready()) return snapshot_disk::not_ready();
-    const std::size_t at = catalog().place_of(id);
-    if (at == catalog().kept.size()) return snapshot_disk::not_there(id);
-    return snapshot_disk::reader_of(files(), catalog().kept[at].place, catalog().kept[at].manifest);
+    if (!catalog().ready()) return detail::store_not_recovered();
+    auto* const found = catalog().find(id);
+    if (found == nullptr) return detail::no_such_snapshot(id);
+    return snapshot_disk::reader_of(files(), found->place, found->manifest);
 }
 
 template <class Files>
 result<std::vector<snapshot_manifest>> basic_file_snapshots<Files>::list() noexcept {
-    if (!catalog().ready()) return snapshot_disk::not_ready();
+    if (!catalog().ready()) return detail::store_not_recovered();
     catalog().sweep();
-    std::vector<snapshot_manifest> listed;
-    listed.reserve(catalog().kept.size());
-    for (const auto& each : catalog().kept) listed.push_back(each.manifest);
-    return listed;
+    return catalog().manifests();
 }
 
 template <class Files>
 result<void> basic_file_snapshots<Files>::remove(snapshot_id id) noexcept {
-    if (!catalog().ready()) return snapshot_disk::not_ready();
-    const std::size_t at = catalog().place_of(id);
-    if (at == catalog().kept.size()) return snapshot_disk::gone_for_good(catalog(), id);
-    const std::shared_ptr<snapshot_disk::stored_place> place = catalog().kept[at].place;
+    if (!catalog().ready()) return detail::store_not_recovered();
+    auto* const found = catalog().find(id);
+    if (found == nullptr) return snapshot_disk::not_found_after_sync(catalog(), id);
+    const std::shared_ptr<snapshot_disk::stored_place> place = found->place;
     const std::string listed_as = place->directory();
     const result<void> moved = catalog().move_to_trash(place, id);
-    if (moved || place->directory() != listed_as) {
-        catalog().kept.erase(catalog().kept.begin() + static_cast<std::ptrdiff_t>(at));
-    }
+    if (moved || place->directory() != listed_as) catalog().erase(found);
     if (moved) catalog().sweep();
     return moved;
 }
@@ -130,12 +109,12 @@ result<void> basic_file_snapshots<Files>::remove(snapshot_id id) noexcept {
 // The marker is a file of its own: unlinking it is atomic, and works on a full disk.
 template <class Files>
 result<void> basic_file_snapshots<Files>::settle(snapshot_id id) noexcept {
-    if (!catalog().ready()) return snapshot_disk::not_ready();
-    const std::size_t at = catalog().place_of(id);
-    if (at == catalog().kept.size()) return snapshot_disk::not_there(id);
-    snapshot_meta& meta = catalog().kept[at].manifest.meta;
+    if (!catalog().ready()) return detail::store_not_recovered();
+    auto* const found = catalog().find(id);
+    if (found == nullptr) return detail::no_such_snapshot(id);
+    snapshot_meta& meta = found->manifest.meta;
     if (!meta.installing) return {};
-    const std::string& directory = catalog().kept[at].place->directory();
+    const std::string& directory = found->place->directory();
     const result<void> removed = files().remove(directory + "/" + snapshot_disk::installing_name);
     if (!removed && removed.why().code != errc::not_found) return removed;
     const result<void> synced = files().sync_directory(directory);
@@ -146,15 +125,15 @@ result<void> basic_file_snapshots<Files>::settle(snapshot_id id) noexcept {
 
 template <class Files>
 result<void> basic_file_snapshots<Files>::quarantine(snapshot_id id) noexcept {
-    if (!catalog().ready()) return snapshot_disk::not_ready();
-    const std::size_t at = catalog().place_of(id);
-    if (at == catalog().kept.size()) return snapshot_disk::gone_for_good(catalog(), id);
-    snapshot_disk::stored_place& place = *catalog().kept[at].place;
+    if (!catalog().ready()) return detail::store_not_recovered();
+    auto* const found = catalog().find(id);
+    if (found == nullptr) return snapshot_disk::not_found_after_sync(catalog(), id);
+    snapshot_disk::stored_place& place = *found->place;
     result<std::string> aside = name_aside(place.directory());
     if (!aside) return aside.why();
     const result<void> moved = place.move(files(), std::move(*aside));
     if (!moved) return moved;
-    catalog().kept.erase(catalog().kept.begin() + static_cast<std::ptrdiff_t>(at));
+    catalog().erase(found);
     catalog().renames_synced = false;
     return catalog().sync_trash();
 }
@@ -163,13 +142,13 @@ result<void> basic_file_snapshots<Files>::quarantine(snapshot_id id) noexcept {
 template <class Files>
 result<typename basic_file_snapshots<Files>::reader> basic_file_snapshots<Files>::leftover(
     const snapshot_manifest& wanted) noexcept {
-    if (!catalog().ready()) return snapshot_disk::not_ready();
+    if (!catalog().ready()) return detail::store_not_recovered();
     std::optional<snapshot_manifest>& staged = catalog().suspended;
     const bool helps = staged && staged->meta.id != wanted.meta.id &&
                        staged->codec == wanted.codec && staged->chunk_bytes == wanted.chunk_bytes;
-    if (!helps) return snapshot_disk::not_there(wanted.meta.id);
+    if (!helps) return detail::no_such_snapshot(wanted.meta.id);
     const result<u64> free = files().free_bytes(catalog().root);
-    if (!free || *free / 2 < stored_bytes(wanted)) return snapshot_disk::not_there(wanted.meta.id);
+    if (!free || *free / 2 < stored_bytes(wanted)) return detail::no_such_snapshot(wanted.meta.id);
     snapshot_manifest old = *std::exchange(staged, std::nullopt);
     for (section_meta& each : old.sections) each.origin = section_origin::owned;  // as it is staged
     const auto place = std::make_shared<snapshot_disk::stored_place>(
@@ -184,7 +163,7 @@ result<typename basic_file_snapshots<Files>::reader> basic_file_snapshots<Files>
 
 template <class Files>
 result<void> basic_file_snapshots<Files>::forget_staged() noexcept {
-    if (!catalog().ready()) return snapshot_disk::not_ready();
+    if (!catalog().ready()) return detail::store_not_recovered();
     catalog().drop_suspended();
     catalog().sweep();
     return {};
@@ -192,7 +171,7 @@ result<void> basic_file_snapshots<Files>::forget_staged() noexcept {
 
 template <class Files>
 result<u64> basic_file_snapshots<Files>::free_bytes() noexcept {
-    if (!catalog().ready()) return snapshot_disk::not_ready();
+    if (!catalog().ready()) return detail::store_not_recovered();
     catalog().sweep();
     return files().free_bytes(catalog().root);
 }

@@ -9,6 +9,7 @@
 
 #include <raftkit/base/prng.hpp>
 #include <raftkit/concepts/object_client.hpp>
+#include <raftkit/snapshot/detail/store/catalog.hpp>
 #include <raftkit/snapshot/store/clock.hpp>
 #include <raftkit/snapshot/store/object/layout.hpp>
 
@@ -82,11 +83,7 @@ result<stored_snapshot> load_stored(Client& client, const std::string& name, boo
 }
 
 template <class Client>
-struct object_catalog {
-    struct listed {
-        snapshot_manifest manifest;
-        std::shared_ptr<const stored_place> place;
-    };
+struct object_catalog : detail::snapshot_catalog<const stored_place> {
     struct unfinished {
         snapshot_manifest manifest;
         stored_place place;
@@ -101,10 +98,8 @@ struct object_catalog {
     Client client;
     object_options options;
     store_clock clock;
-    prng draws;                       // names of attempts
-    std::string root;                 // with its owner, from recover() on
-    std::vector<listed> kept;         // newest first
-    std::vector<snapshot_id> staged;  // being written
+    prng draws;        // names of attempts
+    std::string root;  // with its owner, from recover() on
     std::optional<unfinished>
         suspended;  // an install that ended early, of this process or the last
     std::vector<std::shared_ptr<const stored_place>> trash;  // erased when their readers are gone
@@ -120,17 +115,6 @@ struct object_catalog {
     stored_place place_for(snapshot_id id, frame_places frames) const {
         return {manifest_name(id), root + "data/" + attempt_name(id, frames.draw) + "/",
                 std::move(frames)};
-    }
-    std::size_t place_of(snapshot_id id) const noexcept {
-        std::size_t at = 0;
-        while (at < kept.size() && kept[at].manifest.meta.id != id) ++at;
-        return at;
-    }
-    void insert(snapshot_manifest manifest, std::shared_ptr<const stored_place> place) {
-        const auto at = std::find_if(kept.begin(), kept.end(), [&](const listed& each) {
-            return older(each.manifest.meta.id, manifest.meta.id);
-        });
-        kept.insert(at, listed{std::move(manifest), std::move(place)});
     }
 
     result<void> put_manifest(const snapshot_manifest& of, const stored_place& at) {

@@ -3,9 +3,8 @@
 // costs the same for a byte and for a megabyte: who reads on gets `read_bytes` at a time, who reads
 // here and there what he asked for. A reader is a pin; it may be used on any thread.
 
-#include <cstring>
-
 #include <raftkit/port/apply.hpp>
+#include <raftkit/snapshot/detail/store/assemble_chunk.hpp>
 #include <raftkit/snapshot/store/object/catalog.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -24,29 +23,13 @@ public:
 
     const snapshot_manifest& manifest() const noexcept { return manifest_; }
     result<chunk> read(u32 section, u64 offset, u32 bytes_max) {
-        if (place_ == nullptr || section >= manifest_.sections.size() || bytes_max == 0 ||
-            offset > manifest_.sections[section].bytes) {
-            return error{errc::invalid_option, 0, "snapshot.read: outside of the snapshot", offset};
-        }
-        const u64 left = manifest_.sections[section].bytes - offset;
-        const u32 size = static_cast<u32>(std::min<u64>({left, bytes_max, stored_chunk_bytes_max}));
-        chunk out{section, offset, buffer::allocate(size), false, false};
-        if (!out.bytes.valid())
-            return error{errc::no_space, 0, "snapshot.read: no memory for a chunk", size};
-        for (u32 done = 0; done < size;) {
-            const u64 at = offset + done;
-            const u64 skipped = at % manifest_.chunk_bytes;
-            const result<byte_span> bytes =
-                frame(section, at / manifest_.chunk_bytes, skipped + size - done);
+        const auto fill = [&](u64 at, mutable_byte_span rest) -> result<std::size_t> {
+            const auto skipped = std::size_t(at % manifest_.chunk_bytes);
+            const auto bytes = frame(section, at / manifest_.chunk_bytes, skipped + rest.size());
             if (!bytes) return bytes.why();
-            const byte_span from = bytes->subspan(std::size_t(skipped));
-            const std::size_t part = std::min<std::size_t>(from.size(), size - done);
-            std::memcpy(out.bytes.data() + done, from.data(), part);
-            done += static_cast<u32>(part);
-        }
-        out.end_of_section = size == left;
-        out.end = out.end_of_section && section + 1 == manifest_.sections.size();
-        return out;
+            return detail::copy_prefix(bytes->subspan(skipped), rest);
+        };
+        return detail::assemble_chunk(manifest_, section, offset, bytes_max, fill);
     }
     // Somebody else may have emptied the bucket.
     result<void> read_from_disk() noexcept {

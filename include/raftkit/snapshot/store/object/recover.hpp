@@ -29,7 +29,7 @@ result<store_report> object_snapshots<Client>::recover(const identity& who) {
     result<store_report> report = usable ? find_all() : result<store_report>(usable.why());
     if (!report) {
         catalog_->root.clear();
-        catalog_->kept.clear();
+        catalog_->clear_published();
         catalog_->suspended.reset();
         catalog_->left_over.clear();
     }
@@ -101,7 +101,7 @@ result<store_report> object_snapshots<Client>::find_all() {
         if (why.code == errc::not_found && listed) wanted.push_back(name + "-");
     }
     store_report report;
-    report.published = static_cast<u32>(catalog_->kept.size());
+    report.published = static_cast<u32>(catalog_->published().size());
     if (catalog_->options.read_only) {
         for (const auto& [id, why] : damaged)
             report.found.push_back(damage_in(id, why, catalog_->manifest_name(id)));
@@ -121,7 +121,7 @@ result<store_report> object_snapshots<Client>::find_all() {
         wanted.push_back(snapshot_objects::attempt_name(manifest.meta.id, place.frames.draw) + "/");
         ++report.resumable;
     }
-    for (const auto& each : catalog_->kept) {
+    for (const auto& each : catalog_->published()) {
         const snapshot_id id = each.manifest.meta.id;
         wanted.push_back(snapshot_objects::attempt_name(id, each.place->frames.draw) + "/");
     }
@@ -190,10 +190,9 @@ result<void> object_snapshots<Client>::find_suspended(const names& staged, names
         const std::optional<snapshot_id> id = snapshot_disk::id_in(name, "");
         if (!id) continue;
         const std::string record = catalog_->staged_name(*id);
-        const bool late =
-            !catalog_->kept.empty() && !older(catalog_->kept.front().manifest.meta.id, *id);
-        const bool passed = late || (best && older(*id, best->manifest.meta.id));  // whatever it is
-        auto found = passed ? error{errc::corrupt} : load_again(record, false);
+        const bool outdated =
+            catalog_->supersedes(*id) || (best && older(*id, best->manifest.meta.id));
+        auto found = outdated ? error{errc::corrupt} : load_again(record, false);
         const errc code = found.why().code;
         if (code == errc::not_found) {  // but listed
             wanted.push_back(name + "-");

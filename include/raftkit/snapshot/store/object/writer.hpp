@@ -28,7 +28,7 @@ public:
     object_snapshot_writer(std::shared_ptr<catalog> to, detail::frame_builder builder)
         : catalog_(std::move(to)), builder_(std::move(builder)) {
         auto found = catalog_->take_suspended(builder_.manifest(), builder_.described());
-        catalog_->staged.push_back(id());
+        catalog_->reserve(id());
         recorded_ = found.has_value();
         if (found) found_ = found->frames.runs;
         place_ = found ? std::move(*found) : new_place();
@@ -206,7 +206,7 @@ private:
         if (discards && recorded_) catalog_->left_over.push_back(catalog_->staged_name(id()));
         if (discards && place_.frames.objects != 0)
             catalog_->trash.push_back(std::make_shared<const stored_place>(std::move(place_)));
-        std::erase(catalog_->staged, id());
+        catalog_->release(id());
         gathered_ = {};
         catalog_.reset();
     }

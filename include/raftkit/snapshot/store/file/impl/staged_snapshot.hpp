@@ -120,7 +120,7 @@ result<detail::owned<staged_snapshot<Files>>> staged_snapshot<Files>::begin(
 
     std::string directory = catalog->path(staging_prefix, wanted.meta.id);
     catalog->trash.erase_if([&](const auto& each) { return each->directory() == directory; });
-    catalog->staged.push_back(wanted.meta.id);
+    catalog->reserve(wanted.meta.id);
     detail::owned made(
         new staged_snapshot(std::move(catalog), std::move(builder), std::move(directory)));
     const result<void> ready = resumes ? made->take_over() : made->start_afresh();
@@ -350,7 +350,7 @@ result<void> staged_snapshot<Files>::make_visible(const snapshot_manifest& whole
         (void)catalog_->move_to_trash(std::make_shared<stored_place>(published), id());
         return synced;
     }
-    catalog_->insert(whole, published);
+    catalog_->insert(whole, std::make_shared<stored_place>(published));
     // What was being fetched is of no use below a snapshot that is here.
     if (catalog_->suspended && !older(id(), catalog_->suspended->meta.id))
         catalog_->drop_suspended();
@@ -367,7 +367,7 @@ void staged_snapshot<Files>::discard() noexcept {
         (void)files().remove(directory_ + "/" + manifest_name);
         (void)remove_tree(files(), directory_);  // else the next recover() does
     }
-    catalog_->staged.erase_if([this](snapshot_id each) { return each == id(); });
+    catalog_->release(id());
     catalog_.reset();
 }
 
