@@ -1,8 +1,8 @@
 #pragma once
-// Takes your state machine, and your policies and parts if you have any, through power cuts,
-// partitions, restarts, snapshots and installs: real nodes on simulated disks and a simulated
-// network, in virtual time and on one thread. The same seed gives the same run.
-// docs/guides/testing.md has a complete program and lists what is checked.
+// Tests your state machine, and any custom policies and components, under power cuts, partitions,
+// restarts, snapshots and snapshot installs. It runs real nodes on simulated disks and a simulated
+// network, in virtual time and on one thread. The same seed produces the same run.
+// docs/guides/testing.md has a complete program and lists the checks.
 
 #include <atomic>
 #include <cstdio>
@@ -32,7 +32,7 @@ inline const char* why_no_retries(bool has_pointer, bool opaque) noexcept {
            "and replies that fit within once::bounds";
 }
 
-// Requires: `all` has an argument of every role but `invariant`.
+// Runs one simulation. Requires: `all` has an argument for every role except `invariant`.
 template <class Machine, class Workload, class... Arguments>
 simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
     shared in(seed, pick<role::options>(all...), &reply_comparison<Machine>::same);
@@ -60,7 +60,7 @@ simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
     using made = std::invoke_result_t<decltype(make), member_state&, const node_options&>;
     using node_type = typename decltype(made::node)::element_type;
 
-    // The seed comes first, in case the code under test ends the process.
+    // Print the seed first, in case the code under test crashes the process.
     const std::string heading = in.log.heading();
     if (in.options.print) {
         std::fflush(stdout);
@@ -79,8 +79,13 @@ simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
 
 }  // namespace simulated
 
-// `workload(prng&)` returns the next command. After it come, in any order, a simulation_options and
-// what the functions of `use` return (simulation/options.hpp).
+/// Simulates a cluster of `Machine` under the faults that `seed` selects.
+///
+/// `workload(prng&)` returns the next command. The remaining arguments, in any order, are a
+/// `simulation_options` and results of the `use::` functions (simulation/options.hpp).
+///
+/// Runs on the calling thread. Returns a report that converts to false and describes the first
+/// failure if a check failed.
 template <class Machine, class Workload, class... Arguments>
 simulation_report simulation(u64 seed, Workload workload, Arguments... given) {
     static_assert(std::invocable<Workload&, prng&>,

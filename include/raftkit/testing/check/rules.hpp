@@ -1,28 +1,29 @@
 #pragma once
-// What Raft promises (Figure 3 of the paper) and what the kit adds, as rules over ghost state
-// outside the nodes. Each rule is written once, in the file of check/rules/ that is named after
-// what happens; its text and number are in check/rules/names.hpp. Two judges feed them:
+// Raft's safety properties (Figure 3 of the paper) and raftkit's own invariants, checked against
+// ghost state: a model of each node's log and disk that the checker keeps outside the nodes. Each
+// rule is implemented once, in the file under check/rules/ for the event that triggers it.
+// check/rules/names.hpp has the text and number of each rule. Two front ends report events:
 //
-//   a simulated run:  check/safety.hpp         calls, with bodies, snapshots and messages at hand
-//   a trace:          trace/checker.hpp        lines, which say less
+//   check/safety.hpp    in a simulated run, with access to entries, snapshots and messages
+//   trace/checker.hpp   from the lines of a trace, which carry less detail
 //
-// The numbers I-n are those of the kit's list of invariants:
+// The labels I-n are the numbers of raftkit's invariants:
 //
-//   I-1   election safety, one grant a (term, voter) over restarts
+//   I-1   election safety; a voter grants one vote per term, even across restarts
 //   I-2   log matching
 //   I-3   leader completeness
-//   I-4   state machine safety, without gap, equal states
-//   I-5   what was acknowledged stays durable, on a majority at every look
-//   I-6   a snapshot is a prefix
-//   I-7   one uncommitted configuration, and the newest one is in force
-//   I-8   no command is executed twice; the rest of it is in real_time.hpp
-//   I-9   what only rises
-//   I-10  no compaction past a durable snapshot
-//   I-12  bytes on their way, in memory, and not committed yet
-//   I-14  nothing leaves after a failed write
+//   I-4   state machine safety: entries are applied without gaps and produce equal states
+//   I-5   acknowledged entries stay durable on a majority at all times
+//   I-6   a snapshot covers a prefix of the committed log
+//   I-7   at most one configuration is uncommitted, and the latest one is in effect
+//   I-8   no command is executed twice (real_time.hpp checks the rest of linearizability)
+//   I-9   the term and the first, commit and applied indexes never decrease
+//   I-10  the log is never compacted past the newest durable snapshot
+//   I-12  bytes in flight, in memory and uncommitted stay within their limits
+//   I-14  a node sends no message after a failed write
 //
-// Nothing here asks a node for its opinion of these rules. The first violation is kept in words;
-// later ones are usually its consequences.
+// The checker never relies on a node's own verdict. It records only the first violation, because
+// later ones are usually consequences of the first.
 
 #include <map>
 #include <set>
@@ -40,38 +41,48 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
+/// Checks a stream of events from all nodes of one cluster against the invariants above.
+///
+/// Not thread-safe. An event that violates a rule does not throw: it makes `ok()` return false.
 class raft_rules {
 public:
+    /// Creates a checker for a cluster whose initial configuration is `bootstrap`.
     explicit raft_rules(configuration bootstrap) {
         configurations_[{}] = std::move(bootstrap);
         chains_[{}] = 0;
     }
 
-    // From now on every state, vote and configuration is reported, as the kit's own simulations and
-    // traces do. Rules that need all of them are silent before.
+    /// Declares that the caller will report every status, vote and configuration, as raftkit's own
+    /// simulations and traces do. This enables the rules that need all of those events.
     void hears_all() noexcept { hears_all_ = true; }
 
+    /// Returns true if no rule has been violated.
     bool ok() const noexcept { return rule_ == nullptr; }
-    // "I-1 node 3: a second leader of a term that node 1 leads (term 2)"; empty: none.
+    /// Returns the first violation, such as "I-1 node 3: becomes the leader twice in one term (term
+    /// 2)", or an empty string if there is none.
     const std::string& violation() const noexcept { return violation_; }
-    // One of raft_rule, and the violation without its number.
+    /// Returns the `raft_rule` constant of the first violation, or null if there is none.
     const char* broken_rule() const noexcept { return rule_; }
+    /// Returns `violation()` without the leading invariant number.
     std::string_view what() const noexcept {
         return std::string_view(violation_).substr(violation_.find(' ') + 1);
     }
 
+    /// Returns the highest index that any leader has committed.
     index_t committed() const noexcept { return {committed_.size()}; }
+    /// Returns the ghost state of node `who`.
     const ghost_node& of(node_id who) { return nodes_[who]; }
-    // The newest committed one.
+    /// Returns the latest committed configuration.
     const configuration& members_now() const { return committed_members(committed()); }
-    // Whether a list that was committed behind that index has the node.
+    /// Returns true if a configuration committed after index `at` lists node `who`.
     bool is_named_after(index_t at, node_id who) const {
         for (const index_t each : committed_changes_) {
             if (each > at && committed_members(each).find(who) != nullptr) return true;
         }
         return false;
     }
-    /// Whether a configuration at or below `last`, committed or not, names this directory.
+    /// Returns true if a configuration at or below index `last`, committed or not, lists node `who`
+    /// with the data directory that `incarnation` identifies.
     bool is_named_upto(index_t last, node_id who, u64 incarnation) const {
         return std::any_of(configurations_.begin(), configurations_.end(), [&](const auto& each) {
             const member* named = each.second.find(who);
@@ -79,30 +90,40 @@ public:
                    same_directory(named->incarnation, incarnation);
         });
     }
+    /// Returns the number of terms in which a leader was elected.
     std::size_t terms_led() const noexcept { return leaders_.size(); }
 
-    // --- rules/lives.hpp: starts, crashes, and what is on a disk after them
+    // --- rules/lives.hpp: starts, crashes and recovery
+    /// Records that the node is running.
     void started(node_id who) { nodes_[who].up = true; }
+    /// Records that the node crashed and lost its volatile state.
     void crashed(node_id who);
-    // What the node found on its disk, before it does anything.
+    /// Checks the state that the node recovered from its disk. Call it before the node acts.
     void recovered(node_id who, const hard_state& hard, log_id base, log_id last);
-    // Likewise, of what damage left it: behind a fence it stands for all that it acknowledged.
+    /// Checks the state that the node recovered from a corrupted disk. While the node is fenced,
+    /// the entries that it acknowledged and then lost still count as durable.
     void repaired(node_id who, const hard_state& hard, log_id base, log_id last);
-    // Only recovery shows whether a batch that changed nothing but the peer book was durable.
+    /// Records the recovered peer book. Only recovery shows whether a batch that changed nothing
+    /// but the peer book was durable.
     void recovered_peers(node_id who, const peer_book& book) {
         ghost_disk& disk = nodes_[who].durable;
         disk.newcomer = book.newcomer;
         disk.met.clear();
         for (const auto& known : book.incarnations) disk.met.push_back(known.first);
     }
-    // Something was destroyed on its disk: what is missing may be missed, never made up.
+    /// Records that the node's disk was corrupted. The node may now lose data, but it must not
+    /// recover data that it never had.
     void damaged(node_id who);
-    // An empty disk took the place of the one that it had; later its removal is committed.
+    /// Records that the node's disk was replaced by an empty one. The acknowledgements of the old
+    /// disk count until `forgotten()` is called.
     void emptied(node_id who);
-    /// The node's disk and the one that it had before were exchanged.
+    /// Records that the node's current disk and its previous disk were exchanged.
     void swapped(node_id who);
-    /// The cluster begins with a backup that ends at `at`. Call it before any other event.
+    /// Records that the cluster starts from a backup that ends at `at`. Call it before any other
+    /// event.
     void begins_from_backup(log_id at);
+    /// Records that the removal of the node's replaced disks is committed, so their
+    /// acknowledgements no longer count.
     void forgotten(node_id who) {
         ghost_node& node = nodes_[who];
         const auto disks = static_cast<std::ptrdiff_t>(std::exchange(node.replaced_disks, 0));
@@ -110,48 +131,70 @@ public:
         ++changes_;
     }
 
-    // --- rules/persisted.hpp: a batch for the disk, in pieces. First its reset, then its hard
-    // state, then its entries, each with the content of the membership entries before it.
+    // --- rules/persisted.hpp: batches that a node submits to its storage. Report each batch in
+    // this order: ask(), its reset, its hard state, its entries, asked().
+    /// Begins the report of the batch with ticket `id`.
     ghost_batch ask(node_id who, ticket id);
+    /// Adds to `batch` a reset, which discards the log and makes `at` its base.
     void ask_reset(node_id who, ghost_batch& batch, log_id at);
+    /// Adds a new hard state to `batch`.
     void ask_hard(node_id who, ghost_batch& batch, const hard_state& after);
+    /// Records the configuration in the membership entry `at`. Call it before `ask_entry()`.
     void spell_members(node_id who, log_id at, configuration members);
+    /// Returns true if `spell_members()` has been called for the entry `at`.
     bool spelt(log_id at) const { return configurations_.contains({at.index, at.term}); }
-    // `sum` is the hash of its body and kind.
+    /// Adds an entry to `batch`. `sum` is the hash of the entry's body and kind.
     void ask_entry(node_id who, ghost_batch& batch, log_id at, entry_kind kind, u64 sum);
+    /// Completes the report of `batch`, which is in flight until `durable()` covers its ticket.
     void asked(node_id who, ghost_batch&& batch);
-    // Durable from now on. Call it before the core is notified.
+    /// Records that all batches up to ticket `upto` are durable. Call it before the core is
+    /// notified.
     void durable(node_id who, ticket upto);
 
-    // --- rules/led.hpp: roles, terms, and commits by leaders
+    // --- rules/led.hpp: roles, terms and commits
+    /// Checks the node's current status against its previous status and against the other nodes.
     void observe(node_id who, const core::status& now);
-    // After its batch was announced: only then is the ghost of its log as new as its commit index.
+    /// Checks the node's commit index. Call it after the node's pending batch has been reported,
+    /// because until then the ghost log may be older than the commit index.
     void check_commit(node_id who);
-    // Likewise: the configuration that its core goes by.
+    /// Checks that `members`, the configuration that the core uses, is the latest one in its log.
+    /// Call it after the node's pending batch has been reported.
     void check_in_force(node_id who, const configuration& members);
 
-    // --- rules/promised.hpp: messages by which others count on this node
+    // --- rules/promised.hpp: messages that other nodes rely on
+    /// Checks that a candidate's own vote is durable before it sends RequestVote.
     void asks_for_votes(node_id who, term_t term);
+    /// Checks that a vote granted to node `to` is durable and is the node's only vote in `term`.
     void grants(node_id who, node_id to, term_t term);
+    /// Checks that the entries that an AppendEntries reply acknowledges are durable and match the
+    /// leader's log.
     void acknowledges(node_id who, node_id to, term_t term, index_t match);
 
-    // --- rules/applied.hpp: machines and snapshots
+    // --- rules/applied.hpp: state machines and snapshots
+    /// Checks that the applied entry is the next committed one. `sum` is as in `ask_entry()`.
     void applied(node_id who, log_id at, u64 sum);
-    // Machines see commands only: barriers and membership entries pass by in silence.
+    /// Advances the node's applied index, at most to `upto`, over barriers and membership entries.
+    /// No event reports them, because a state machine receives only commands.
     void pass_silent(node_id who, index_t upto);
+    /// Checks that a newly published snapshot covers only committed entries.
     void published(node_id who, const snapshot_meta& meta);
+    /// Checks that a remaining snapshot still covers the log's base after snapshot `id` is removed.
     void removed(node_id who, snapshot_id id);
-    // All that a store lists, when it is opened and when one of them was given up.
+    /// Replaces the node's known snapshots with `all`. Call it when the snapshot store is opened
+    /// and after the node has abandoned a snapshot.
     void listed(node_id who, const std::vector<snapshot_meta>& all);
+    /// Checks a restore of the state machine from the snapshot that ends at `at`.
     void restored(node_id who, log_id at);
-    // The disk damaged this snapshot, and the node does not know.
+    /// Records that snapshot `id` is corrupted on disk and that the node has not noticed yet.
     void rotted(node_id who, snapshot_id id) { nodes_[who].rotten = id.at.index; }
+    /// Checks that the entries up to `upto` are applied and covered by a durable snapshot.
     void compacting(node_id who, log_id upto);
 
 protected:
     using place = std::pair<index_t, term_t>;
 
-    // `at`: which index, term or ticket, or how many bytes.
+    // Records a violation, unless one is recorded already. `at` is the index, term, ticket or byte
+    // count to show in the message.
     template <class At = index_t>
     void broken(const char* rule, node_id who, const std::string& what, At at = {}) {
         if (!ok()) return;
@@ -169,9 +212,10 @@ protected:
     }
     void check_term_kept(node_id who, term_t term, const char* says);
     const configuration& committed_members(index_t upto) const;
-    // Of the newest membership entry in the log.
+    // Returns the configuration in effect at the end of `log`.
     const configuration& members_of(const ghost_log& log) const;
-    // Of one half of the configuration, or of each that it has.
+    // Returns true if `have` holds for a majority of the voters in one half of the configuration.
+    // The overload without `half` requires a majority in both halves of a joint configuration.
     template <class Have>
     static bool majority(const configuration& of, member_role member::*half, Have have);
     template <class Have>
@@ -187,9 +231,9 @@ protected:
     }
 
     std::map<node_id, ghost_node> nodes_;
-    std::map<place, u64> chains_;         // I-2
-    std::vector<ghost_entry> committed_;  // from index 1
-    u64 changes_ = 0;                     // of what is committed, or durable at any node
+    std::map<place, u64> chains_;         // I-2: the hash of the log up to each (index, term)
+    std::vector<ghost_entry> committed_;  // element 0 is the entry at index 1
+    u64 changes_ = 0;                     // counts changes to committed or durable state
     bool hears_all_ = false;
 
 private:
@@ -223,14 +267,15 @@ private:
 
     const char* rule_ = nullptr;
     std::string violation_;
-    std::map<term_t, node_id> leaders_;  // I-1; never forgotten
-    // I-1: the candidate to which (term, voter) was granted, and the votes that are durable.
+    std::map<term_t, node_id> leaders_;  // I-1: the leader of every term so far
+    // I-1: the candidate that received the vote of each (term, voter), and the durable votes as
+    // (term, voter, candidate).
     std::map<std::pair<term_t, node_id>, node_id> grants_;
     std::set<std::tuple<term_t, node_id, node_id>> kept_votes_;
     std::map<node_id, ghost_node> previous_disks_;
-    std::map<term_t, ghost_log> leader_logs_;  // of terms that are over
+    std::map<term_t, ghost_log> leader_logs_;  // the final log of each former leader
     std::map<place, configuration> configurations_;
-    std::vector<term_t> committed_by_;  // the term of the leader; never falls
+    std::vector<term_t> committed_by_;  // the term in which each entry was committed; ascending
     std::vector<index_t> committed_changes_;
 };
 
@@ -252,7 +297,8 @@ inline const configuration& raft_rules::committed_members(index_t upto) const {
     return configurations_.at({});
 }
 
-// Else that of the snapshot it begins with, else the first of all.
+// A log without a membership entry uses the configuration of its base snapshot, or the bootstrap
+// configuration if it has no snapshot.
 inline const configuration& raft_rules::members_of(const ghost_log& log) const {
     const index_t at = log.members_at(log.last_index());
     if (at == log.base().index) return committed_members(at);

@@ -1,7 +1,7 @@
 #pragma once
-// How a suite reports the checks that it could not make. Every suite calls report(name, ok, why)
-// once a check. A skipped check is no failure, so it comes with `ok` set, under a name like
-// "not checked: power cuts (no crash())".
+// How a conformance suite reports a check that it had to skip. Every suite calls report(name, ok,
+// why) once for each check. A skipped check is not a failure, so it is reported with `ok` set and a
+// name such as "not checked: power cuts (no crash())".
 
 #include <string_view>
 
@@ -11,7 +11,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace conform {
 
-// For a report that counts skipped checks apart, or fails on them.
+/// Returns true if `name` denotes a skipped check. A report function can use this to count skipped
+/// checks separately or to treat them as failures.
 constexpr bool is_not_checked(std::string_view name) noexcept {
     return name.starts_with("not checked: ");
 }
@@ -20,6 +21,7 @@ constexpr bool is_not_checked(std::string_view name) noexcept {
 
 RAFTKIT_NAMESPACE_END
 
-// `what` and `because` are string literals, and so is the name: a report may keep the pointer.
+/// Reports a skipped check. `what` and `because` must be string literals. The resulting name is
+/// also a literal, so the report function may keep the pointer.
 #define RAFTKIT_NOT_CHECKED(report, what, because) \
     (report)("not checked: " what " (" because ")", true, "")

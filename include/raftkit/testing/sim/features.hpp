@@ -1,7 +1,7 @@
 #pragma once
 // Records which features and faults a simulated run exercised, and which pairs of them a series of
 // runs exercised together. Bugs hide in combinations, and a generator that never produces one of
-// them passes every seed. A feature counts when it took effect, not when it was planned.
+// them passes every seed. A feature is recorded when it takes effect, not when it is planned.
 
 #include <array>
 #include <bitset>
@@ -52,6 +52,7 @@ namespace testing::coverage {
 enum class feature : u8 { RAFTKIT_SIM_FEATURES(RAFTKIT_SIM_FEATURE) };
 #undef RAFTKIT_SIM_FEATURE
 
+/// The name of a feature and its group. Features with the same nonzero group exclude each other.
 struct feature_description {
     const char* name;
     u8 group;
@@ -64,9 +65,11 @@ inline constexpr std::array features{RAFTKIT_SIM_FEATURES(RAFTKIT_SIM_FEATURE)};
 /// The features that one run exercised.
 class feature_set {
 public:
+    /// Adds `seen` to the set if `happened` is true.
     void add(feature seen, bool happened = true) {
         if (happened) bits_.set(static_cast<std::size_t>(seen));
     }
+    /// Returns true if the run exercised `wanted`.
     bool has(feature wanted) const { return bits_.test(static_cast<std::size_t>(wanted)); }
 
 private:
@@ -76,6 +79,7 @@ private:
 /// Counts, for every pair of features, the runs that exercised both. Not thread-safe.
 class pair_counts {
 public:
+    /// Counts one run for every pair of the features in `run`.
     void add(const feature_set& run) {
         for_each_pair([&](std::size_t row, std::size_t column) {
             if (run.has(static_cast<feature>(row)) && run.has(static_cast<feature>(column)))

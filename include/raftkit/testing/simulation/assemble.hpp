@@ -1,5 +1,5 @@
 #pragma once
-// Finds the parts among the arguments of simulation(), and makes nodes of them.
+// Finds the component factories among the arguments of simulation() and builds nodes from them.
 
 #include <memory>
 #include <string>
@@ -24,7 +24,7 @@ template <class Argument, class... All>
 inline constexpr bool is_repeated =
     role_of<Argument> != role::invariant && ((role_of<All> == role_of<Argument> ? 1 : 0) + ...) > 1;
 
-// The first argument with that role. Requires: there is one.
+// Returns the first argument with the given role. Requires: such an argument exists.
 template <role Role, class First, class... Rest>
 auto& pick(First& first, Rest&... rest) noexcept {
     if constexpr (role_of<First> == Role) {
@@ -75,7 +75,8 @@ std::string command_bytes(const Command& made) {
     }
 }
 
-// The inside of raftkit::node, whose own checks would refuse a machine behind a table of calls.
+// Uses the implementation of raftkit::node directly, because the compile-time checks of
+// raftkit::node would reject a type-erased state machine.
 template <class Storage, class Transport, class State, class Store, class Policies>
 struct bare_node : raftkit::detail::typed_node<Storage, Transport, State, Store, Policies> {
     using bare_node::typed_node::typed_node;
@@ -113,7 +114,8 @@ auto make_process(member_state& of, const node_options& options, machine_checks<
             std::make_unique<made>(options, std::move(log), std::move(wire), std::move(state),
                                    std::move(store), std::move(rules))};
     };
-    // Behind a table of calls all machines share one type of node. But the table has no deltas.
+    // Type erasure lets all state machines share one node type. The type-erased proxy does not
+    // support incremental snapshots, so a state machine that uses them is passed directly.
     if constexpr (incremental_machine<Machine> && chaining_store<decltype(store)>) {
         return with(std::move(machine), nullptr);
     } else {

@@ -1,7 +1,8 @@
 #pragma once
-// The one history that all machines of a simulation must share. The first node to apply an entry
-// records its command, its reply and the state after it. Every other node, and every replay after a
-// restart, is compared with that. Where the two machines got their state tells which mistake it is.
+// The single history that all state machines in a simulation must agree on. The first node to apply
+// an entry records the command, the reply and the resulting state. Every other node, and every
+// replay after a restart, is compared with that record. If two state machines differ, the origin of
+// their states indicates the likely bug.
 
 #include <algorithm>
 #include <map>
@@ -20,7 +21,8 @@ inline constexpr const char* sync_advice =
     "and open() must recover them. The SnapshotStore must sync its files and their directory "
     "before publish() returns.";
 
-// Where a machine got its state. Of two that differ, the later kind is the suspect.
+// Where a state machine got its state from. If two state machines differ, the one whose kind is
+// listed later is the more likely to be wrong.
 struct lineage {
     enum class kind : u8 { log, restored, own_files, restored_over };
     node_id node;
@@ -39,7 +41,8 @@ struct lineage {
 
 struct state_sample {
     enum class kind : u8 { view, digest, snapshot };
-    static constexpr std::size_t shown_bytes_max = 16u << 10;  // one is kept for each command
+    // limited, because each command keeps a sample
+    static constexpr std::size_t shown_bytes_max = 16u << 10;
 
     state_sample(kind how, std::string_view bytes)
         : by(how), size(bytes.size()), shown(bytes.substr(0, shown_bytes_max)) {
@@ -47,7 +50,8 @@ struct state_sample {
         all.update(as_bytes(bytes));
         hash = exact_hash = all.finish()[0];
         if (by != kind::snapshot) return;
-        // Equal hash tables write their items in different orders, so only count the bytes.
+        // Equal hash tables may serialize their items in different orders, so hash only how often
+        // each byte value occurs.
         u64 counts[256] = {};
         for (const char each : bytes) ++counts[static_cast<unsigned char>(each)];
         digest128_builder counted;
@@ -69,7 +73,7 @@ public:
         : log_(&log), same_reply_(same_reply) {}
 
     index_t last() const noexcept { return last_; }
-    // Whether any command had another reply or left another state than the first one.
+    // Returns true if any command produced a different reply or state than the first command did.
     bool varied() const noexcept { return varied_; }
     std::string entry_name(index_t at) const {
         const auto found = records_.find(at);
@@ -84,10 +88,11 @@ public:
         return a == b || same_reply_(a, b);
     }
 
-    // Before a machine gets the entry.
+    // Records `next`, or compares it with the recorded entry. Call it before the entry is applied.
     void entry(const lineage& who, const entry_view& next);
-    // Requires: entry() has accepted a command there.
+    // Records or compares a reply. Requires: entry() has accepted a command at index `at`.
     void reply(const lineage& who, index_t at, std::string_view bytes);
+    // Records or compares the state after the command at index `at`.
     void state(const lineage& who, index_t at, state_sample now);
 
 private:
@@ -115,7 +120,7 @@ private:
 
     journal* log_;
     same_reply_fn same_reply_;
-    std::map<index_t, record> records_;  // of commands
+    std::map<index_t, record> records_;  // only commands are recorded
     index_t last_;
     bool varied_ = false;
 };
@@ -157,7 +162,7 @@ inline void history::reply(const lineage& who, index_t at, std::string_view byte
 
 inline void history::state(const lineage& who, index_t at, state_sample now) {
     const auto found = records_.find(at);
-    if (found == records_.end()) return;  // a snapshot that ends with no command
+    if (found == records_.end()) return;  // a snapshot whose last entry is not a command
     auto& first = found->second.state;
     if (!first) {
         const auto& oldest = records_.begin()->second.state;

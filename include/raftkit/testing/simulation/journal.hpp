@@ -1,5 +1,5 @@
 #pragma once
-// Collects what happens in a simulation, and its first failure, and writes the report.
+// Collects the events and the first failure of a simulation, and produces the report.
 
 #include <algorithm>
 #include <string>
@@ -16,7 +16,8 @@ namespace testing::simulated {
 
 inline std::string node_name(node_id id) { return "node " + words(id); }
 
-// In quotes and printable; of long text, the part around `at`.
+// Returns `text` in quotes, with unprintable bytes escaped. A long text is shortened to the part
+// around offset `at`.
 inline std::string excerpt(std::string_view text, std::size_t at = 0) {
     constexpr std::size_t width = 64;
     constexpr std::string_view digits = "0123456789abcdef";
@@ -46,7 +47,7 @@ public:
         mix(crc32c(as_bytes(what)));
         events_.say(time_->now(), what);
     }
-    // Only the first one counts: later ones are its consequences.
+    // Records a failure. Only the first one is kept, because later ones are its consequences.
     void fail(const std::string& what, std::string_view look_at) {
         if (ok()) failure_ = what + "\n  Hint: " + std::string(look_at);
     }

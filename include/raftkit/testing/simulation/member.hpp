@@ -1,6 +1,6 @@
 #pragma once
-// One node of a simulation through all its restarts: it is polled in virtual time, takes requests,
-// dies, and must come back with everything that it had acknowledged.
+// One node of a simulation across all its restarts. The node is polled in virtual time, serves
+// requests and crashes, and it must recover everything that it had acknowledged.
 
 #include <algorithm>
 #include <list>
@@ -18,13 +18,14 @@ namespace testing::simulated {
 
 template <class Node>
 struct process {
-    std::shared_ptr<void> machine;  // if the node only refers to it
+    std::shared_ptr<void> machine;  // owns the state machine if the node holds only a proxy
     std::unique_ptr<Node> node;
 };
 template <class Node>
 using process_maker = callback<process<Node>, member_state&, const node_options&>;
 
-// Of the node that is being polled: a node's clocks are plain functions.
+// The wall clock of the node that is being polled. It is thread-local because a node's clocks are
+// plain functions without a context argument.
 inline thread_local i64 wall_clock_ns = 0;
 
 template <class Node>
@@ -45,18 +46,18 @@ public:
         return up() && status_.phase == node_phase::serving && !status_.closing;
     }
     bool leads() const noexcept { return serves() && status_.role == role_kind::leader; }
-    const node_status& status() const noexcept { return status_; }  // after its last poll
+    const node_status& status() const noexcept { return status_; }  // as of the last poll
     std::string in_words() const;
 
     void start();
     void kill();
     void cut_power();
-    // In the middle of one of its next calls to the disk; 0: not after all.
+    // Schedules a power cut in the middle of the node's `nth` disk call from now. 0 cancels it.
     void cut_power_at_call(u64 nth) {
         if (up()) state_.disk.crash_at(nth, crash_moment::inside);
     }
     void shut_down();
-    // After every step of the scheduler.
+    // Handles a crash, failure or shutdown of the node. Call it after every step of the scheduler.
     void attend();
     void wake() { wake_at(in_.time.now()); }
 
@@ -65,11 +66,12 @@ public:
     }
     bool takes_commands() const noexcept { return leads() && commands_.size() < commands_max; }
     void propose(std::string&& body) { submit(new_request(std::move(body))); }
-    /// Asks this node, if it is the leader, to let the cluster agree on idempotent requests.
+    /// Enables idempotent requests in the cluster, if this node is the leader.
     void enable_idempotent_requests();
-    /// Sends the next attempt of `client` to this node, if the node can take one.
+    /// Sends the next attempt of `client` to this node, if the node can accept one.
     void send_attempt(retrying_client& client, callback<std::string, prng&> workload, prng& dice);
-    // Saves a snapshot and drops the log that it covers, unless that is being done.
+    // Saves a snapshot and compacts the log that it covers, unless a snapshot is in progress or has
+    // only just completed.
     void compact();
 
 private:
@@ -106,7 +108,7 @@ private:
     instant wakes_at_ = never;
     duration wall_clock_at_0_;
     node_status status_;
-    index_t acknowledged_;  // committed, and durable here by the word of its Storage
+    index_t acknowledged_;  // the highest committed index that the Storage reported as durable
     u32 restless_polls_ = 0;
     std::list<command_request> commands_;
     snapshot_request snapshot_;
@@ -127,7 +129,7 @@ template <class Node>
 node_options cluster_member<Node>::draw_options() {
     node_options made = in_.options.node;
     made.who.self = id();
-    made.who.incarnation = id().value << 48;  // or a Storage would draw one from the system
+    made.who.incarnation = id().value << 48;  // otherwise the Storage would pick a random one
     made.seed = in_.dice.next() | 1;
     made.bootstrap.emplace();
     for (u64 each = 1; each <= in_.options.nodes; ++each)
@@ -147,7 +149,7 @@ void cluster_member<Node>::start() {
     work.time = &in_.time;
     work.group = id().value;
     work.dice = prng(in_.dice.next());
-    // Slow jobs, so that commands are applied while an image is read.
+    // Make jobs slow, so that commands are applied while a snapshot image is being read.
     work.job_max = in_.options.node.heartbeat_interval / 5;
     work.commit_max = work.commit_min + in_.options.node.heartbeat_interval / 20;
     work.who = this;
@@ -199,7 +201,7 @@ void cluster_member<Node>::kill() {
 template <class Node>
 void cluster_member<Node>::cut_power() {
     in_.log.event(name() + " loses power");
-    // Every other cut takes all that was not synced, the others a random part of it.
+    // Every second power cut loses all unsynced data. The others lose a random part of it.
     const power_cut_odds all{.survive_per_million = 0, .names = power_cut_odds::names_fate::lost};
     end_process();
     state_.disk.power_cut(in_.log.counts.power_cuts++ % 2 == 0 ? all : power_cut_odds{});
@@ -214,7 +216,7 @@ void cluster_member<Node>::shut_down() {
     wake();
 }
 
-// What destructors write must not reach the disk.
+// Destroys the node as a crash would: writes from destructors must not reach the disk.
 template <class Node>
 void cluster_member<Node>::end_process() {
     if (!state_.disk.crashed()) state_.disk.crash_at(1);
@@ -236,7 +238,7 @@ void cluster_member<Node>::attend() {
                             "simulation injected no disk error.");
     }
     if (node().closed()) {
-        process_.reset();  // a clean end: destructors may write
+        process_.reset();  // after a clean shutdown, destructors may write to the disk
         end_process();
         return state_.disk.process_crash();
     }
@@ -271,7 +273,7 @@ template <class Node>
 void cluster_member<Node>::send_attempt(retrying_client& client,
                                         callback<std::string, prng&> workload, prng& dice) {
     if constexpr (requires { node().machine().latest_until(); }) {
-        // Half of the places stay free for the plain commands, on which progress is measured.
+        // Keep half of the request slots free for plain commands, which measure progress.
         if (!serves() || !status_.keyed || commands_.size() >= commands_max / 2) return;
         if (client.needs_request())
             client.start_request(workload(dice), node().machine().latest_until(), in_.dice);

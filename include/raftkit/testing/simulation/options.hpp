@@ -1,5 +1,5 @@
 #pragma once
-// What a caller gives to simulation() after the seed and the workload, and what it gets back.
+// The optional arguments of simulation(), and the report that it returns.
 
 #include <memory>
 #include <string>
@@ -13,29 +13,36 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
+/// Options for `simulation()`.
 struct simulation_options {
-    u32 nodes = 3;      // 3 to 7, all voters
-    u32 faults = 20;    // random ones, after those that every run has
-    bool print = true;  // the report, on the standard error output
-    // A run can be over before a clock that counts seconds has moved. So the first run of a
-    // machine type in a process waits for the next real second before one node catches up.
+    u32 nodes = 3;      ///< The number of nodes, from 3 to 7. All of them are voters.
+    u32 faults = 20;    ///< The number of random faults that follow the fixed faults of every run.
+    bool print = true;  ///< Whether to print the report to standard error.
+    /// Whether to wait for the next real second before a restarted node replays its log. This
+    /// exposes a state machine that reads a clock with a resolution of seconds, which might not
+    /// advance during a run. Once a run has passed, later runs of that state machine type in the
+    /// same process do not wait.
     bool wait_for_clock = true;
-    node_options node = node_defaults();  // the simulation sets who, bootstrap and seed
+    /// The options of every node. The simulation sets `who`, `bootstrap` and `seed`.
+    node_options node = node_defaults();
 
+    /// Returns the default value of `node`.
     static node_options node_defaults() {
         node_options made;
-        made.snapshot_chunk_bytes = 4096;  // small states travel in several pieces, too
-        made.snapshot_fallback = false;    // one snapshot is enough to leave a node behind
+        made.snapshot_chunk_bytes = 4096;  // even a small state is sent in several chunks
+        made.snapshot_fallback = false;    // the log can be compacted after a single snapshot
         made.snapshot_free_min = 0;
         return made;
     }
 };
 
+/// The result of `simulation()`. It converts to true if all checks passed.
 struct [[nodiscard]] simulation_report {
     bool ok = false;
-    std::string text;     // what went wrong, or what was done and what could not be checked
-    u64 fingerprint = 0;  // equal for equal runs
-    u64 commands = 0;     // acknowledged to a client
+    std::string text;     ///< The failure, or a summary of the run and the skipped checks.
+    u64 fingerprint = 0;  ///< A hash of the run's events. Identical runs have the same one.
+    u64 commands = 0;     ///< The number of commands that were acknowledged to a client.
+    /// How often each of these events occurred.
     u64 power_cuts = 0, restarts = 0, partitions = 0, snapshots = 0, installs = 0;
     /// The number of retries of idempotent requests whose reply was compared with the first reply.
     u64 retries = 0;
@@ -43,28 +50,33 @@ struct [[nodiscard]] simulation_report {
     explicit operator bool() const noexcept { return ok; }
 };
 
-// The computer that a node starts on, as the functions that make its parts see it.
+/// The simulated host that a node starts on. The factories passed to the `use::` functions receive
+/// it to access the node's disk. Use it only on the simulation's thread.
 class simulated_host {
 public:
     simulated_host(node_id id, sim_disk& disk, std::shared_ptr<sim_workshop> work) noexcept
         : id_(id), disk_(&disk), work_(std::move(work)) {}
 
-    node_id id() const noexcept { return id_; }  // from 1
-    // For a part that needs random numbers. Never 0.
+    node_id id() const noexcept { return id_; }  ///< Returns the id of the node. Ids start at 1.
+    /// Returns a new nonzero seed for a component that needs random numbers.
     u64 seed() noexcept { return work_->dice.next() | 1; }
-    // It outlives restarts. A power cut takes what was not synced.
+    /// Returns the node's disk. It persists across restarts, but a power cut may lose unsynced
+    /// data.
     sim_disk& disk() noexcept {
         disk_used_ = true;
         return *disk_;
     }
+    /// Returns a file system interface to `disk()`.
     sim_files files() noexcept { return disk().files(); }
-    // The kit's log on this disk. Sets the directory, the size of segments and the seed.
+    /// Returns raftkit's write-ahead log on this disk. Overrides the directory, segment size and
+    /// seed in `numbers`.
     basic_wal<sim_files, sim_runner> log(wal_options numbers = {}) {
         numbers.directory = "log";
         numbers.segment_bytes = 16u << 10;
         numbers.seed = seed();
         return basic_wal<sim_files, sim_runner>(std::move(numbers), files(), sim_runner(work_));
     }
+    /// Returns true if `disk()`, `files()` or `log()` has been called on this object.
     bool disk_used() const noexcept { return disk_used_; }
 
 private:
@@ -88,35 +100,41 @@ struct argument {
 
 namespace use {
 
-// Each of these five takes a function that makes the part at every start of a node. The function
-// takes a simulated_host&, or nothing.
+/// Sets the factory for the state machine. `make` is called at every start of a node, with a
+/// `simulated_host&` or with no argument.
 template <class Make>
 simulated::argument<simulated::role::machine, Make> machine(Make make) {
     return {std::move(make)};
 }
+/// Sets the factory for the Storage. `make` is called as in `use::machine`.
 template <class Make>
 simulated::argument<simulated::role::storage, Make> storage(Make make) {
     return {std::move(make)};
 }
+/// Sets the factory for the Transport. `make` is called as in `use::machine`.
 template <class Make>
 simulated::argument<simulated::role::transport, Make> transport(Make make) {
     return {std::move(make)};
 }
+/// Sets the factory for the SnapshotStore. `make` is called as in `use::machine`.
 template <class Make>
 simulated::argument<simulated::role::snapshots, Make> snapshots(Make make) {
     return {std::move(make)};
 }
+/// Sets the factory for the policies. `make` is called as in `use::machine`.
 template <class Make>
 simulated::argument<simulated::role::policies, Make> policies(Make make) {
     return {std::move(make)};
 }
 
-// `show(const Machine&)` gives the state as a std::string that is equal for equal states.
+/// Sets how the states of nodes are compared. `show(const Machine&)` must return a `std::string`
+/// that is equal for equal states.
 template <class Show>
 simulated::argument<simulated::role::view, Show> view(Show show) {
     return {std::move(show)};
 }
-// `holds(const Machine&)` must be true after every command and every restore.
+/// Adds an invariant. The simulation fails and reports `name` if `holds(const Machine&)` returns
+/// false after a command or a restore.
 template <class Holds>
 simulated::argument<simulated::role::invariant, Holds> invariant(std::string name, Holds holds) {
     return {std::move(holds), std::move(name)};

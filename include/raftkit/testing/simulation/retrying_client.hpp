@@ -15,7 +15,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing::simulated {
 
-/// One session. It has one request at a time, and gives that up when it starts the next.
+/// A client session with one request at a time. Starting a request abandons the previous one.
 class retrying_client {
 public:
     /// `session` must outlive the client.
@@ -23,7 +23,7 @@ public:
 
     /// Returns true if the current request has used up its attempts.
     bool needs_request() const noexcept { return attempts_left_ == 0; }
-    /// Gives up the current request and starts one for `command`.
+    /// Abandons the current request and starts one for `command`.
     void start_request(std::string command, instant until, prng& dice) {
         key_.answered = ++key_.number;
         key_.until = until;

@@ -1,7 +1,7 @@
 #pragma once
-// What a simulation does to its cluster while clients send commands. Every run begins with one
-// fault of each kind, one at a time, so that no run passes without them and the first difference
-// points at its cause. Then come faults that the seed draws, several at once, on a bad network.
+// The faults that a simulation injects while clients send commands. Every run begins with one fault
+// of each kind, one at a time, so that every run covers them and the first failure points to its
+// cause. Random faults follow, several at once and on a lossy network.
 
 #include <algorithm>
 #include <array>
@@ -28,7 +28,7 @@ private:
     using member = cluster_member<Node>;
     static constexpr bool has_snapshots = keeping_store<typename Node::store_type>;
     static constexpr u64 commands_per_step = 40;
-    // Clients pause in a long wait, so that a cluster that is stuck costs little.
+    // Clients pause after this many commands in one wait, so that a stuck run stays cheap.
     static constexpr u64 commands_per_wait_max = 200;
 
     struct receiver {
@@ -54,7 +54,8 @@ private:
     void work(u64 commands);
 
     duration election() const noexcept { return in_.options.node.election_timeout_max; }
-    // A transfer that was interrupted holds the log until its lease ends.
+    // How long to wait for progress. An interrupted snapshot transfer blocks log compaction until
+    // its lease expires.
     duration patience() const noexcept {
         return election() * 30 + in_.options.node.snapshot_lease * 2;
     }
@@ -135,7 +136,8 @@ void scenario<Node>::assemble() {
     }
 }
 
-// To every node that believes it leads: one that was cut off gets commands that must be lost.
+// Sends commands to every node that considers itself the leader. A partitioned leader therefore
+// receives commands that must never be committed.
 template <class Node>
 void scenario<Node>::send_commands() {
     for (member& each : members_) {
@@ -160,7 +162,7 @@ void scenario<Node>::replay_log() {
     any_that_leads(false).kill();
     work(commands_per_step);
     if (in_.options.wait_for_clock && in_.log.ok()) {
-        // time() follows the exact clock by up to a tick of the kernel.
+        // Wait a little longer, because time() lags the precise clock by up to one kernel tick.
         const duration rest{seconds(1).ns - unix_ns() % seconds(1).ns};
         sleep_until(monotonic_now() + rest + milliseconds(20));
     }
@@ -204,7 +206,8 @@ void scenario<Node>::cut_all_power() {
 template <class Node>
 void scenario<Node>::random_faults() {
     for (u32 left = in_.options.faults; left > 0 && in_.log.ok();) {
-        if (has_snapshots && in_.dice.below(2) == 0) {  // the next fault strikes an install
+        // make the next fault hit a snapshot install
+        if (has_snapshots && in_.dice.below(2) == 0) {
             member& one = leave_behind();
             heal();
             run_until(election(), [&] { return one.status().installing; });
@@ -239,7 +242,7 @@ void scenario<Node>::random_fault() {
     }
 }
 
-// Cuts a running node off until no other log has the entries that it needs.
+// Partitions a running node until the other nodes have compacted the entries that it needs.
 template <class Node>
 auto scenario<Node>::leave_behind() -> member& {
     member& one = any();
@@ -284,7 +287,8 @@ void scenario<Node>::heal() {
     in_.net.heal();
 }
 
-// Ends all faults. Then every node must apply new commands, which compares it with the others.
+// Ends all faults and waits until every node has applied new commands, which compares its state
+// with that of the other nodes.
 template <class Node>
 void scenario<Node>::recover() {
     heal();

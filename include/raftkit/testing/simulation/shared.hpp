@@ -1,5 +1,5 @@
 #pragma once
-// What the nodes of one simulation share.
+// State shared by all nodes of one simulation.
 
 #include <utility>
 
@@ -10,8 +10,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing::simulated {
 
-// Refers to a function object that outlives it. With it a program compiles the nodes once, however
-// many workloads and machines it simulates.
+// A non-owning reference to a function object, which must outlive it. This type erasure lets a test
+// program compile the node once, however many workloads and state machines it simulates.
 template <class Result, class... Arguments>
 class callback {
 public:

@@ -1,6 +1,6 @@
 #pragma once
-// A user's machine as a simulated node sees it: every call goes through to it, and the history
-// records every command, reply and state.
+// Wraps the user's state machine for a simulated node. It forwards every call and records every
+// command, reply and state in the history.
 
 #include <array>
 #include <bit>
@@ -22,13 +22,14 @@ namespace testing::simulated {
 template <class Machine>
 struct machine_checks {
     callback<std::optional<std::string>, const Machine&> view;
-    callback<const std::string*, const Machine&> broken_invariant;  // its name, or null
+    callback<const std::string*, const Machine&> broken_invariant;  // returns its name, or null
 };
 
 template <class Machine>
 using full_machine = std::conditional_t<state_machine<Machine>, Machine, simple_adapter<Machine>>;
 
-// A struct that a simple machine returns is sent with its padding, whose bytes mean nothing.
+// Compares two replies. A struct that a simple state machine returns is sent with its padding, and
+// the padding bytes must not affect the comparison.
 template <class Machine>
 struct reply_comparison {
     using reply = raftkit::detail::reply_object_of<Machine>;
@@ -39,7 +40,7 @@ struct reply_comparison {
     static constexpr bool by_portable_form = form::converted && !form::dropped && !form::opaque;
     static constexpr bool possible = !padded || by_operator || by_portable_form;
 
-    // Requires: their bytes differ.
+    // Returns true if the replies are equivalent. Requires: their bytes differ.
     static bool same([[maybe_unused]] std::string_view a, [[maybe_unused]] std::string_view b) {
         if constexpr (by_operator) {
             const auto value = [](std::string_view from) {
@@ -56,7 +57,8 @@ struct reply_comparison {
     }
 };
 
-// The table of calls for simple_image itself exists only in the compiled part.
+// A distinct image type, because the call table for simple_image itself is defined only in
+// precompiled mode.
 struct simple_machine_image : raftkit::detail::simple_image {
     explicit simple_machine_image(simple_image&& of) noexcept : simple_image(std::move(of)) {}
 };
@@ -145,7 +147,8 @@ public:
     }
 
 private:
-    // After a power cut in a call to the disk the node runs to the end of its poll(), unseen.
+    // Returns true if results should still be checked. After a power cut during a disk call, the
+    // node runs to the end of its poll(), and its results are ignored.
     bool judged() const noexcept { return in_->log.ok() && !disk_->crashed(); }
     const Machine& users() const noexcept {
         if constexpr (state_machine<Machine>) {
@@ -167,8 +170,9 @@ private:
     bool has_state_ = false;
 };
 
-// One entry at a time, so that a report names the very command. A machine that takes ranges gets
-// those that are recorded already in one piece: how they are cut must not matter.
+// Applies one entry at a time, so that a failure names the exact command. A state machine that
+// accepts batches receives already recorded entries as one batch, which checks that batch
+// boundaries do not affect the result.
 template <class Machine>
 result<void> watched_machine<Machine>::apply(command_range batch, reply_sink& replies) {
     const run all = batch.keep();
@@ -208,7 +212,7 @@ void watched_machine<Machine>::apply_part(const run_view& entries, reply_sink& r
         in_->past.reply(lineage_, each.at.index, as_text(reply));
         replies.reply(each.at.index, reply);
         has_state_ = true;
-        // The node needs the session table's verdict on an idempotent request.
+        // Forward the error if the session table rejected an idempotent request.
         if (any_member::request_key key; takes_request_keys &&
                                          raftkit::detail::read_command_frame(each.body, key) &&
                                          !key.session.empty()) {
@@ -233,7 +237,7 @@ template <class Machine>
 void watched_machine<Machine>::check_state(index_t at) {
     std::optional<state_sample> now = sample();
     const std::string* broken = checks_.broken_invariant(users());
-    if (!judged()) return;  // both may have read the disk
+    if (!judged()) return;  // the power may have been cut while those calls read the disk
     const std::string shown = broken != nullptr && now ? " State: " + excerpt(now->shown) : "";
     if (now) in_->past.state(lineage_, at, std::move(*now));
     if (broken == nullptr) return;
@@ -251,7 +255,8 @@ std::optional<state_sample> watched_machine<Machine>::sample() {
     if constexpr (digesting_machine<inner>) {
         return state_sample(state_sample::kind::digest, std::to_string(machine_.digest()));
     } else if constexpr (durable_machine<inner> || positioned_image<image>) {
-        // Its image may lag behind its state, and a capture that syncs would hide lost writes.
+        // The image of such a state machine may lag behind its state, and a capture() that syncs
+        // would hide lost writes.
         in_->log.not_checked(
             "states, because only replies can be compared for this state machine. Add digest() or "
             "use::view");
@@ -259,7 +264,7 @@ std::optional<state_sample> watched_machine<Machine>::sample() {
     } else {
         in_->log.not_checked(
             "state that appears in neither replies nor snapshots. Add digest() or use::view");
-        // A machine may refuse a second image while the node saves one.
+        // A state machine may reject a second capture() while the node is saving a snapshot.
         result<image_of<inner>> taken = machine_.capture();
         if (!taken) return std::nullopt;
         const result<conform::image_bytes> sections = conform::read_image(*taken, 4096);

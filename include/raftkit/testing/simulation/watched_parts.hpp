@@ -1,5 +1,5 @@
 #pragma once
-// A user's transport and policies as a simulated node has them.
+// Wraps the user's transport and policies for a simulated node.
 //
 //   node ─▶ delayed_transport::send ─▶ network: loss, delay, partitions ─▶ Transport::send ─▶ peer
 
@@ -14,19 +14,20 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing::simulated {
 
-// What the simulation knows of a node across its restarts.
+// The state that the simulation keeps for a node across its restarts.
 struct member_state {
     shared* in;
     node_id id;
     sim_disk disk;
     std::shared_ptr<sim_workshop> work{};
-    hard_state promised{};  // the last vote that it gave to a peer
-    std::string trouble{};  // the last thing that it complained of
+    hard_state promised{};  // the last vote that the node granted to a peer
+    std::string trouble{};  // the last problem that the node reported
 
     simulated_host host() { return {id, disk, work}; }
 };
 
-// Derived, so that the node finds the optional members of the transport.
+// Sends messages through the simulated network first. It derives from the transport so that the
+// node still detects the transport's optional members.
 template <class Transport>
 class delayed_transport : public Transport {
     static_assert(raftkit::detail::diagnose_transport<Transport>::said);
@@ -81,7 +82,8 @@ inline void record(member_state& of, const snapshot_failed& failed) {
     of.trouble =
         std::string("could not ") + name_of(failed.use) + " a snapshot: " + to_string(failed.why);
 }
-// The simulation damages nothing that was synced, and a node could hide this by falling back.
+// The simulation never corrupts synced data, so any corruption is a bug. Fail at once, because the
+// node could hide it by falling back to an older snapshot.
 inline void record(member_state& of, const damage_found& found) {
     const std::string file = found.what.file.empty() ? "" : " in " + found.what.file;
     of.in->log.fail("Data that " + node_name(of.id) + " had stored is lost or unreadable" + file +
@@ -93,7 +95,7 @@ inline void record(member_state& of, const damage_found& found) {
 template <class Observer>
 struct recording_observer {
     member_state* of;
-    Observer* users = nullptr;  // set when the policies have their place in the node
+    Observer* users = nullptr;  // set once the policies have been moved into the node
 
     template <class Event>
     void on(const Event& what) noexcept {
@@ -103,7 +105,7 @@ struct recording_observer {
     }
 };
 
-// Threads would make a run depend on more than its seed, so the executors are replaced.
+// Replaces the user's executors, because threads would make a run nondeterministic.
 template <class Policies>
 struct watched_policies : Policies {
     static_assert(raftkit::detail::diagnose_policies<Policies>::said);

@@ -1,6 +1,6 @@
 #pragma once
-// Rules of testing/check/rules.hpp: what machines apply, what snapshots hold, and how far a log may
-// be compacted. Included by it.
+// Part of testing/check/rules.hpp, which includes it: the rules for applied entries, snapshots and
+// log compaction.
 
 #include <raftkit/testing/check/rules.hpp>
 
@@ -17,7 +17,7 @@ inline void raft_rules::applied(node_id who, log_id at, u64 sum) {
     }
     if (index > committed())
         return broken(raft_rule::machine, who, "applies an uncommitted entry", index);
-    // A snapshot of what a crash can take would be ahead of its own log.
+    // If a crash could still lose this entry, a snapshot that covers it would be ahead of the log.
     if (index > node.durable.log.last_index())
         broken(raft_rule::machine, who, "applies an entry that is not durable on this node", index);
     const ghost_entry& truth = committed_[index.value - 1];
@@ -47,7 +47,7 @@ inline void raft_rules::published(node_id who, const snapshot_meta& meta) {
                "a snapshot covers entries that the state machine has not applied", at);
 }
 
-// Idempotent: a store that is opened again lists what it has.
+// Idempotent, because a reopened store lists its snapshots again.
 inline void raft_rules::add_snapshot(node_id who, const snapshot_meta& meta) {
     ghost_node& node = nodes_[who];
     const index_t at = meta.id.at.index;
@@ -61,7 +61,8 @@ inline void raft_rules::add_snapshot(node_id who, const snapshot_meta& meta) {
     node.snapshots.push_back(meta);
 }
 
-// What was damaged with the newest snapshot is excused, what came later is not.
+// Returns true if no snapshot covers the base of the log. After corruption this is tolerated up to
+// the newest snapshot that the node had at that time, but not for a later base.
 inline bool raft_rules::lacks_its_beginning(const ghost_node& node) noexcept {
     const index_t begins = std::max(node.compacted, node.durable.log.base().index);
     return node.newest_snapshot() < begins && (!node.damaged || begins > node.suspect);
@@ -70,8 +71,8 @@ inline bool raft_rules::lacks_its_beginning(const ghost_node& node) noexcept {
 inline void raft_rules::removed(node_id who, snapshot_id id) {
     ghost_node& node = nodes_[who];
     std::erase_if(node.snapshots, [id](const snapshot_meta& each) { return each.id == id; });
-    // What remains must still reach the log: an unreadable beginning is a lost node (known bugs 51,
-    // 64).
+    // A remaining snapshot must cover the base of the log, or the node cannot rebuild its state
+    // (known bugs 51, 64).
     if (lacks_its_beginning(node)) {
         broken(raft_rule::compaction, who, "removed the snapshot that its log begins with",
                id.at.index);

@@ -1,6 +1,6 @@
 #pragma once
-// Rules of testing/check/rules.hpp: roles and terms, who leads, what a leader commits, and by which
-// configuration. Included by it.
+// Part of testing/check/rules.hpp, which includes it: the rules for roles, terms, elections,
+// commits and the configuration in effect.
 
 #include <raftkit/testing/check/rules.hpp>
 
@@ -30,8 +30,8 @@ inline void raft_rules::observe(node_id who, const core::status& now) {
         broken(raft_rule::one_leader, who,
                "follows node " + words(now.leader) + ", which is not the leader", now.term);
     }
-    // A leader may commit and lose its office between two looks: what it committed then was its own
-    // term's.
+    // A leader may commit entries and then step down between two observations. It committed those
+    // entries in the term in which it was the leader.
     const term_t term = led && !still ? node.seen->term : now.term;
     node.seen = now;
     if (leads_now || led) advance_commit(who, now.commit, term);
@@ -73,7 +73,8 @@ inline void raft_rules::check_rising(node_id who, const core::status& before,
     rises(raft_rule::term_rises, "term", before.term, now.term);
     rises(raft_rule::rises, "commit index", before.commit, now.commit);
     rises(raft_rule::rises, "first index", before.first, now.first);
-    // What a snapshot promised is taken back when it can't be read. Of a machine: before it has it.
+    // The applied and snapshot indexes may fall back when a snapshot turns out to be corrupted. For
+    // the applied index, that is allowed only before the state machine has restored the snapshot.
     const ghost_node& node = nodes_[who];
     const bool restores = node.applied < before.applied && before.applied <= node.suspect;
     if (before.applied != node.rotten && !restores)
@@ -99,7 +100,8 @@ inline void raft_rules::check_leader(node_id who, term_t term) {
     if (hears_all_ && !elected(who, term)) {
         broken(raft_rule::elected, who, "leads without the durable votes of a majority", term);
     }
-    // Late votes may make a leader of an old term: it needs what older leaders committed.
+    // Delayed votes can elect a leader in an old term. Such a leader needs only the entries that
+    // were committed in earlier terms.
     std::size_t owed = committed_.size();
     while (owed > 0 && committed_by_[owed - 1] >= term) --owed;
     const ghost_log& log = nodes_[who].memory.log;
@@ -114,8 +116,8 @@ inline bool raft_rules::elected(node_id who, term_t term) const {
                     [&](node_id voter) { return voted(voter, term, who); });
 }
 
-// A leader commits what it announced to its disk in an earlier step, so its log is known here
-// already.
+// A leader commits only entries that it submitted to its storage in an earlier step, so the ghost
+// log already contains them.
 inline void raft_rules::advance_commit(node_id who, index_t upto, term_t term) {
     const ghost_log& log = nodes_[who].memory.log;
     if (upto <= committed()) return;
@@ -126,10 +128,11 @@ inline void raft_rules::advance_commit(node_id who, index_t upto, term_t term) {
                upto);
     }
     configuration members = members_of(log);
-    // The same step may commit a joint configuration, leave it and commit what stands after it, all
-    // before its new entry is shown: from the joint one on the new members alone decide.
+    // In one step, a leader may commit a joint configuration, leave it and commit later entries,
+    // all before it reports the entry that leaves it. Once the joint configuration is committed, a
+    // majority of the new voters is therefore enough.
     const index_t joint = members.joint ? members.index : upto;
-    const bool in_snapshot = joint < log.base().index;  // so it is committed
+    const bool in_snapshot = joint < log.base().index;  // a snapshot covers only committed entries
     if (in_snapshot ||
         (joint < upto && majority(members, has_durably(joint, log.chain_at(joint))))) {
         members.joint = false;
@@ -166,7 +169,8 @@ inline void raft_rules::check_commit(node_id who) {
 inline void raft_rules::check_in_force(node_id who, const configuration& members) {
     const ghost_log& log = nodes_[who].memory.log;
     const index_t newest = log.members_at(log.last_index());
-    // A node that joined without a list knows none before the first membership entry.
+    // A node that joined without a bootstrap configuration has no configuration until it receives
+    // its first membership entry.
     if (!newest && members.members.empty()) return;
     const configuration& truth = members_of(log);
     if (truth.joint == members.joint && truth.members == members.members) return;

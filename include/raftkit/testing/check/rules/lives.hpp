@@ -1,6 +1,6 @@
 #pragma once
-// Rules of testing/check/rules.hpp: the end of a life, and what the next one finds on its disk.
-// Included by it.
+// Part of testing/check/rules.hpp, which includes it: the rules for crashes, disk replacement and
+// recovery.
 
 #include <raftkit/testing/check/rules.hpp>
 
@@ -16,7 +16,7 @@ inline void raft_rules::crashed(node_id who) {
     node.last_ticket = {};
     node.seen.reset();
     node.applied = {};
-    // What is damaged stays so until the node itself has found it.
+    // A corrupted snapshot stays marked across restarts for as long as the node still has it.
     const bool still_there =
         std::any_of(node.snapshots.begin(), node.snapshots.end(),
                     [&](const snapshot_meta& each) { return each.id.at.index == node.rotten; });
@@ -32,7 +32,8 @@ inline void raft_rules::damaged(node_id who) {
 
 inline void raft_rules::emptied(node_id who) { replace_disk(who, {}); }
 
-// Two directories of one id are two servers to Raft, so each may vote in the same term.
+// Raft treats two data directories with the same node id as two servers, so each of them may vote
+// in the same term.
 inline void raft_rules::swapped(node_id who) {
     replace_disk(who, std::move(previous_disks_[who]));
     std::erase_if(grants_, [who](const auto& each) { return each.first.second == who; });
@@ -78,8 +79,8 @@ inline void raft_rules::recovered(node_id who, const hard_state& hard, log_id ba
     begin_with(who, std::move(*found), hard, base.index);
 }
 
-// Damage may take what was written last, never a vote, and adds nothing. What is left is the log as
-// it was at some moment, or it begins anew at a snapshot, or at its very start.
+// Corruption may lose the most recent writes, but it must not lose a vote or add data. The repaired
+// log is either an earlier state of the log, or an empty log whose base is a snapshot or index 0.
 inline void raft_rules::repaired(node_id who, const hard_state& hard, log_id base, log_id last) {
     ghost_node& node = nodes_[who];
     if (!node.damaged) {
@@ -109,13 +110,13 @@ inline void raft_rules::begin_with(node_id who, ghost_disk found, const hard_sta
         broken(raft_rule::bounds, who, "recovered a commit_hint past the end of the log",
                hard.commit_hint);
     }
-    found.hard.commit_hint = hard.commit_hint;  // an older one is as good
+    found.hard.commit_hint = hard.commit_hint;  // recovering an older hint is harmless
     node.durable = found;
     keep_vote(who, hard);
     node.memory = std::move(found);
     node.waiting.clear();
     node.last_ticket = {};
-    node.compacted = base;  // what was asked for and did not reach the disk never happened
+    node.compacted = base;  // a compaction that did not reach the disk has no effect
     node.up = true;
     ++changes_;
 }

@@ -1,5 +1,6 @@
 #pragma once
-// The rules by name, each with its number in the kit's list of invariants (check/rules.hpp).
+// The rules that check/rules.hpp enforces. Each text starts with the number of its invariant, and
+// `raft_rules::broken_rule()` returns one of these pointers.
 
 #include <raftkit/config.hpp>
 

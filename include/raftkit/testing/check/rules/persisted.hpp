@@ -1,6 +1,6 @@
 #pragma once
-// Rules of testing/check/rules.hpp: what a node asks its disk to keep, and what is kept. Included
-// by it.
+// Part of testing/check/rules.hpp, which includes it: the rules for the batches that a node submits
+// to its storage and for their durability.
 
 #include <raftkit/testing/check/rules.hpp>
 
@@ -25,8 +25,9 @@ inline void raft_rules::ask_reset(node_id who, ghost_batch& batch, log_id at) {
         broken(raft_rule::superseded, who, "a reset discards a log that matches the snapshot",
                at.index);
     }
-    // Of committed entries, if there is one: published() saw to that. The reset of a first start
-    // only writes down the members.
+    // A reset needs a snapshot at the same position, and published() has checked that the snapshot
+    // is committed. The exception is the reset at the first start, which only stores the
+    // configuration.
     const bool carried = std::any_of(node.snapshots.begin(), node.snapshots.end(),
                                      [&](const snapshot_meta& each) { return each.id.at == at; });
     if (at != log_id{} && !carried) {
@@ -69,7 +70,7 @@ inline void raft_rules::spell_members(node_id who, log_id at, configuration memb
     }
 }
 
-// Requires: a membership entry is spelt.
+// Requires: spell_members() has been called for a membership entry.
 inline void raft_rules::ask_entry(node_id who, ghost_batch& batch, log_id at, entry_kind kind,
                                   u64 sum) {
     ghost_node& node = nodes_[who];
@@ -95,7 +96,7 @@ inline void raft_rules::ask_entry(node_id who, ghost_batch& batch, log_id at, en
                       index);
     }
     if (fresh && !leads(who, at.term)) {
-        // Elected and deposed between two looks, perhaps.
+        // The node may have been elected and deposed between two observations.
         if (leaders_.contains(at.term) || !elected(who, at.term)) {
             return broken(raft_rule::one_leader, who,
                           "an entry was not created by the leader of its term", index);
@@ -112,28 +113,29 @@ inline void raft_rules::ask_entry(node_id who, ghost_batch& batch, log_id at, en
     if (batch.entries.empty()) batch.first = index;
     batch.entries.push_back(kept);
     log.append(kept);
-    // Nobody will look at it as a leader of that term again.
+    // The node has already left the entry's term, so observe() will not save its log for that term.
     if (fresh && at.term < node.memory.hard.term) leader_logs_[at.term] = log;
 }
 
-// An entry takes the place of another: only an uncommitted one, and only if it differs.
+// An entry may overwrite only an uncommitted entry that differs from it.
 inline void raft_rules::check_supersedes(node_id who, const ghost_log& log, log_id at, u64 chain) {
     const auto [first, term] = at;
     if (log.chain_at(first) == chain) {  // known bug 17
         broken(raft_rule::superseded, who, "rewrites an entry that it already has", first);
     }
     if (first > committed() || committed_[first.value - 1].chain != log.chain_at(first)) return;
-    // A node that has never answered the leader that committed the entry may still follow a deposed
-    // one, as in Figure 8. Its copy was not counted.
+    // A node that has never replied to the leader that committed the entry may still follow a
+    // deposed leader, as in Figure 8 of the paper. Its copy of the entry did not count towards the
+    // commit.
     const term_t committer = committed_by_[first.value - 1];
     if (term >= committer || nodes_[who].durable.hard.term >= committer) {
         broken(raft_rule::superseded, who, "a committed entry is overwritten", first);
     }
 }
 
-// The former change is committed, and so is an entry of the leader's term (known bugs 83, 84): it
-// may otherwise be replaced by a leader that never saw either. The step leads into a joint
-// configuration of the old voters and the new ones, or out of it.
+// A membership change requires that the previous change and an entry of the leader's term are both
+// committed (known bugs 83, 84). Otherwise a leader that saw neither could overwrite the change.
+// The change must either enter a joint configuration of the old and new voters, or leave one.
 inline void raft_rules::check_change(node_id who, const ghost_log& log, log_id change) {
     const index_t at = change.index;
     if (log.members_at(log.last_index()) > committed()) {
@@ -171,7 +173,8 @@ inline void raft_rules::durable(node_id who, ticket upto) {
         ++changes_;
         node.durable.keep(batch);
         if (batch.hard) keep_vote(who, node.durable.hard);
-        // Whatever it acknowledged that can still be committed, its log has again.
+        // When the fence is lifted, the log again has every acknowledged entry that can still be
+        // committed, so the logs from before the repair no longer count.
         if (batch.lifts) node.former.resize(node.replaced_disks);
         node.waiting.pop_front();
     }
@@ -179,7 +182,8 @@ inline void raft_rules::durable(node_id who, ticket upto) {
 
 inline void raft_rules::asked(node_id who, ghost_batch&& batch) {
     ghost_node& node = nodes_[who];
-    // Recovery starts from the hint: it must never promise what a crash can take (known bug 33).
+    // Recovery trusts commit_hint, so it must not name an entry that a crash can lose (known bug
+    // 33).
     const index_t hint = node.memory.hard.commit_hint;
     if (hint > node.memory.log.last_index()) {
         broken(raft_rule::bounds, who, "commit_hint is past the end of the log", hint);

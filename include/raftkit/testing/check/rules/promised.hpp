@@ -1,6 +1,6 @@
 #pragma once
-// Rules of testing/check/rules.hpp: what others may count on must be durable before it leaves.
-// Included by it.
+// Part of testing/check/rules.hpp, which includes it: a node must make its term, vote and entries
+// durable before it sends a message that depends on them.
 
 #include <raftkit/testing/check/rules.hpp>
 
@@ -26,7 +26,7 @@ inline void raft_rules::grants(node_id who, node_id to, term_t term) {
                term);
     }
     const auto [known, fresh] = grants_.try_emplace({term, who}, to);
-    if (!fresh && known->second != to) {  // on another disk
+    if (!fresh && known->second != to) {  // the first vote was stored on another disk
         broken(raft_rule::one_vote, who,
                "votes twice, for nodes " + words(known->second) + " and " + words(to), term);
     }

@@ -1,6 +1,6 @@
 #pragma once
-// Reports each optional member that a part lacks. C++ can't list the members of a type, so this
-// line is what shows a member that is private, or misspelt in a way that nobody foresaw.
+// Reports each optional member that a component lacks. C++ cannot enumerate the members of a type,
+// so this report is the only sign of a member that is private or misspelled in an unforeseen way.
 
 #include <raftkit/concepts/diagnose/optional.hpp>
 

@@ -1,5 +1,5 @@
 #pragma once
-// Runs the checks of conform/snapshot_store.hpp, and reports those that it has to leave out.
+// Runs all checks of conform/snapshot_store.hpp and reports the ones that it has to skip.
 
 #include <raftkit/concepts/detail/diagnose/snapshot_store.hpp>
 #include <raftkit/testing/conform/detail/optional.hpp>
@@ -15,7 +15,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace conform {
 
-// Declared for a program that includes one of their headers alone.
+// These declarations let an application include the header of just one group of checks.
 template <class Places, class Report>
 class snapshot_store_checks;
 template <class Places, class Report>
@@ -52,6 +52,10 @@ void report_optional_in_store(Report& report) {
 
 }  // namespace detail
 
+/// Runs the conformance suite for a snapshot store on the calling thread.
+///
+/// `places` creates the stores under test, as described in conform/snapshot_store.hpp. Calls
+/// `report(name, ok, why)` once for each check, including failed and skipped ones.
 template <class Places, class Report>
 void check_snapshot_store(Places&& places, Report&& report) {
     using all_places = std::remove_reference_t<Places>;

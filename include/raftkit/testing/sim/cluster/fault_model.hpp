@@ -1,7 +1,7 @@
 #pragma once
-// Part of testing/sim/cluster.hpp, which includes it: wipes and exchanges of disks, and the fault
-// model of docs/guides/membership.md, which decides what a run may expect afterwards. Unlike the
-// operator, this code may read the checkers.
+// Part of testing/sim/cluster.hpp, which includes it: disk wipes and exchanges, and the fault model
+// of docs/guides/membership.md, which determines what a run may expect after them. Unlike the
+// simulated operator, this code may read the checkers' state.
 //
 //   a quorum of intact voters is up    safety and liveness are checked
 //   there is no such quorum            safety is checked, and a surviving voter must report
@@ -14,7 +14,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
-// Whether the node has the data directory that this entry of a configuration stands for.
+// Returns true if the node still has the data directory that the configuration entry `listed`
+// identifies.
 inline bool cluster::has_directory_of(const member& listed) {
     const sim_seat& node = seat(listed.id);
     if (node.lost()) return false;
@@ -22,8 +23,8 @@ inline bool cluster::has_directory_of(const member& listed) {
     return same_directory(listed.incarnation, node.incarnation());
 }
 
-// Whether the intact voters for which `counts` holds are a quorum of the committed configuration,
-// and of every later one that may still be committed.
+// Returns true if the intact voters for which `counts` holds form a quorum of the committed
+// configuration and of every later one that may still be committed.
 template <class Counts>
 bool cluster::has_intact_quorum(Counts counts) {
     const auto is_majority = [&](const configuration& in, member_role member::*half) {
@@ -45,7 +46,8 @@ bool cluster::has_intact_quorum(Counts counts) {
            });
 }
 
-// A founder that has not joined yet needs its list, and an answer from every other founder.
+// Returns true if a quorum is running without node `without`. A founder that has not joined yet
+// counts only if every founder is running and still has its bootstrap configuration.
 inline bool cluster::quorum_is_up(node_id without) {
     bool can_found = true;
     for (u64 id = 1; id <= world_.plan.voters; ++id) {
@@ -58,8 +60,9 @@ inline bool cluster::quorum_is_up(node_id without) {
     });
 }
 
-// With start_rule::trusted the host vouches that no earlier directory has voted, which it cannot do
-// for a founder that some other founder has never met.
+// Returns true if the run may wipe the node's disk. With start_rule::trusted, the operator
+// guarantees that no earlier data directory has voted. That guarantee cannot be given for a founder
+// that some other founder has never met.
 inline bool cluster::may_lose(node_id who, bool beyond_model) {
     for (u64 id = 1; world_.plan.trusted_start && id <= world_.plan.voters; ++id) {
         const bool unknown = node_id{id} != who && seat({id}).is_founder() &&
@@ -71,7 +74,8 @@ inline bool cluster::may_lose(node_id who, bool beyond_model) {
            });
 }
 
-// A rolling replacement: the voter with the oldest disk, once the previous one is done.
+// Chooses the next node of a rolling replacement: the voter that has been wiped least often.
+// Returns null while there is no leader or the previous replacement is still in progress.
 inline sim_seat* cluster::next_to_wipe() {
     sim_seat* leader = reported_leader();
     if (leader == nullptr || !tasks_.empty()) return nullptr;
@@ -111,7 +115,8 @@ inline void cluster::perform(const fault::old_disk& what) {
     }
 }
 
-// The acknowledgements of a lost directory count until its removal is committed.
+// Polls until the removal of a lost data directory is committed, and then notifies the checker.
+// Until then, the acknowledgements from that directory still count.
 inline void cluster::watch_removal(node_id who, u32 wipes) {
     if (quiet_ || seat(who).wipes() != wipes) return;
     const configuration& committed = world_.check.members_now();
@@ -133,8 +138,8 @@ inline void cluster::bury_some() {
     }
 }
 
-// Whether `survivor` is an intact voter that has contacted a running wiped voter, and knows another
-// directory for it.
+// Returns true if `survivor` is an intact voter that has contacted a running wiped voter and
+// expects a different data directory for it.
 inline bool cluster::can_detect_wipe(sim_seat& survivor) {
     const configuration& own = survivor.newest_members();
     if (!survivor.up() || survivor.weak() || !survivor.has_joined() || !own.votes(survivor.id()))
@@ -161,7 +166,8 @@ inline void cluster::check_loss_is_reported() {
         world_.fail({}, "I-21 no surviving node reports the wiped voter");
 }
 
-// Whether the leader of the first cluster is not a founder, and sends to the id of `founder`.
+// Returns true if the original cluster has a leader that is not a founder and whose configuration
+// lists an earlier data directory of `founder`. That leader sends messages to `founder`.
 inline bool cluster::first_cluster_contacts(node_id founder) {
     return raftkit::detail::some_of(seats_, [&](const auto& each) {
         const member* listed = each->leads() ? each->newest_members().find(founder) : nullptr;

@@ -1,7 +1,7 @@
 #pragma once
-// Bodies of testing/sim/cluster.hpp: clients whose requests have keys (I-18). They ask any member,
-// ask again whatever they were told, give up, settle, and leave copies that come late. Included by
-// it.
+// Part of testing/sim/cluster.hpp, which includes it: clients that send idempotent requests (I-18).
+// They send to any member, retry regardless of the reply, abandon or settle requests, and send
+// duplicates that arrive late.
 
 #include <raftkit/testing/sim/cluster.hpp>
 
@@ -9,7 +9,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
-// Under the node's own key, in the session of the request before, or in a new one.
+// Starts an idempotent request. Its request id is either chosen by the node, or continues the
+// session of the previous request, or starts a new session.
 inline void cluster::write_keyed(prng& dice) {
     sim_seat& at = seat(all_[dice.below(all_.size())]);
     if (!at.up() || at.speaks_1()) return;

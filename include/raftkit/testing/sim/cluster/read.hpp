@@ -1,6 +1,7 @@
 #pragma once
-// Bodies of testing/sim/cluster.hpp: clients that read, and what they must have seen (I-8). One
-// with a bound is held against what had been answered that long before. Included by it.
+// Part of testing/sim/cluster.hpp, which includes it: clients that read, and the check that their
+// reads are linearizable (I-8). A read with bounded staleness must see every operation that had
+// completed that long before the read began.
 
 #include <raftkit/testing/sim/cluster.hpp>
 
@@ -53,7 +54,7 @@ inline void cluster::ended(asked_read& mine, error why, byte_span) {
     index_t must_see = mine.began;
     if (mine.staleness.ns != 0) {
         RAFTKIT_MARK(sim_read_within_bound);
-        // The slowest clock of a plan loses 30 %.
+        // The slowest simulated clock loses 30 %, so more real time may have passed.
         const duration real =
             world_.plan.clock_every.ns != 0 ? mine.staleness * 3 / 2 : mine.staleness;
         must_see = answered_by(mine.began_at - real);

@@ -1,7 +1,7 @@
 #pragma once
-// The machine of a simulated node: registers inside exactly_once, with bounds so small that
-// sessions expire and the table fills within a run. Until its cluster agrees on keys it is the
-// registers alone.
+// The state machine of a simulated node: the register state machine wrapped in exactly_once. The
+// bounds are so small that sessions expire and the session table fills up within one run. Until the
+// cluster enables idempotent requests, commands go straight to the registers.
 
 #include <raftkit/node/exactly_once.hpp>
 #include <raftkit/testing/sim/observed.hpp>
@@ -15,7 +15,8 @@ inline constexpr any_member::once::bounds sim_bounds{
 
 class sim_keyed_machine : public any_member::exactly_once<sim_machine, sim_bounds> {
 public:
-    // Told of a framed entry before the registers may be, and of the table behind it.
+    /// Callbacks for each entry once idempotent requests are enabled. `before` runs before the
+    /// entry is applied, and `after` receives a hash of the resulting session table.
     struct frame_watch {
         void* who;
         void (*before)(void* who, const command& entry);
@@ -30,7 +31,8 @@ public:
         watch_.before(watch_.who, entry);
         const result<void> done = exactly_once::apply(entry, replies);
         const any_member::once::table& table = requests();
-        // All of it now and then: to walk it costs more than the rest of an entry.
+        // Hash the full table only at every eighth entry, because encoding it costs more than
+        // applying the entry.
         const u64 whole = entry.at.index.value % 8 == 0 ? hash_of(table.encode()) : 0;
         const u64 sums = chained(static_cast<u64>(table.log_time().ns), table.bytes());
         watch_.after(watch_.who, entry.at.index, chained(sums, whole));

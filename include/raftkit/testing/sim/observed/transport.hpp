@@ -1,5 +1,6 @@
 #pragma once
-// The transport of a simulated node. It fails the run if a peer is sent what it can't read (I-16).
+// The transport of a simulated node. It fails the run if the node sends a message that the peer's
+// software version cannot read (I-16).
 
 #include <string>
 #include <utility>
@@ -15,7 +16,8 @@ class poller;
 
 namespace testing {
 
-// The first release refuses it.
+/// Returns true if the message carries a configuration above feature level 1, which version 0.1
+/// rejects.
 inline bool names_level_2(const envelope& mail) {
     if (const auto* request = std::get_if<append_request>(&mail.body))
         return names_level_2(request->entries);
@@ -23,6 +25,7 @@ inline bool names_level_2(const envelope& mail) {
     return offer != nullptr && decode_snapshot_meta(offer->meta.bytes())->members.level > 1;
 }
 
+/// Returns a short description of an extension message for the simulation's log.
 inline std::string note_words(const core::note& said) {
     if (const auto* ask = std::get_if<core::read_ask>(&said))
         return "read_ask " + std::to_string(ask->number % 1000);
@@ -38,9 +41,11 @@ inline std::string note_words(const core::note& said) {
            (answer->status == errc::ok ? words(answer->index) : name_of(answer->status));
 }
 
-// Messages leave at the end of the poll, when the checker knows everything that they may speak of.
-// What a dead process would have said is never heard. What a program says of itself comes before
-// anything else of it, as on a connection.
+/// Connects a simulated node to the simulated network.
+///
+/// Outgoing messages are held until the end of the poll, when the checker has seen all the state
+/// that they depend on. A crashed process sends nothing. A peer's announcement is delivered before
+/// its other messages, as on a real connection.
 class sim_transport {
 public:
     explicit sim_transport(witness_handle by) : by_(std::move(by)) {}
@@ -130,12 +135,12 @@ private:
         if (by.speaks_1 || theirs == nullptr || (known != nullptr && *known == *theirs)) return;
         by.notes_arrived.emplace_back(core::note_envelope{peer, incarnation, *theirs});
     }
-    // Version 0.1 closes a connection that carries feature level 2. It has answered the version
-    // marker that opens each connection by then, which tells the sender its protocol version.
+    // Version 0.1 closes a connection that carries feature level 2. By then it has answered the
+    // version marker that opens each connection, so the sender learns its protocol version.
     static void answer_version_marker(sim_witness& by, node_id peer) {
         introduce answer;
         answer.answer = true;
-        answer.asker = 1;  // No node has this incarnation, so the answer registers nobody.
+        answer.asker = 1;  // No node has this incarnation, so the answer registers no peer.
         by.leaving.emplace_back(envelope{peer, by.incarnation, answer});
         by.wake(by.seat);
     }
@@ -153,7 +158,8 @@ private:
     }
     static void take_note(void* who, const core::note_envelope& mail) {
         auto* by = static_cast<sim_witness*>(who);
-        if (by->speaks_1) return;  // it was sent to an earlier life, over a connection that is gone
+        // The message was sent to an earlier process of this node, over a connection that is gone.
+        if (by->speaks_1) return;
         if (by->in->log.in_words())
             by->in->say(by->id, "<- " + words(mail.peer) + " " + note_words(mail.body));
         meet(*by, mail.peer, mail.incarnation);

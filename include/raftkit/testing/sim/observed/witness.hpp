@@ -1,5 +1,5 @@
 #pragma once
-// What the observed parts of a simulated node have in common.
+// State shared by the instrumented components of a simulated node.
 
 #include <deque>
 #include <memory>
@@ -13,34 +13,38 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
-// What the wrappers of one life share with the seat of their node.
+/// The state that a simulated node shares with its instrumented components. It is created anew each
+/// time the node's process starts.
 struct sim_witness {
     world* in = nullptr;
     node_id id;
     sim_disk* disk = nullptr;
     u64 incarnation = 0;
     std::deque<parcel> arrived;
-    std::vector<parcel> leaving;  // until the end of the poll
-    bool failed = false;     // its log; it knows at the end of the poll, and may end what it began
-    bool published = false;  // a snapshot, in this life
-    bool compacted = false;  // its log, in this life
+    std::vector<parcel> leaving;  // held until the end of the poll
+    // A log write failed. The node learns of it at the end of the poll and may finish that poll's
+    // work.
+    bool failed = false;
+    bool published = false;  // this process has published a snapshot
+    bool compacted = false;  // this process has compacted its log
     void* seat = nullptr;
-    void (*look)(void* seat) = nullptr;       // tells the checker the status of the core
-    void (*wake)(void* seat) = nullptr;       // something arrived
-    bool speaks_1 = false;                    // as the first release
-    flat_map<node_id, core::about> programs;  // of its peers, as it was told
+    void (*look)(void* seat) = nullptr;       // reports the core's status to the checker
+    void (*wake)(void* seat) = nullptr;       // called when a message arrives
+    bool speaks_1 = false;                    // the node behaves like version 0.1
+    flat_map<node_id, core::about> programs;  // the latest announcement received from each peer
     std::vector<kept_note> notes_arrived, notes_leaving;
     std::vector<node_id> refused_by;
-    bool* stored_level_2 = nullptr;  // in any life
-    instant now;                     // of its poll
+    bool* stored_level_2 = nullptr;  // set once any process of this node has stored feature level 2
+    instant now;                     // the time of the current poll
     flat_map<node_id, instant> heard_at;
-    flat_map<node_id, u64> known;  // the directories that its transport lets in
+    flat_map<node_id, u64> known;  // the incarnation that the transport accepts from each peer
     std::vector<peer_refused> refusals;
-    bool rejected_a_directory = false;  // in this life
-    u64 contacted = 0;                  // one bit for each peer sent to since the faults ended
+    bool rejected_a_directory = false;  // this process has rejected a peer's data directory
+    u64 contacted = 0;                  // one bit for each peer contacted since the faults ended
 };
 using witness_handle = std::shared_ptr<sim_witness>;
 
+/// Returns true if `entries` contains a configuration above feature level 1.
 inline bool names_level_2(const run_view& entries) {
     for (const entry_view each : entries) {
         if (each.kind == entry_kind::membership && decode_configuration(each.body)->level > 1)

@@ -1,6 +1,6 @@
 #pragma once
-// Bodies of testing/sim/seat.hpp: what the clock of a simulated machine shows. It gains or loses,
-// and stands still while the machine sleeps. Included by it.
+// Part of testing/sim/seat.hpp, which includes it: the clock of a simulated host. The clock can
+// drift, and it stops while the host is suspended.
 
 #include <raftkit/testing/sim/seat.hpp>
 
@@ -8,21 +8,22 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
-// It does nothing, and its clock stands still. What hears it and whom it hears is not said here.
+// Suspends the host: the node does no work and its clock stops. The caller is responsible for
+// cutting its network links.
 inline void sim_seat::sleep(duration how_long) {
     const instant now = in_->time.now();
-    if (set_at_ > now) return;  // it sleeps already
+    if (set_at_ > now) return;  // already suspended
     shown_ = local(now);
     set_at_ = paused_until_ = now + how_long;
     slept_ = slept_ + how_long;
 }
 
 inline void sim_seat::set_clock(i64 ppm) {
-    if (set_at_ > in_->time.now()) return;  // nor does it change
+    if (set_at_ > in_->time.now()) return;  // the drift cannot change during a suspension
     shown_ = local(in_->time.now());
     set_at_ = in_->time.now();
     gains_ppm_ = ppm;
-    nudge();  // its deadlines are elsewhere now
+    nudge();  // the node's deadlines now fall at different simulation times
 }
 
 inline instant sim_seat::local(instant at) const noexcept {
@@ -31,7 +32,8 @@ inline instant sim_seat::local(instant at) const noexcept {
     return shown_ + duration{passed + passed / million * gains_ppm_ +
                              passed % million * gains_ppm_ / million};
 }
-// How long to wait until so much has passed on its clock. Never too short.
+// Returns the simulation time needed for `local_wait` to pass on the node's clock, rounded up. With
+// drift, the wait is limited to one hour.
 inline duration sim_seat::real(duration local_wait) const noexcept {
     if (gains_ppm_ == 0) return local_wait;
     const i64 wait = std::min(local_wait, minutes(60)).ns;

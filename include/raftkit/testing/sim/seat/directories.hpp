@@ -1,6 +1,6 @@
 #pragma once
 // Part of testing/sim/seat.hpp, which includes it: the data directories that a simulated node has
-// over time, and the rule that only one of them may vote for its id (I-20).
+// over time, and the rule that only one of them may vote under its node id (I-20).
 
 #include <raftkit/testing/sim/seat.hpp>
 
@@ -29,7 +29,8 @@ inline void sim_seat::lose() {
     ++wipes_;
 }
 
-// The host never vouches for a replacement, so `rule` is not start_rule::trusted.
+// Restarts the node on an empty disk. The operator never vouches for a replacement disk, so `rule`
+// is never start_rule::trusted.
 inline void sim_seat::renew(bool from_list, start_rule rule) {
     mend();
     lost_ = damaged_ = disturbed_ = incurable_ = false;
@@ -53,7 +54,7 @@ inline void sim_seat::mount_old_disk() {
     start();
 }
 
-// A node may stop as superseded only if its id has had another directory.
+// A node may stop as superseded only if its node id has also been used with another data directory.
 inline bool sim_seat::stops_as_superseded(error why) {
     if (why.code != errc::foreign || !(directory_.renewed || directory_.remounted)) return false;
     if (in_->log.in_words()) in_->say(id_, std::string("stops: ") + why.where);
@@ -62,7 +63,8 @@ inline bool sim_seat::stops_as_superseded(error why) {
     return true;
 }
 
-// A node that was wiped, and is waiting to found the cluster again, has answered `asker`.
+// Called when this node has answered `asker`. Records the answer if this node was wiped and is
+// waiting to found the cluster again.
 inline void sim_seat::note_answer_of_wiped_founder(node_id asker) {
     const configuration& own = directory_.members;
     const bool waits = directory_.renewed && directory_.has_list && !own.index &&
@@ -70,8 +72,8 @@ inline void sim_seat::note_answer_of_wiped_founder(node_id asker) {
     if (waits) in_->answered_by_wiped[asker] |= u64{1} << id_.value;
 }
 
-// I-20: a replacement directory may vote only once its own log names it. It may be a
-// founder itself if no earlier directory of its id ever joined.
+// I-20: a replacement data directory may vote only once its own log lists it. It may act as a
+// founder if no earlier directory with the same node id ever joined.
 inline void sim_seat::check_joining(const node_status& now) {
     if (std::exchange(directory_.joined, now.joined) || !now.joined) return;
     const bool first = !std::exchange(ever_joined_, true);

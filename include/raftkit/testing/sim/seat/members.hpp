@@ -1,6 +1,6 @@
 #pragma once
-// Bodies of testing/sim/seat.hpp: what a node may do to the list of members, and under it. Included
-// by it.
+// Part of testing/sim/seat.hpp, which includes it: checks on a node's membership changes,
+// leadership transfers and votes.
 
 #include <raftkit/testing/sim/seat.hpp>
 
@@ -8,8 +8,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
-// I-19, by what its transport has handed it, and not by what the node makes of that. No change of a
-// simulation is forced.
+// I-19: a membership change must leave a quorum of responsive voters. The check uses the messages
+// that the transport delivered, not the node's own view. The simulation never forces a change.
 inline void sim_seat::check_change(const node_status& now) {
     const configuration* list = node_->members();
     if (list == nullptr || std::exchange(list_at_, list->index) >= list->index) return;
@@ -31,14 +31,15 @@ inline void sim_seat::check_change(const node_status& now) {
                   "I-19 accepts a membership change that leaves no quorum of responsive voters");
 }
 
-// I-11. The lead may go round once for a member that refuses it, and once more for priorities. What
-// the faults themselves cause has no bound.
+// I-11: limits the leadership transfers after the faults have ended. Leadership may pass through
+// all members once because a member declines it, and once more because of priorities. Transfers
+// during faults are not limited.
 inline void sim_seat::count_transfer() {
     if (++in_->late_transfers > 2 * (in_->plan.voters + in_->plan.spares) + 2)
         in_->fail(id_, "I-11 leadership keeps being transferred");
 }
 
-// I-20
+// I-20: a node must not vote while the committed configuration lists another data directory for it.
 inline void sim_seat::check_vote(const message& sent) {
     const auto* answer = std::get_if<vote_reply>(&sent);
     const bool votes = std::holds_alternative<vote_request>(sent) || (answer && answer->granted);

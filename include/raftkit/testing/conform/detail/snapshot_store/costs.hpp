@@ -1,6 +1,6 @@
 #pragma once
-// The checks of conform/snapshot_store.hpp for a store that is correct but slow. They count syncs
-// and bytes, never time, and their limits are wide: they find a cost of the wrong order.
+// Checks for conform/snapshot_store.hpp that detect a correct but slow store. They count syncs and
+// bytes rather than time, and their limits are generous: only a cost of the wrong order fails.
 
 #include <raftkit/testing/conform/report.hpp>
 #include <raftkit/testing/conform/snapshot_store.hpp>

@@ -1,6 +1,7 @@
 #pragma once
-// The checks of conform/snapshot_store.hpp for leftover(), in the order in which an install calls
-// it: before its writer is made, and whatever is suspended.
+// Checks for conform/snapshot_store.hpp that cover leftover(), which offers the chunks of an
+// interrupted install for reuse. Like a real install, they call it before creating the writer,
+// whether or not an install is suspended.
 
 #include <raftkit/testing/conform/report.hpp>
 #include <raftkit/testing/conform/snapshot_store.hpp>
@@ -33,7 +34,8 @@ private:
     };
     static constexpr u32 chunk_bytes = 64;
     static constexpr std::array<u64, 2> sizes{300, 200};
-    // With holes before, between and behind them; the third is a section's short end.
+    // The received chunks have gaps between and after them. The third one is the short last chunk
+    // of its section.
     static constexpr std::array<place, 4> came{{{0, 0}, {0, 2}, {0, 4}, {1, 1}}};
     static constexpr std::array<place, 4> never_came{{{0, 1}, {0, 3}, {1, 0}, {1, 3}}};
 
@@ -82,7 +84,8 @@ private:
             return void(RAFTKIT_NOT_CHECKED(report_, "leftover()", "suspend() failed"));
         {
             result<reader> left = made.leftover(next_);
-            // A store may always say that, as when it has no room for both.
+            // A store may always answer not_found, for example when it lacks the space for both
+            // installs.
             if (left.why().code == errc::not_found)
                 return void(RAFTKIT_NOT_CHECKED(report_, "leftover()", "the store offers none"));
             say("a leftover's manifest has the sections of the suspended install",

@@ -1,6 +1,6 @@
 #pragma once
-// The checks of conform/snapshot_store.hpp that read as a leader and a restarted node do: out of
-// order, with several chunks in hand, and trusting every field of the manifest.
+// Checks for conform/snapshot_store.hpp that read a snapshot the way a leader or a restarted node
+// does: out of order, holding several chunks at once, and relying on every field of the manifest.
 
 #include <raftkit/testing/conform/snapshot_store.hpp>
 
@@ -47,7 +47,8 @@ private:
             "a later read() overwrote an earlier chunk");
     }
 
-    // With more than ten sections, names that are sorted as text come in the wrong order.
+    // Uses more than ten sections, because a store that sorts section numbers as text then returns
+    // them in the wrong order.
     void the_manifest_is_whole() {
         const contents all = some_contents(std::vector<u64>(12, 20), 8);
         snapshot_manifest given = captured_manifest(5, 2, 9, 64);

@@ -1,6 +1,6 @@
 #pragma once
-// The checks that open a durable machine again. A node believes durable_index() at every start: it
-// applies the entries after it, and no others.
+// Checks that reopen a durable state machine. At every start, a node trusts durable_index() and
+// applies only the entries after that index.
 
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/testing/conform/report.hpp>
@@ -32,7 +32,7 @@ public:
 
 private:
     using user = machine_user<Machine, Places>;
-    static constexpr u64 early = 41, barrier = 122, all = 260;  // entries of the suite's log
+    static constexpr u64 early = 41, barrier = 122, all = 260;  // indexes in the suite's log
 
     void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
 
@@ -41,7 +41,8 @@ private:
         twin.apply_upto(index, range_cut::whole);
         return opened.fingerprint() == twin.fingerprint();
     }
-    // Whether it holds what it says. If so, its log goes on from there.
+    // Returns true if the state matches durable_index(). If that position is valid, the next entry
+    // to apply becomes the one after it.
     bool resumes(user& opened) {
         const log_id at = opened.machine().durable_index();
         if (at.index.value > opened.applied()) return false;

@@ -1,6 +1,6 @@
 #pragma once
-// The checks of conform/storage.hpp for a storage that is correct but slow. They count runs, syncs
-// and bytes, never time, and their limits are wide: they find a cost of the wrong order.
+// Checks for conform/storage.hpp that detect a correct but slow storage. They count runs, syncs and
+// bytes rather than time, and their limits are generous: only a cost of the wrong order fails.
 
 #include <raftkit/testing/conform/report.hpp>
 #include <raftkit/testing/conform/storage/user.hpp>
@@ -35,7 +35,8 @@ private:
 
     void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
 
-    // The cheapest of several tries, because a storage may do its housekeeping during some.
+    // Returns the lowest cost of several attempts, because a storage may do background maintenance
+    // during some of them.
     template <class Count, class Work>
     static u64 least(Count count, Work work) {
         u64 cheapest = ~u64{0};
@@ -46,7 +47,7 @@ private:
         return cheapest;
     }
 
-    // A leader sends each run as a message.
+    // The leader sends one AppendEntries for each run, so a load should return long runs.
     void count_runs() {
         user first(places_.fresh(), places_);
         u32 count = 0;

@@ -1,5 +1,6 @@
 #pragma once
-// The checks of conform/storage.hpp for optional members. flush() takes part in all other checks.
+// Checks for conform/storage.hpp that cover the optional members of a storage. flush() has no check
+// here, because all other checks call it.
 
 #include <raftkit/concepts/detail/diagnose/storage.hpp>
 #include <raftkit/testing/conform/detail/optional.hpp>
@@ -92,7 +93,8 @@ private:
             again.open() && ok && owner && owner->cluster == storage_owner.cluster,
             "the cluster id differs, or a new storage did not fail with not_found");
     }
-    // As an emptied node marks its own; a later book without one must not take the mark off.
+    // A wiped node stores a marked incarnation in this way. A later batch that has a peer book but
+    // no incarnation must keep the mark.
     void an_incarnation_is_kept() {
         const peer_book book{true, {}};
         u64 marked = 0;
@@ -118,8 +120,8 @@ private:
             "`stores_incarnation`");
     }
 
-    // As the node does it: a raise of the level is overwritten, and the log is compacted while
-    // the storage says that it holds it.
+    // Follows the node's procedure: an entry that raises the feature level is overwritten, and then
+    // the log is compacted repeatedly until holds_superseded() returns false.
     void what_was_superseded_is_shed() {
         constexpr u64 last_max = 40;
         u64 last = 4;
@@ -132,7 +134,7 @@ private:
             ok = ok && first.append(storage_membership(3, 1, 3, 2), nullptr) &&
                  first.append(storage_run(3, 2, 2, 98), nullptr);
             if (ok) (void)first.of().shed_superseded();
-            // The append behind each compaction is waited for, and so the compaction is.
+            // Waiting for the append that follows each compaction also waits for the compaction.
             for (; ok && first.of().holds_superseded() && last < last_max; ++last) {
                 ok = first.compact(last - 1, 2) &&
                      first.append(storage_run(last + 1, 2, 1, 98), nullptr);

@@ -1,6 +1,6 @@
 #pragma once
-// The checks of conform/storage.hpp for what a node writes seldom, or only after a long life. A
-// storage that gets these wrong works for weeks.
+// Checks for conform/storage.hpp that cover batches that a node writes rarely, or only after
+// running for a long time. A storage that mishandles them can appear to work for weeks.
 
 #include <array>
 
@@ -30,7 +30,8 @@ private:
 
     void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
 
-    // True if `write` succeeds on a fresh place, and `look` likes what a restart finds.
+    // Returns true if `write` succeeds on a new storage and `look` accepts the state recovered
+    // after a restart.
     template <class Write, class Look>
     bool survives(Write write, Look look) {
         {
@@ -74,7 +75,8 @@ private:
         say("a batch can hold both a reset and the entries that follow it", kept,
             "the entries are missing after a restart");
     }
-    // Keys that are sorted as text or as little-endian bytes fail here, and so do narrow fields.
+    // Detects keys that are sorted as text or as little-endian bytes, and fields that are too
+    // narrow.
     void large_numbers() {
         bool kept = true;
         for (const u64 edge : {u64{1000}, u64{1} << 32}) {

@@ -1,5 +1,6 @@
 #pragma once
-// Three transports that know each other: what every check of conform/transport.hpp begins with.
+// The fixture for the checks of conform/transport.hpp: three transports that know each other's
+// addresses.
 
 #include <algorithm>
 #include <memory>
@@ -34,8 +35,8 @@ protected:
         places_.clear();
         lent_.clear();
     }
-    // A transport that borrows too long must be seen to, not crash the suite: what was sent lives
-    // as long as who may have it.
+    // Keeps a sent message alive for as long as the transports exist. A transport that holds on to
+    // borrowed bytes too long then fails a check instead of crashing the suite.
     own_message& lend(own_message&& what) { return lent_.emplace_back(std::move(what)); }
     seat& at(node_id id) { return *seats_[static_cast<std::size_t>(id.value - 1)]; }
     bool sit_down(node_id id, u64 cluster = 1, u64 group = 1, u16 repairs = 0) {
@@ -52,7 +53,7 @@ protected:
         }
         return bool(seats_[place]->open());
     }
-    // Tells everyone where the others are, as a configuration does.
+    // Gives every transport but `except` a configuration with the addresses of all nodes.
     void introduce_all(node_id except = {}) {
         configuration all;
         all.index = {1};
@@ -80,7 +81,7 @@ protected:
             }
         }
     }
-    // Sends it again and again until it came once more.
+    // Resends `what` until the receiver gets one more copy of it. Returns false if no copy arrives.
     bool arrives(const own_message& what, node_id from, node_id to, int turns_between = 10) {
         const std::string words = what.words();
         const std::size_t before = at(to).heard(words);
@@ -97,7 +98,7 @@ protected:
     }
 
     Places& places_;
-    bool announces_ = false;  // who sits down speaks wire 2
+    bool announces_ = false;  // if true, new transports announce protocol version 2
     u64 processes_ = 0;
     std::deque<own_message> lent_;
     std::vector<std::unique_ptr<seat>> seats_;

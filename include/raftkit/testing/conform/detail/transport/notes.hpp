@@ -1,5 +1,5 @@
 #pragma once
-// What a transport that carries notes (wire 2) must do with them.
+// Checks for conform/transport.hpp that cover extension messages (protocol version 2).
 
 #include <string>
 
@@ -19,7 +19,8 @@ public:
     void run() {
         this->announces_ = true;
         const bool told = this->gather() && knows(a, b) && knows(b, a) && knows(c, a);
-        // One that is derived from a transport of the kit, with a sink of its own, speaks wire 1.
+        // A transport that inherits send_note() from one of raftkit's, but drains through a custom
+        // sink, may support only protocol version 1. That is not a failure.
         constexpr bool own = requires {
             requires std::is_same_v<decltype(&transport::send_note),
                                     void (transport::*)(const core::note_envelope&) noexcept>;
@@ -46,7 +47,8 @@ private:
                    each.body == what;
         });
     }
-    // Messages flow, as they do between nodes.
+    // Returns true once node `by` has received the announcement of node `of`. Ordinary messages are
+    // sent meanwhile, as they would be between real nodes.
     bool knows(node_id by, node_id of) {
         for (int i = 0; i < turns_max && !heard(by, of, at(of).program); ++i) {
             if (i % 10 == 0) at(of).send(mail_of(timeout_now{{1}}), by);
@@ -54,7 +56,8 @@ private:
         }
         return heard(by, of, at(of).program);
     }
-    // Its bytes are lent for the call alone.
+    // Sends an extension message and then overwrites its payload, which the transport may borrow
+    // only during the call.
     void send_and_overwrite(core::note what) {
         bytes_view* tail = nullptr;
         if (auto* ask = std::get_if<core::pass_ask>(&what)) tail = &ask->entry;

@@ -1,6 +1,7 @@
 #pragma once
-// The checks of conform/transport.hpp for a transport that delivers, but late. Raft repeats what it
-// misses, so such a cluster works, at the pace of its heartbeats. They count turns, never time.
+// Checks for conform/transport.hpp that detect a transport that delivers messages late. Raft
+// retransmits, so a cluster with such a transport works, but only at the pace of its heartbeats.
+// The checks count event-loop iterations rather than time.
 
 #include <raftkit/testing/conform/detail/transport/cluster.hpp>
 #include <raftkit/testing/conform/report.hpp>
@@ -17,7 +18,8 @@ public:
     void run() {
         nothing_is_held_back();
         a_burst_arrives();
-        if constexpr (need::transport_drain<transport>) mail_wakes();  // a post always does
+        // A transport without drain() posts its messages, and posting always wakes the node.
+        if constexpr (need::transport_drain<transport>) mail_wakes();
         silence_does_not_wake();
         this->clear();
     }
@@ -43,13 +45,14 @@ private:
         for (u64 i = 0; i < burst; ++i) at(a).queue(numbered(++sent_), b);
         at(a).flush();
     }
-    // A node flushes in every turn, whether it has sent something or not.
+    // A node calls flush() in every event-loop iteration, even if it has sent nothing.
     void turn_and_flush() {
         turn();
         at(a).flush();
     }
 
-    // A message that never comes was lost, which is allowed. One that others push out was held.
+    // Losing a message is allowed. A message that arrives only after later ones are sent was held
+    // back, which fails the check.
     void nothing_is_held_back() {
         bool prompt = connect();
         for (int round = 0; prompt && round < rounds; ++round) {
@@ -64,7 +67,8 @@ private:
             "messages");
     }
 
-    // The best of some rounds counts, because threads and sockets may have a bad one.
+    // The best of several rounds counts, because thread scheduling and sockets can disturb one
+    // round.
     void a_burst_arrives() {
         const bool met = connect();
         bool most = false, together = false;
@@ -96,7 +100,8 @@ private:
         }
         return at(b).woken() || by_loop;
     }
-    // Listens only when woken, as a node does. True if mail was left waiting.
+    // Drains the receiver only when it is woken, as a node does. Returns true if messages were left
+    // waiting without a wake-up.
     bool sleeps_through_mail() {
         (void)woken();
         send_burst();
