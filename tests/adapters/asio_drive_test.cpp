@@ -1,5 +1,5 @@
-// A node in an io_context. Its heartbeat takes a minute, so nothing here gets done by a timer that
-// a wake-up should have done.
+// Tests of a node driven by an io_context. The heartbeat interval is one minute, so a timer cannot
+// hide a missing wake-up.
 
 #include <raftkit/adapters/asio_drive.hpp>
 
@@ -26,7 +26,7 @@ struct counter {
     std::string snapshot() const { return std::to_string(value); }
     void restore(std::string&& copy) { value = std::stol(copy); }
 };
-// Fails at the command "fail".
+// A state machine whose apply() fails for the command "fail".
 struct fallible : simple_adapter<counter> {
     result<void> apply(const command& asked, reply_sink& replies) {
         if (as_text(asked.body) == "fail") return error{errc::io, EIO, "on purpose"};
@@ -135,7 +135,7 @@ TEST_CASE("an earlier deadline moves the timer") {
     CHECK(waiting.how.code == errc::timed_out);
 }
 
-// What the drive relies on, asked of the library itself.
+// Checks a behaviour of Asio itself that asio_drive relies on.
 TEST_CASE("a wait completes for a descriptor that stayed readable, without a new edge") {
     net::io_context io;
     int ends[2];
@@ -188,11 +188,11 @@ TEST_CASE("between polls status() is the published copy, also on the thread that
     h.run_until([&] { return asked.ends == 1; });
 }
 
-TEST_CASE("a node that fails tells on_closed, which may destroy it") {
+TEST_CASE("a failing node calls on_closed, which may destroy the node") {
     host h;
     error cause;
     h.start([&](error why) {
-        h.driver->refuse_late();  // a turn that finds both gone
+        h.driver->refuse_late();  // schedules a handler that runs after both are destroyed
         h.destroy();
         cause = why;
     });
@@ -202,7 +202,7 @@ TEST_CASE("a node that fails tells on_closed, which may destroy it") {
     CHECK(cause.os == EIO);
 }
 
-TEST_CASE("a drive that did not open leaves no work") {
+TEST_CASE("a drive that failed to open leaves no work in the context") {
     host h(2);
     CHECK(h.driver->open().why().code == errc::invalid_option);
     h.driver->stop(1s);

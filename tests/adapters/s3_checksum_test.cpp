@@ -16,7 +16,7 @@ TEST_CASE("Content-MD5 is that of RFC 1321, in Base64") {
     CHECK(sum("message digest") == "+WtpfXy3k41SWi8xqvFh0A==");
 }
 
-TEST_CASE("bytes of any length count, around the end of a block too") {
+TEST_CASE("Content-MD5 is correct for lengths around a block boundary") {
     const struct {
         std::size_t size;
         const char* sum;

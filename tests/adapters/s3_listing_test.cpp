@@ -15,7 +15,7 @@ const std::string last = "<IsTruncated>false</IsTruncated>",
 
 }  // namespace
 
-TEST_CASE("a page has names as they were put, and says whether it is the last") {
+TEST_CASE("a listing page decodes object names and reports whether it is the last page") {
     const auto page = detail::s3_page_of(answer(last + "<Key>a%2fb+c%C3%a4</Key><Key>100%</Key>"));
     REQUIRE(page);
     CHECK(page->last);
@@ -29,7 +29,7 @@ TEST_CASE("a page has names as they were put, and says whether it is the last") 
     CHECK(detail::s3_page_of("<ListBucketResult>" + last + "</ListBucketResult>"));
 }
 
-TEST_CASE("no part of a page is one, and nothing else either") {
+TEST_CASE("a truncated listing page or another document is rejected") {
     const std::string whole = answer(last + "<Key>a</Key>");
     for (std::size_t size = 0; size + 1 < whole.size(); ++size) {
         CAPTURE(size);

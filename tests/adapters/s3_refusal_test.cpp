@@ -16,7 +16,7 @@ std::string because(const std::string& code) {
 
 }  // namespace
 
-TEST_CASE("what S3 refuses, and whether it may be asked again") {
+TEST_CASE("each S3 error maps to an error code and a retry decision") {
     struct row {
         long status;
         const char* code;
@@ -56,7 +56,7 @@ TEST_CASE("what S3 refuses, and whether it may be asked again") {
     }
 }
 
-TEST_CASE("who gives no reason of S3 is not asked again, and quotes nothing") {
+TEST_CASE("a response without a valid S3 error code is neither retried nor quoted") {
     for (const long status : {307L, 409L, 500L, 503L}) {
         CAPTURE(status);
         const detail::s3_refusal said = detail::s3_refusal_of(status, "<html>SlowDown</html>");

@@ -1,4 +1,4 @@
-// open() over TLS, in a program with a compiled part.
+// Tests of open() over TLS in precompiled mode.
 #include <raftkit/open_over.hpp>
 
 #include <doctest/doctest.h>
@@ -21,7 +21,7 @@ struct counter {
 
 }  // namespace
 
-TEST_CASE("nodes that open() makes talk TLS") {
+TEST_CASE("nodes created by open() communicate over TLS") {
     const folder in;
     const certificate ca = authority("ours");
     const testing_support::reserved_port ports[2];

@@ -1,4 +1,4 @@
-// One session against OpenSSL as other programs use it, and against another session.
+// Tests of a TLS session against a plain OpenSSL peer and against another session.
 #include <raftkit/adapters/tls_session.hpp>
 
 #include <doctest/doctest.h>
@@ -37,7 +37,7 @@ struct place {
 
 using ticket = held<SSL_SESSION, SSL_SESSION_free>;
 
-// A session, and somebody else's OpenSSL at the far end.
+// A session connected to a peer that uses OpenSSL directly.
 struct meeting : sockets {
     explicit meeting(const tls::credentials& keys, bool dials = false)
         : ours(keys, dials, ""), theirs(SSL_new(rules.get())) {
@@ -50,7 +50,7 @@ struct meeting : sockets {
         SSL_set_max_proto_version(theirs.get(), version);
         return *this;
     }
-    // Until our side is done.
+    // Runs the handshake until our side completes or fails. Returns true on success.
     bool shakes() {
         for (int step = 0; step < 5; ++step) {
             SSL_do_handshake(theirs.get());
@@ -62,7 +62,8 @@ struct meeting : sockets {
     ticket keep() {
         char none = 0;
         SSL_read(theirs.get(), &none, 1);
-        SSL_set_shutdown(theirs.get(), SSL_SENT_SHUTDOWN);  // else it is not offered again
+        // otherwise OpenSSL does not resume the session
+        SSL_set_shutdown(theirs.get(), SSL_SENT_SHUTDOWN);
         return ticket(SSL_get1_session(theirs.get()));
     }
 
@@ -86,7 +87,7 @@ struct two_sessions : place, sockets {
 
 }  // namespace
 
-TEST_CASE("TLS 1.2 is refused between nodes, whoever dials, and spoken with clients") {
+TEST_CASE("TLS 1.2 is rejected between nodes in both directions, but accepted from clients") {
     place here;
     const certificate leaf = issue({name_of_node(2)}, &here.ca);
     meeting called(here.keys(false)), dialling(here.keys(false), true), client(here.keys(true));
@@ -97,7 +98,7 @@ TEST_CASE("TLS 1.2 is refused between nodes, whoever dials, and spoken with clie
     CHECK(client.showing(leaf, TLS1_2_VERSION).shakes());
 }
 
-TEST_CASE("a client with a certificate resumes its session until the files change; no node does") {
+TEST_CASE("a client can resume its session until the TLS files change, but a node cannot") {
     for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
         CAPTURE(version);
         place here;
@@ -116,7 +117,7 @@ TEST_CASE("a client with a certificate resumes its session until the files chang
 
         here.in.put("own-ca.pem", authority("next").pem() + here.ca.pem());
         REQUIRE(keys.load() == "");
-        CHECK(second.ours.still_trusted());  // though it has no chain to show
+        CHECK(second.ours.still_trusted());  // although a resumed session has no certificate chain
         meeting third(keys);
         SSL_set_session(third.theirs.get(), second.keep().get());
         SSL_set_max_proto_version(third.theirs.get(), version);
@@ -129,10 +130,10 @@ TEST_CASE("a client with a certificate resumes its session until the files chang
     CHECK(SSL_SESSION_has_ticket(node.keep().get()) == 0);
 }
 
-TEST_CASE("a ticket ends with the certificate that it was given for") {
+TEST_CASE("a session ticket expires with the certificate that it was issued for") {
     place here;
     const tls::credentials keys = here.keys(true);
-    meeting first(keys);  // judges by the time of this line
+    meeting first(keys);  // validates certificates against the current time
     REQUIRE(first.showing(issue({.names = "DNS:app", .to = 1}, &here.ca)).shakes());
     while (tls::seconds_now() <= first.ours.peer_not_after())
         std::this_thread::sleep_for(std::chrono::milliseconds(50));
@@ -142,7 +143,7 @@ TEST_CASE("a ticket ends with the certificate that it was given for") {
     CHECK(SSL_session_reused(second.theirs.get()) == 0);
 }
 
-TEST_CASE("a client that wants to renegotiate is told so, and loses its connection") {
+TEST_CASE("a renegotiation attempt is reported and fails the connection") {
     place here;
     meeting client(here.keys(true));
     REQUIRE(client.showing(issue({"DNS:app"}, &here.ca), TLS1_2_VERSION).shakes());
@@ -154,7 +155,7 @@ TEST_CASE("a client that wants to renegotiate is told so, and loses its connecti
     CHECK_FALSE(client.ours.unsent());
 }
 
-TEST_CASE("a client that begins with P-384 gets a quicker group, if it knows one") {
+TEST_CASE("a client that offers P-384 first gets a faster group if it supports one") {
     place here;
     for (const auto& [groups, taken] :
          {std::pair("P-384:X25519", NID_X25519), std::pair("P-384", NID_secp384r1)}) {
@@ -165,7 +166,7 @@ TEST_CASE("a client that begins with P-384 gets a quicker group, if it knows one
     }
 }
 
-TEST_CASE("a client may change its key, but not without end") {
+TEST_CASE("a client may update its TLS key, but only a limited number of times") {
     place here;
     meeting client(here.keys(true));
     REQUIRE(client.showing(issue({"DNS:app"}, &here.ca)).shakes());
@@ -183,13 +184,13 @@ TEST_CASE("a client may change its key, but not without end") {
     CHECK(client.ours.failure().text.c_str() == Contains("updates its TLS key"));
 }
 
-TEST_CASE("half a ticket on its way does not save a connection whose CA is dropped") {
+TEST_CASE("a partly received ticket does not keep a connection trusted after its CA is removed") {
     place here;
     const certificate old = authority("old");
     tls::credentials keys =
         keys_of(here.in.put("own", issue({name_of_node(1)}, &here.ca), here.ca.pem() + old.pem()));
     meeting server(keys, true);
-    // With our certificate in it a ticket needs two of the smallest records.
+    // A ticket that contains our certificate spans two records of the minimum size.
     SSL_set_verify(server.theirs.get(), SSL_VERIFY_PEER, [](int, X509_STORE_CTX*) { return 1; });
     SSL_set_session_id_context(server.theirs.get(), tls::inner::sessions_name, 1);
     SSL_set_max_send_fragment(server.theirs.get(), 512);
@@ -202,7 +203,7 @@ TEST_CASE("half a ticket on its way does not save a connection whose CA is dropp
     CHECK_FALSE(server.ours.still_trusted());
 }
 
-TEST_CASE("a client that speaks plain is known by its first byte") {
+TEST_CASE("a plaintext client is detected by its first byte") {
     place here;
     meeting client(here.keys(true));
     CHECK_FALSE(client.ours.unread());
@@ -212,7 +213,7 @@ TEST_CASE("a client that speaks plain is known by its first byte") {
     CHECK(std::string(client.ours.not_tls()) == "PING\r\n");
 }
 
-TEST_CASE("read_whole_records leaves nothing unread, whatever its room and the records are") {
+TEST_CASE("read_whole_records leaves nothing buffered for any buffer size and record size") {
     two_sessions pair;
     for (const std::size_t more : {1u, 700u, 16'384u, 40'000u}) {
         for (const std::size_t piece : {100u, 5'000u, 16'384u, 50'000u}) {
@@ -233,7 +234,7 @@ TEST_CASE("read_whole_records leaves nothing unread, whatever its room and the r
     }
 }
 
-TEST_CASE("a session keeps a block only while its socket is full") {
+TEST_CASE("a session holds a send buffer only while its socket is full") {
     two_sessions pair;
     while (!pair.dialler.unsent()) pair.say(std::string(3000, 'x'));
     CHECK(pair.dialler.memory() > 3000);
@@ -242,7 +243,7 @@ TEST_CASE("a session keeps a block only while its socket is full") {
     CHECK(pair.dialler.memory() < 100);
 }
 
-TEST_CASE("no byte is lost to a read without room, and none follows a gap after a failed write") {
+TEST_CASE("a read into an empty buffer loses no data, and reads fail after a failed write") {
     two_sessions pair;
     pair.say(std::string(1000, 'x'));
     std::array<std::byte, 100> into{};

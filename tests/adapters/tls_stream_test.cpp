@@ -40,7 +40,7 @@ struct cluster : basic_network<tls::transport> {
         if (!said) MESSAGE(who.told.substr(0, 900));
         return said;
     }
-    // s: a connection that is secured, p: a plain one.
+    // Returns one letter for each connection: s for TLS, p for plain TCP.
     static std::string links(tcp_node& of) {
         std::string made;
         of.transport.each_stream(
@@ -54,7 +54,7 @@ struct cluster : basic_network<tls::transport> {
     duration try_again = minutes(1);
 };
 
-// Over sockets, so that the real judge of a handshake is asked.
+// Uses real sockets, so that the handshake runs the real certificate validation.
 void check_refused(const wanted& what, bool by_other_ca, tls::fault cause, const std::string& here,
                    const std::string& there) {
     for (const bool dials : {true, false}) {
@@ -85,7 +85,7 @@ TEST_CASE("the transport conforms over TLS, with certificates and with a shared 
     check_conforms<tls::transport>([&](u64) { return tls::peers(keys, ""); });
 }
 
-TEST_CASE("frames of 1 byte to 4 MiB pass every edge of records and blocks, while keys change") {
+TEST_CASE("frames of 1 byte to 4 MiB cross record and block boundaries during key updates") {
     cluster net;
     auto &one = net.node(1), &two = net.node(2);
     net.join(one, two);
@@ -99,7 +99,7 @@ TEST_CASE("frames of 1 byte to 4 MiB pass every edge of records and blocks, whil
     CHECK(one.states == "2+");
 }
 
-TEST_CASE("a key is exchanged after so many records, and nothing crosses in clear") {
+TEST_CASE("the key is updated after records_a_key records, and no plaintext is sent") {
     cluster net;
     const auto keys = keys_of(net.files_of(1, net.good(1), net.ca.pem()));
     const auto wire_bytes = [&](u64 records_a_key) {
@@ -123,7 +123,7 @@ TEST_CASE("a key is exchanged after so many records, and nothing crosses in clea
     CHECK(wire_bytes(10) == wire_bytes(1000) + 3 * key_update_bytes);
 }
 
-TEST_CASE("a wrong certificate is refused, whoever dials, and both sides say why") {
+TEST_CASE("an invalid certificate is rejected in both directions, and both sides report why") {
     const std::string own = name_of_node(2);
     check_refused(
         {own}, true, tls::fault::unknown_ca,
@@ -147,7 +147,7 @@ TEST_CASE("a wrong certificate is refused, whoever dials, and both sides say why
                   tls::fault::other_name, "is for no DNS name", "");
 }
 
-TEST_CASE("what a stranger wrote into a certificate makes no line of the log") {
+TEST_CASE("text in a peer's certificate cannot inject lines into the log") {
     const certificate ca = authority("a\nb\x1b[2J"), ours = authority("ours");
     const certificate leaf = issue({"DNS:x\x1b" + std::string(300, 'y')}, &ca);
     for (const certificate* trusted : {&ca, &ours}) {
@@ -161,7 +161,7 @@ TEST_CASE("what a stranger wrote into a certificate makes no line of the log") {
     }
 }
 
-TEST_CASE("a chain leads to a CA of the file, and a CA that has ended is named") {
+TEST_CASE("a chain through an intermediate CA is accepted, and an expired CA is reported") {
     cluster net;
     const certificate between = issue({.subject = "between"}, &net.ca);
     const certificate leaf = issue({name_of_node(2)}, &between);
@@ -177,7 +177,7 @@ TEST_CASE("a chain leads to a CA of the file, and a CA that has ended is named")
           Contains("the CA \"CN=gone\" of node-3.pem expired"));
 }
 
-TEST_CASE("plain TCP and TLS alone don't meet, and each says what the other speaks") {
+TEST_CASE("a plaintext node and a TLS-only node do not connect, and the mismatch is reported") {
     cluster net;
     auto &secured = net.node(1), &plain = net.add(who(2), {}, tls::peers());
     net.join(secured, plain);
@@ -189,7 +189,7 @@ TEST_CASE("plain TCP and TLS alone don't meet, and each says what the other spea
     CHECK(secured.states + plain.states == "");
 }
 
-TEST_CASE("`both` talks to either kind, with TLS where it can") {
+TEST_CASE("mode::both connects to plaintext and TLS peers, and prefers TLS") {
     for (const tls::mode other : {tls::mode::plain, tls::mode::both, tls::mode::secure}) {
         cluster net;
         auto &one = net.node(1, tls::mode::both), &two = net.node(2, other);
@@ -201,12 +201,13 @@ TEST_CASE("`both` talks to either kind, with TLS where it can") {
         one.transport.send(
             bulk_envelope{{2}, 0, snapshot_piece{{1}, {}, 0, 0, bytes_view::of(chunk), errc::ok}});
         CHECK(net.until([&] { return two.bulk_bytes == 1000; }));
-        CHECK(one.transport.counters().dials == dials + 1);  // bulk did what control had found
+        // the bulk connection needed no fallback
+        CHECK(one.transport.counters().dials == dials + 1);
         CHECK(net.links(one) == kind + kind[0]);
     }
 }
 
-TEST_CASE("`both` falls back also where a name has addresses that lead nowhere") {
+TEST_CASE("mode::both falls back to plain TCP even if a host name has unreachable addresses") {
     cluster net;
     tcp_options named;
     named.resolve = [](const std::string&) {
@@ -219,7 +220,7 @@ TEST_CASE("`both` falls back also where a name has addresses that lead nowhere")
     CHECK(net.until([&] { return one.states == "2+"; }));
 }
 
-TEST_CASE("with `both` a wrong certificate cuts nobody off, and TLS takes over once it is mended") {
+TEST_CASE("mode::both falls back on an invalid certificate and returns to TLS once it is fixed") {
     for (const bool by_time : {true, false}) {
         cluster net;
         if (by_time) net.try_again = milliseconds(100);
@@ -233,7 +234,7 @@ TEST_CASE("with `both` a wrong certificate cuts nobody off, and TLS takes over o
         check_arrives(net, one, 2, two, {100});
         net.files_of(2, net.good(2), net.ca.pem());
         REQUIRE(net.keys[2].load() == "");
-        // Node 1 has no new files to tell it, and waits for its minute.
+        // The files of node 1 have not changed, so it retries TLS only after try_again.
         const auto secured = [&] {
             const std::string all = net.links(two);
             return all.size() == 2 ? std::count(all.begin(), all.end(), 's') : 0;
@@ -244,8 +245,7 @@ TEST_CASE("with `both` a wrong certificate cuts nobody off, and TLS takes over o
     }
 }
 
-TEST_CASE(
-    "connections outlive new leaves and a new CA, and end with the CA that they were made by") {
+TEST_CASE("connections survive certificate rotation until their original CA is removed") {
     cluster net;
     const certificate next = authority("next");
     const std::string both = net.ca.pem() + next.pem();
@@ -270,7 +270,7 @@ TEST_CASE(
     CHECK(three.states == "1+");
 }
 
-TEST_CASE("files that are wrong are named with their remedy, and change nothing at a reload") {
+TEST_CASE("an invalid TLS file is reported with a remedy, and a reload keeps the old credentials") {
     cluster net;
     const certificate own = net.good(1), other = net.good(1);
     const std::string pem = own.pem(), key = own.key_pem();
@@ -309,8 +309,7 @@ TEST_CASE("files that are wrong are named with their remedy, and change nothing 
     }
 }
 
-TEST_CASE(
-    "what only others refuse starts with a warning, and never takes the place of what is good") {
+TEST_CASE("a certificate that peers would reject warns at startup and is rejected at a reload") {
     cluster net;
     const std::pair<certificate, const char*> rows[] = {
         {issue({name_of_node(1)}, &net.other_ca), "no CA in node-1-ca.pem signed node-1.pem"},
@@ -330,13 +329,13 @@ TEST_CASE(
         CHECK(net.in.plain(net.keys[1].load()).c_str() == Contains(said));
         CHECK(net.keys[1].generation() == 2);
     }
-    // The last one is taken when its time has come, though the files are as they were.
+    // The last certificate is accepted once it becomes valid, although the files are unchanged.
     CHECK(net.keys[1].load(tls::seconds_now() + 2 * day) == "");
     CHECK(net.keys[1].load(tls::seconds_now() + 2 * day) == "");
     CHECK(net.keys[1].generation() == 3);
 }
 
-TEST_CASE("the end of a certificate, or of its CA, is told 30 days before") {
+TEST_CASE("a warning is issued 30 days before a certificate or its CA expires") {
     cluster net;
     const certificate ca = issue({.to = 50 * day, .subject = "short"}, nullptr);
     const auto keys =
@@ -348,7 +347,7 @@ TEST_CASE("the end of a certificate, or of its CA, is told 30 days before") {
           Contains("certificate node-1.pem expires in 23 hours"));
 }
 
-TEST_CASE("files as people save them, a passphrase and a pipe give the same credentials") {
+TEST_CASE("credentials load despite editor artifacts, with a passphrase, and from a pipe") {
     cluster net;
     const certificate own = net.good(1);
     const auto with_ends = [](const std::string& text, const std::string& end) {
@@ -379,7 +378,7 @@ TEST_CASE("files as people save them, a passphrase and a pipe give the same cred
     CHECK(keys.generation() == 2);
 }
 
-TEST_CASE("a shared secret lets in who has it, and is exchanged in three steps") {
+TEST_CASE("a shared secret admits only peers that have it, and can be rotated in three steps") {
     cluster net;
     const auto give = [&](u64 id, const std::string& text) {
         return tls::files{.secret_file = net.in.put("secret-" + std::to_string(id), text)};
@@ -422,7 +421,7 @@ TEST_CASE("a shared secret lets in who has it, and is exchanged in three steps")
     }
 }
 
-TEST_CASE("callers that say half a ClientHello, or claim a huge one, keep no member out") {
+TEST_CASE("partial or oversized ClientHello messages do not block members from connecting") {
     cluster net;
     auto &one = net.node(1), &two = net.node(2);
     const std::string half("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03 and no more", 23);
@@ -440,7 +439,7 @@ TEST_CASE("callers that say half a ClientHello, or claim a huge one, keep no mem
     CHECK(one.told == "");
 }
 
-TEST_CASE("a transport does not open without credentials, or with a name that stands for many") {
+TEST_CASE("a transport fails to open without credentials or with an invalid name pattern") {
     cluster net;
     const auto keys = keys_of(net.files_of(1, net.good(1), net.ca.pem()));
     for (const tls::peers& setup : {tls::peers({}, pattern), tls::peers(keys, ".orders"),
@@ -452,7 +451,7 @@ TEST_CASE("a transport does not open without credentials, or with a name that st
     CHECK(tls::name_of("n{id}.g{group}.{id}", {12}, 3) == "n12.g3.12");
 }
 
-TEST_CASE("a pattern of names consists of DNS labels") {
+TEST_CASE("a name pattern must consist of DNS labels") {
     for (const char* good : {"node-{id}.orders", "{id}.g{group}.example.org", "localhost"})
         CHECK_MESSAGE(tls::is_name_pattern(good), good);
     for (const char* bad : {"", ".orders", "a..b", "a.", "node_{id}", "-{id}.a", "a-.b", "*.a"})

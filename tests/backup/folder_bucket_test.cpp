@@ -1,4 +1,4 @@
-// The example's bucket that is a folder.
+// Tests of the backup example's bucket, which stores objects in a folder.
 #include <doctest/doctest.h>
 
 #include <backup/folder_bucket.hpp>
@@ -28,7 +28,7 @@ bool going = false;
 
 }  // namespace
 
-// How std::filesystem opens the folders that it has found.
+// Intercepts the call with which std::filesystem opens subdirectories.
 extern "C" int openat(int in, const char* path, int flags, ...) {
     if (going && std::string_view(path).ends_with("going")) return errno = ENOENT, -1;
     return static_cast<int>(::syscall(SYS_openat, in, path, flags, 0));
@@ -40,7 +40,7 @@ TEST_CASE("a folder conforms as a bucket") {
                                  conform_support::each_check);
 }
 
-TEST_CASE("a folder that goes while it is listed leaves no half listing") {
+TEST_CASE("listing fails if a subfolder disappears during the listing") {
     const folder where;
     backup::folder_bucket bucket(where.name);
     for (const char* each : {"a/1", "going/1", "z/1"}) REQUIRE(bucket.put(each, as_bytes("x")));
@@ -50,7 +50,7 @@ TEST_CASE("a folder that goes while it is listed leaves no half listing") {
     going = false;
 }
 
-TEST_CASE("a folder that can't be read is no empty one") {
+TEST_CASE("an unreadable folder is an error rather than an empty listing") {
     const folder where;
     const std::string file = where.name + "/file";
     REQUIRE(backup::folder_bucket(where.name).put("file", as_bytes("x")));

@@ -1,4 +1,4 @@
-// --key-file of backup, and inspect on its buckets, as a shell runs them.
+// Shell-level tests of --key-file in the backup and inspect programs.
 
 #include <doctest/doctest.h>
 
@@ -16,11 +16,11 @@ using backup_tests::serving_with;
 
 namespace {
 
-// The first key is text, so that its bytes can be looked for like its hex and its base64.
+// The first key is ASCII text, so the tests can search for its raw, hex and base64 forms.
 const std::string first = "1:63616e6172792d6b65792d6f662d7468697274792d74776f2d62797465732121";
 const std::string second = "2:" + std::string(64, 'b');
 
-// Has the file `keys`, and remembers all that was said.
+// A shell with the key file `keys`. It records all output and checks that no key appears in it.
 struct keeper : shell {
     keeper() { (void)run("umask 077; echo " + first + " > keys"); }
     ~keeper() {
@@ -41,7 +41,8 @@ struct keeper : shell {
         if (!right) MESSAGE(now << "[" << status << "]");
         return right;
     }
-    // By grep: a log's files are large. `part` is a pattern.
+    // Returns true if a file in `folder` matches the pattern `part`. Uses grep because logs are
+    // large.
     bool holds(const std::string& folder, const std::string& part) {
         (void)shell::run("LC_ALL=C grep -rqzE '" + part + "' " + folder);
         CHECK(status <= 1);
@@ -55,12 +56,12 @@ const std::string serving = serving_with("--key-file keys");
 
 }  // namespace
 
-TEST_CASE("neither a value nor a key is in a sealed bucket, and all comes back with the key") {
+TEST_CASE("an encrypted bucket contains no plaintext or key, and can be restored with the key") {
     keeper here;
     CHECK(here.run(serving + "seq 1100 | sed 's/$/=canary-value/' >&3\n" +
                    "await 'backup list bucket --key-file keys | grep -q \"1 snapshots\"'; stop")
               .empty());
-    CHECK(here.holds("one", "canary-value"));  // the search can find
+    CHECK(here.holds("one", "canary-value"));  // proves that the search works
     CHECK(here.says("backup list bucket --key-file=keys", 0, "entries 1 to 1101, 1 snapshots"));
     CHECK(here.says("cat keys | backup --key-file /dev/fd/0 restore bucket shelf", 0, "shelf/"));
     CHECK(here.holds("shelf", "1100=canary-value"));
@@ -76,7 +77,7 @@ TEST_CASE("neither a value nor a key is in a sealed bucket, and all comes back w
     CHECK(!has(here.said, "canary-value"));
 }
 
-TEST_CASE("without its key a bucket is not damaged: the message names the key and the way") {
+TEST_CASE("a missing key is reported with its id and a remedy, not as corruption") {
     keeper here;
     CHECK(here.run("echo a=1 | backup serve bucket one --key-file keys").empty());
     const std::string option =
@@ -98,7 +99,7 @@ TEST_CASE("without its key a bucket is not damaged: the message names the key an
     CHECK(!has(here.said, "DAMAGED"));
 }
 
-TEST_CASE("a byte that was changed in a sealed bucket is damage, and nothing is restored") {
+TEST_CASE("a modified byte in an encrypted bucket is reported as corruption and fails a restore") {
     keeper here;
     CHECK(here.run("echo a=1 | backup serve bucket one --key-file keys").empty());
     (void)here.run(
@@ -108,7 +109,7 @@ TEST_CASE("a byte that was changed in a sealed bucket is damage, and nothing is 
     CHECK(here.says("backup restore bucket shelf --key-file keys", 1, "corruption detected"));
 }
 
-TEST_CASE("a past that is sealed does not go on unsealed when the option is forgotten") {
+TEST_CASE("an encrypted backup history does not continue in plaintext without --key-file") {
     keeper here;
     CHECK(here.run("echo a=1 | backup serve bucket one --key-file keys").empty());
     CHECK(
@@ -118,7 +119,7 @@ TEST_CASE("a past that is sealed does not go on unsealed when the option is forg
     CHECK(!here.holds("bucket", "canary-value"));
 }
 
-TEST_CASE("a past that began without keys goes on with them, and restore says so") {
+TEST_CASE("an unencrypted backup history can continue encrypted, and restore reports the mix") {
     keeper here;
     CHECK(here.run("echo a=1 | backup serve bucket one").empty());
     CHECK(here.says("inspect verify bucket", 0, ": intact"));
@@ -129,7 +130,7 @@ TEST_CASE("a past that began without keys goes on with them, and restore says so
     CHECK(!here.holds("bucket", "canary-value"));
 }
 
-TEST_CASE("SIGHUP changes the key of a node that runs, and a bad file changes nothing") {
+TEST_CASE("SIGHUP reloads the keys of a running node, and an invalid file changes nothing") {
     keeper here;
     const std::string said = here.run(
         serving + "echo a=1 >&3; await 'backup list bucket --key-file keys | grep -q entries'\n" +
@@ -147,7 +148,7 @@ TEST_CASE("SIGHUP changes the key of a node that runs, and a bad file changes no
     CHECK(here.holds("shelf", "a=1.b=2"));
 }
 
-TEST_CASE("an archive that lacks an old key waits for it, and loses nothing") {
+TEST_CASE("archiving waits for a missing old key and loses no data") {
     keeper here;
     CHECK(here.run("echo a=1 | backup serve bucket one --key-file keys").empty());
     CHECK(here.says("cp keys all; echo " + second + " | tee -a all > keys\n" + serving +
@@ -159,7 +160,7 @@ TEST_CASE("an archive that lacks an old key waits for it, and loses nothing") {
     CHECK(here.holds("shelf", "a=1.b=2"));
 }
 
-TEST_CASE("the drill passes with keys, and tries them on the real backup") {
+TEST_CASE("the drill passes with keys and checks them against the real backup") {
     keeper here;
     CHECK(here.run("echo a=1 | backup serve bucket one --key-file keys").empty());
     CHECK(here.says("backup drill bucket drill --key-file keys", 0,
@@ -167,7 +168,7 @@ TEST_CASE("the drill passes with keys, and tries them on the real backup") {
                     "archived data is encrypted\n"));
 }
 
-TEST_CASE("a key file that can't be used ends the program before anything is written") {
+TEST_CASE("an unusable key file makes the program exit before it writes anything") {
     keeper here;
     CHECK(here.says("chmod 644 keys; backup serve bucket one --key-file keys </dev/null", 2,
                     "backup: keys (mode 0644) is accessible to other users"));
@@ -180,7 +181,7 @@ TEST_CASE("a key file that can't be used ends the program before anything is wri
 
 #else
 
-TEST_CASE("without libsodium --key-file says what is missing") {
+TEST_CASE("without libsodium, --key-file reports the missing library") {
     shell here;
     for (const std::string program : {"backup", "inspect"}) {
         CHECK(here.run(program + " list . --key-file keys") ==

@@ -1,5 +1,5 @@
 #pragma once
-// Runs the example programs as their users do.
+// Runs the example programs from a shell, as their users do.
 
 #include <doctest/doctest.h>
 
@@ -13,7 +13,7 @@ namespace backup_tests {
 
 namespace fs = std::filesystem;
 
-// A directory of its own, in which commands run.
+// Runs shell commands in a temporary directory.
 struct shell {
     shell() : place(fs::temp_directory_path() / ("raftkit-backup-" + std::to_string(getpid()))) {
         fs::remove_all(place);
@@ -22,7 +22,7 @@ struct shell {
     shell(shell&&) = delete;
     ~shell() { fs::remove_all(place); }
 
-    // The output of both kinds; the status is kept.
+    // Returns standard output and standard error together, and stores the exit code in `status`.
     std::string run(const std::string& command) {
         const std::string line = "cd '" + place.string() +
                                  "' && PATH='" RAFTKIT_BINARY_DIRECTORY "/bin':$PATH && { " +

@@ -1,4 +1,4 @@
-// The tables by their definitions: the sum a bit at a time, and zeros that are really appended.
+// Compares the CRC tables with a bit-by-bit computation over appended zeros.
 #include <raftkit/base/detail/checksum_tables.hpp>
 
 #include <doctest/doctest.h>
@@ -16,7 +16,7 @@ u32 after_zero_bits(u32 sum, u32 bits) {
 
 }  // namespace
 
-TEST_CASE("each number of the crc tables is what its definition gives") {
+TEST_CASE("every entry of the CRC tables matches its definition") {
     for (u32 byte = 0; byte < 256; ++byte) {
         for (u32 zeros = 0; zeros < 8; ++zeros)
             REQUIRE(detail::crc_bytes_table[zeros][byte] == after_zero_bits(byte, 8 + 8 * zeros));

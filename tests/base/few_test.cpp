@@ -10,7 +10,7 @@
 
 using namespace raftkit;
 
-TEST_CASE("a few elements are sorted and dropped as std::stable_sort and std::erase_if do it") {
+TEST_CASE("sort_few and drop_few match std::stable_sort and std::erase_if") {
     prng random(7);
     for (int round = 0; round < 200; ++round) {
         std::vector<std::pair<u64, u64>> ours(static_cast<std::size_t>(random.below(40)));
@@ -39,7 +39,7 @@ TEST_CASE("a heap sort gives the order of std::sort at every length") {
     }
 }
 
-TEST_CASE("a search finds the first element that fits, or none") {
+TEST_CASE("first_where, some_of and is_among find a matching element if there is one") {
     const std::vector<int> list{1, 4, 6};
     const auto even = [](int each) { return each % 2 == 0; };
     const auto large = [](int each) { return each > 6; };

@@ -6,7 +6,7 @@
 
 using namespace raftkit;
 
-TEST_CASE("a lean optional destroys its value when it is replaced, reset or left") {
+TEST_CASE("a lean_optional destroys its value when it is replaced, reset or destroyed") {
     const auto counted = std::make_shared<int>(7);
     {
         detail::lean_optional<std::shared_ptr<int>> held;

@@ -12,7 +12,7 @@ using raftkit::detail::lean_vector;
 
 namespace {
 
-// Long enough to own memory, so that a sanitizer sees one that is lost, or ends twice.
+// The string is long enough to allocate, so a sanitizer detects a leak or a double free.
 std::string text(std::size_t number) { return std::string(30, '.') + std::to_string(number); }
 
 template <class T>
@@ -29,7 +29,7 @@ std::vector<T> plain(const lean_vector<T>& from) {
     return {from.begin(), from.end()};
 }
 
-// One change to both, drawn by `random`.
+// Applies the same random operation to both vectors.
 template <class T>
 void change(lean_vector<T>& lean, std::vector<T>& real, raftkit::prng& random) {
     const T value = made_of<T>(random.below(1000));
@@ -82,7 +82,7 @@ struct alignas(32) wide {
 
 }  // namespace
 
-TEST_CASE_TEMPLATE("many changes leave what a std::vector has", T, int, std::string) {
+TEST_CASE_TEMPLATE("random operations give the same contents as std::vector", T, int, std::string) {
     raftkit::prng random(7);
     lean_vector<T> lean;
     std::vector<T> real;
@@ -92,7 +92,7 @@ TEST_CASE_TEMPLATE("many changes leave what a std::vector has", T, int, std::str
     }
 }
 
-TEST_CASE("copies are their own, and a vector assigned to itself keeps what it has") {
+TEST_CASE("copies are independent, and self-assignment keeps the contents") {
     lean_vector<std::string> one;
     for (std::size_t k = 0; k < 9; ++k) one.push_back(text(k));
     const std::vector<std::string> before = plain(one);
@@ -108,7 +108,7 @@ TEST_CASE("copies are their own, and a vector assigned to itself keeps what it h
     CHECK(plain(other) == before);
 }
 
-TEST_CASE("one of its own can be pushed while it grows") {
+TEST_CASE("push_back of the vector's own element is safe during reallocation") {
     lean_vector<std::string> all;
     all.push_back(text(0));
     for (std::size_t k = 1; k < 40; ++k) {
@@ -117,7 +117,7 @@ TEST_CASE("one of its own can be pushed while it grows") {
     }
 }
 
-TEST_CASE("values that only move are taken along, and end once") {
+TEST_CASE("move-only elements survive reallocation and erasure") {
     lean_vector<std::unique_ptr<int>> all;
     for (int k = 0; k < 20; ++k) all.emplace_back(std::make_unique<int>(k));
     all.erase(all.begin());
@@ -126,7 +126,7 @@ TEST_CASE("values that only move are taken along, and end once") {
     CHECK(all.size() == 19);
 }
 
-TEST_CASE("a copy that throws leaves nothing behind") {
+TEST_CASE("a copy that throws leaks no elements") {
     {
         lean_vector<counted> all;
         all.resize(5);
@@ -137,7 +137,7 @@ TEST_CASE("a copy that throws leaves nothing behind") {
     CHECK(counted::alive == 0);
 }
 
-TEST_CASE("elements lie where their alignment wants them, and capacity stays") {
+TEST_CASE("elements are correctly aligned, and clear() keeps the capacity") {
     lean_vector<wide> all;
     for (int k = 0; k < 9; ++k) {
         all.emplace_back().value = k;

@@ -24,7 +24,7 @@ static_assert(std::is_nothrow_move_constructible_v<held> && sizeof(held) == 40);
 
 }  // namespace
 
-TEST_CASE("one of several types is found by its type and by nothing else") {
+TEST_CASE("get_if returns the value only for the type that is held") {
     held some(std::string("words"));
     CHECK(some.index() == 2);
     CHECK(some.is<std::string>());
@@ -35,7 +35,7 @@ TEST_CASE("one of several types is found by its type and by nothing else") {
     CHECK(seen.get_if<counted>() == nullptr);
 }
 
-TEST_CASE("what is replaced ends, and what is moved arrives whole") {
+TEST_CASE("a replaced value is destroyed, and a moved value arrives intact") {
     {
         held some{nothing{}};
         some.emplace<counted>().value = 7;
@@ -53,7 +53,7 @@ TEST_CASE("what is replaced ends, and what is moved arrives whole") {
     CHECK(counted::alive == 0);
 }
 
-TEST_CASE("a visit sees the one that is held, once, also if it puts another there") {
+TEST_CASE("visit calls the visitor once, even if the visitor replaces the value") {
     held some{nothing{}};
     int visits = 0;
     some.visit([&](auto& each) {
@@ -65,7 +65,7 @@ TEST_CASE("a visit sees the one that is held, once, also if it puts another ther
     CHECK(*some.get_if<std::string>() == "next");
 }
 
-TEST_CASE("they move along when a vector of them grows") {
+TEST_CASE("one_of values survive the reallocation of a vector") {
     std::vector<held> all;
     for (int i = 0; i < 20; ++i) all.emplace_back(std::make_unique<int>(i));
     for (int i = 0; i < 20; ++i) CHECK(**all[std::size_t(i)].get_if<std::unique_ptr<int>>() == i);

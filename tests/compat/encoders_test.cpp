@@ -1,6 +1,6 @@
-// What is written goes by the level in force, so every encoder of the library is listed here with
-// what it writes at level 1. A header that begins to write bytes, or writes more than it did, fails
-// this test until its row says what the first release makes of them.
+// The bytes that a node writes depend on the feature level, so this test lists every encoder in the
+// library with its output at level 1. If a header starts to write bytes, or writes more than
+// before, the test fails until its row states how 0.1 handles those bytes.
 
 #include <doctest/doctest.h>
 
@@ -29,16 +29,16 @@ using namespace raftkit;
 namespace {
 
 enum at_level_1 {
-    released_bytes,    // those of ac834ba
-    released_at_rest,  // the same, once the program has ended in order
-    by_the_peer,       // the same, but to a peer that has said that it reads more
+    released_bytes,    // the same bytes as 0.1 (ac834ba)
+    released_at_rest,  // the same bytes as 0.1 after a clean shutdown
+    by_the_peer,       // the same bytes as 0.1, unless the peer announced a newer protocol version
     nothing,
-    no_format,  // they reach neither a disk nor a peer as they are
+    no_format,  // the bytes are never stored or sent in this form
 };
 
 struct encoder_row {
     const char* header;
-    std::size_t writes;  // by writes_in()
+    std::size_t writes;  // as counted by writes_in()
     at_level_1 what;
     const char* remark;
 };
@@ -100,7 +100,7 @@ constexpr encoder_row encoder_rows[] = {
      "the marker is a frame of wire 1; notes go to who has sent one"},
 };
 
-// Calls that put numbers into bytes, and the functions named encode... that it declares.
+// Counts the calls that serialize numbers, and the declarations of functions named encode*.
 std::size_t writes_in(const std::string& code) {
     const bool has_writer = !tidy::places_of(code, "byte_writer").empty();
     std::size_t count = 0;
@@ -139,7 +139,7 @@ std::map<std::string, std::size_t> writing_headers() {
     return found;
 }
 
-// Every field that the first release has is set, each to another value.
+// Sets every field that 0.1 has, each to a different value.
 configuration sample_list() {
     configuration made;
     made.index = {9};
@@ -170,7 +170,7 @@ snapshot_manifest sample_manifest() {
     return made;
 }
 
-// No CRC: most of these bytes carry their own, which could cancel a change.
+// Uses a digest rather than a CRC. Most of these formats embed a CRC, which could cancel a change.
 u64 sum_of(byte_span bytes) { return digest_of(bytes)[0]; }
 template <class Write>
 u64 sum_written(std::size_t room, Write write) {
@@ -196,8 +196,8 @@ TEST_CASE("every encoder of the library is listed with what it writes at level 1
         FAIL_CHECK(each.first << " has " << each.second << " writes and no row");
 }
 
-// The sums are what this case gives with the headers of ac834ba. They are never changed.
-TEST_CASE("at level 1 lists, logs and identities have the bytes of the first release") {
+// The expected digests were computed with the headers of 0.1 (ac834ba). Never change them.
+TEST_CASE("at feature level 1, configurations, logs and identities have the same bytes as in 0.1") {
     CHECK(sum_encoded(sample_list()) == 0x593f78a32d32abb6u);
     CHECK(sum_written(0, [](auto& into) {
               wal_disk::add_base_record(into, {sample_id.at, sample_list()},
@@ -232,7 +232,7 @@ TEST_CASE("at level 1 lists, logs and identities have the bytes of the first rel
                                        as_bytes("piece")}) == 0x5ad98beb0696fb63u);
 }
 
-TEST_CASE("at level 1 snapshots have the bytes of the first release") {
+TEST_CASE("at feature level 1, snapshots have the same bytes as in 0.1") {
     CHECK(sum_encoded(sample_manifest().meta) == 0xfcf4de694e5633bfu);
     CHECK(sum_encoded(sample_manifest()) == 0x5a1fbde148118074u);
     CHECK(sum_written(0, [](auto& into) {

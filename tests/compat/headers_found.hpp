@@ -1,7 +1,8 @@
 #pragma once
-// What programs of the first release used without including it themselves. Included after the
-// header that is to bring it; doctest brings none of these names. The tests of the compiled part
-// compile each user of this file by itself, so that no other file can help.
+// Uses standard library names that applications of 0.1 could rely on without including their
+// headers. Include this file after the raftkit header under test; doctest provides none of these
+// names. The tests of precompiled mode compile each includer as a separate translation unit, so no
+// other file can provide the names.
 
 #include <doctest/doctest.h>
 

@@ -2,7 +2,7 @@
 
 #include "headers_found.hpp"
 
-TEST_CASE("open.hpp brings the standard headers that programs of the first release found in it") {
+TEST_CASE("open.hpp still includes the standard headers that it included in 0.1") {
     check_headers_found();
     std::this_thread::yield();
     CHECK(std::chrono::seconds(1) > std::chrono::milliseconds(1));

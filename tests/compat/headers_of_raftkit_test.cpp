@@ -2,7 +2,6 @@
 
 #include "headers_found.hpp"
 
-TEST_CASE(
-    "raftkit.hpp brings the standard headers that programs of the first release found there") {
+TEST_CASE("raftkit.hpp still includes the standard headers that it included in 0.1") {
     check_headers_found();
 }

@@ -1,6 +1,6 @@
 #pragma once
-// Directories that programs of a release left, unpacked anew for each test: what a test writes
-// there is gone with it.
+// Unpacks data directories that an earlier release wrote. Each test gets its own copy, which is
+// deleted afterwards.
 
 #include <doctest/doctest.h>
 #include <unistd.h>
@@ -13,7 +13,7 @@ namespace compat {
 
 class kept {
 public:
-    // tests/compat/data/NAME.tar.zst
+    // Unpacks tests/compat/data/NAME.tar.zst.
     explicit kept(const std::string& name)
         : place_(std::filesystem::temp_directory_path() /
                  ("raftkit-compat-" + std::to_string(::getpid()) + "-" + name)) {

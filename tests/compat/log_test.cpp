@@ -1,5 +1,5 @@
-// The log that a node of ac834ba left: entries of every kind, stamped with the time or not, and a
-// vote.
+// Reads a log that 0.1 (ac834ba) wrote. It has a vote and entries of every kind, with and without
+// timestamps.
 #include <doctest/doctest.h>
 
 #include <raftkit/storage/wal/wal.hpp>
@@ -20,7 +20,7 @@ struct patience {
 
 }  // namespace
 
-TEST_CASE("a log opens as ac834ba wrote it, and every entry is read") {
+TEST_CASE("a log written by 0.1 opens, and every entry can be read") {
     const compat::kept data("nodes");
     wal_options options;
     options.directory = data / "1";
@@ -38,7 +38,8 @@ TEST_CASE("a log opens as ac834ba wrote it, and every entry is read") {
     CHECK(found->hard.term == term_t{1});
 
     std::map<entry_kind, u64> kinds;
-    std::map<std::string, std::string> rows;  // what the commands say, without the state between
+    // rebuilt from commands only, ignoring the replacement
+    std::map<std::string, std::string> rows;
     bool stamped = true;
     index_t next = found->base.at.index.next();
     while (next <= found->last.index) {

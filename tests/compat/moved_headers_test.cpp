@@ -1,4 +1,4 @@
-// Paths, names and orders of members that ac834ba had, although their text has changed its place.
+// Checks that the header paths, names and member orders of 0.1 still work after code has moved.
 #include <doctest/doctest.h>
 
 #include <raftkit/snapshot/archive_job.hpp>
@@ -21,7 +21,7 @@ using raftkit::decode_frame, raftkit::encode, raftkit::tcp_connection, raftkit::
 // NOLINTEND(misc-unused-using-decls)
 }  // namespace names_of_moved_headers
 
-TEST_CASE("a ghost_disk takes its members in the order of ac834ba") {
+TEST_CASE("ghost_disk keeps the member order of 0.1") {
     const raftkit::testing::ghost_disk disk{{}, {}, true, {{7}}};
     CHECK(disk.joined);
     CHECK(disk.has_met({7}));

@@ -38,7 +38,7 @@ reply decoded(const result<std::string>& bytes) {
     return detail::decode_reply<reply>({}, as_bytes(bytes.value())).value();
 }
 
-// Its reply has the size of ticket_office's, so that it can read the same snapshots.
+// Its reply has the same size as that of ticket_office, so it can read the same snapshots.
 struct office_with_views : compat::ticket_office {
     struct texts {
         std::string_view first, second;
@@ -57,7 +57,7 @@ TEST_CASE("beside a 0.2 member, a table fills up at the same requests as that me
     mixed.agree_on(core::trait_keyed);
     CHECK(mixed.fill_table() == expected);
 
-    // The portable form has other sizes, which is why it needs an agreement.
+    // Portable replies have different sizes, so the cluster must agree before it uses them.
     office upgraded;
     upgraded.agree_on(core::traits_of_exactly_once);
     CHECK(upgraded.fill_table() != expected);

@@ -1,6 +1,6 @@
-// Snapshots that ac834ba saved, three generations of one state, in every format that its stores
-// have: files, references to a machine's files, objects in a bucket, both as tiers, deltas in a
-// chain, shared chunks in a pool, without zero runs, compressed, encrypted.
+// Reads three generations of one state, saved by 0.1 (ac834ba) in every store format: files,
+// references to a state machine's files, objects in a bucket, tiers, delta chains, deduplicated
+// chunks, and the zero-run, compression and encryption codecs.
 #include <doctest/doctest.h>
 
 #include <raftkit/policy/codec/zero_runs.hpp>
@@ -34,7 +34,7 @@ namespace {
 namespace fs = std::filesystem;
 using rows = std::map<std::string, std::string>;
 
-// Each generation began with the rows of the one before, and changed the last 20 of them.
+// Returns the expected state. Each generation changes the last 20 rows of the previous one.
 rows state_of(int generation) {
     rows made;
     for (int now = 1; now <= generation; ++now) {
@@ -78,7 +78,7 @@ rows load(Store& store, snapshot_id id) {
     return found;
 }
 
-// A chain has the newest state alone.
+// Checks that the store lists exactly `generations`. A delta chain lists only the newest one.
 template <class Store>
 void check_all(Store store, std::vector<int> generations) {
     REQUIRE(store.recover(identity{0x5eed, 1, {1}, u64{7} << 16}));
@@ -92,7 +92,7 @@ void check_all(Store store, std::vector<int> generations) {
     }
 }
 
-struct folder {  // a bucket that is a folder
+struct folder {  // a bucket backed by a folder
     std::string root;
 
     result<void> put(const std::string& name, byte_span bytes) {
@@ -124,34 +124,34 @@ struct folder {  // a bucket that is a folder
 
 }  // namespace
 
-TEST_CASE("snapshots in files open as ac834ba saved them") {
+TEST_CASE("file snapshots saved by 0.1 can be read") {
     const compat::kept data("store-file");
     check_all(file_snapshots(data / "1/snap"), {3, 2, 1});
 }
 
-TEST_CASE("snapshots in a bucket open as ac834ba saved them") {
+TEST_CASE("object snapshots saved by 0.1 can be read") {
     const compat::kept data("store-object");
     check_all(object_snapshots<folder>(folder{data / "1/bucket"},
                                        {.prefix = "compat", .object_bytes = 65536}),
               {3, 2, 1});
 }
 
-TEST_CASE("a chain of deltas opens as ac834ba saved it") {
+TEST_CASE("a delta chain saved by 0.1 can be read") {
     const compat::kept data("store-chained");
     check_all(chained(file_snapshots(data / "1/snap")), {3});
 }
 
-TEST_CASE("a chain that merges its deltas opens as ac834ba saved it") {
+TEST_CASE("a merging delta chain saved by 0.1 can be read") {
     const compat::kept data("store-merging");
     check_all(chained<file_snapshots, merge_maps>(file_snapshots(data / "1/snap")), {3});
 }
 
-TEST_CASE("snapshots that refer to files of their machine open as ac834ba saved them") {
+TEST_CASE("snapshots saved by 0.1 that refer to the state machine's files can be read") {
     const compat::kept data("store-referencing");
     check_all(file_snapshots(data / "1/snap"), {3, 2, 1});
 }
 
-TEST_CASE("snapshots in two tiers open as ac834ba saved them") {
+TEST_CASE("tiered snapshots saved by 0.1 can be read") {
     const compat::kept data("store-tiered");  // the newest in files, the others in the bucket
     const object_snapshots<folder> bucket(folder{data / "1/bucket"},
                                           {.prefix = "compat", .object_bytes = 65536});
@@ -160,12 +160,12 @@ TEST_CASE("snapshots in two tiers open as ac834ba saved them") {
               {3, 2, 1});
 }
 
-TEST_CASE("snapshots without their zero runs open as ac834ba saved them") {
+TEST_CASE("snapshots saved by 0.1 with the zero_runs codec can be read") {
     const compat::kept data("store-zero_runs");
     check_all(coded<file_snapshots, codec::zero_runs>(file_snapshots(data / "1/snap")), {3, 2, 1});
 }
 
-TEST_CASE("snapshots that share their chunks open as ac834ba saved them") {
+TEST_CASE("deduplicated snapshots saved by 0.1 can be read") {
     const compat::kept data("store-deduplicating");
     check_all(deduplicating_snapshots(data / "1/snap"), {3, 2, 1});
 }
@@ -173,7 +173,7 @@ TEST_CASE("snapshots that share their chunks open as ac834ba saved them") {
 #if __has_include(<zstd.h>)
 namespace {
 
-// The shape of encryption and none of its strength: a keystream, and a digest as the tag.
+// An insecure cipher for tests: a simple keystream, with a digest as the authentication tag.
 struct toy_cipher {
     static constexpr u32 id = 77, overhead = 24;
 
@@ -199,13 +199,13 @@ struct toy_cipher {
 
 }  // namespace
 
-TEST_CASE("compressed snapshots open as ac834ba saved them") {
+TEST_CASE("compressed snapshots saved by 0.1 can be read") {
     const compat::kept data("store-zstd");
     check_all(coded<file_snapshots, codec::zstd, codec::zero_runs>(file_snapshots(data / "1/snap")),
               {3, 2, 1});
 }
 
-TEST_CASE("compressed deltas and encrypted snapshots open as ac834ba saved them") {
+TEST_CASE("compressed deltas and encrypted snapshots saved by 0.1 can be read") {
     const compat::kept deltas("store-chained_zstd"), sealed("store-sealed");
     check_all(chained(coded<file_snapshots, codec::zstd>(file_snapshots(deltas / "1/snap"))), {3});
     check_all(coded<file_snapshots, codec::chain<codec::zstd, codec::sealed<toy_cipher>>>(

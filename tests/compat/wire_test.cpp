@@ -1,5 +1,5 @@
-// What the nodes of a release said to each other, byte for byte, as wire/frames-*.txt have it:
-// today's nodes say the same, and understand it. So a cluster can be upgraded node by node.
+// Checks that the current version encodes and decodes exactly the frames that earlier releases
+// sent, as recorded in wire/frames-*.txt. Rolling upgrades depend on this.
 #include "wire/frames.hpp"
 
 #include <doctest/doctest.h>
@@ -35,7 +35,7 @@ std::vector<recorded> frames_of(const std::string& release) {
     return all;
 }
 
-// As a receiver does, which has the frame in a block of its own.
+// Decodes a frame from its own buffer, as a receiver does, and returns its description.
 std::string understood(byte_span bytes) {
     const auto head = peek_frame(bytes.data(), 1u << 20);
     if (!head) return head.why().where;
@@ -47,7 +47,7 @@ std::string understood(byte_span bytes) {
     return compat::told(*frame);
 }
 
-// As understood(), for the frames that 0.2 added.
+// Decodes and describes a frame of a kind that 0.2 added.
 std::string understood_v2(const buffer& frame) {
     const std::byte* const bytes = frame.bytes().data();
     const bool is_note = detail::is_note_frame(bytes);
@@ -60,7 +60,7 @@ std::string understood_v2(const buffer& frame) {
 
 }  // namespace
 
-TEST_CASE("nodes say what they said in ac834ba, and understand it") {
+TEST_CASE("nodes encode and decode the frames of 0.1 unchanged") {
     const std::vector<recorded> before = frames_of("ac834ba");
     const compat::known_frames now;
     REQUIRE(before.size() >= 32);
@@ -92,7 +92,7 @@ TEST_CASE("nodes send and understand the frames of 0.2, including its extension 
     }
 }
 
-TEST_CASE("a frame of every kind is kept") {
+TEST_CASE("the recording contains a frame of every kind") {
     std::vector<int> kinds;
     for (const recorded& each : frames_of("c5f929ca")) kinds.push_back(int(each.bytes.at(9)));
     for (int kind = int(frame_kind::hello); kind <= int(frame_kind::snapshot_piece); ++kind)

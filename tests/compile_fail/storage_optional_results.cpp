@@ -22,7 +22,7 @@ using namespace raftkit;
 
 #ifdef FIXED
 struct usable : archetype::storage {
-    // Not the documented signatures, but a node can use them.
+    // These signatures differ from the documented ones, but a node can use them.
     const persisted& flush();
     int flush_waits();
     instant tick(const instant&);

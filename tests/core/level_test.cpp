@@ -1,4 +1,5 @@
-// Levels in lists of members, as bytes and through changes; answers that nobody asked for.
+// Tests of feature levels in configurations: their encoding, membership changes, and unsolicited
+// replies to the version marker.
 
 #include <doctest/doctest.h>
 
@@ -25,9 +26,7 @@ configuration at_level_2() {
 
 }  // namespace
 
-TEST_CASE(
-    "a list of level 1 has the bytes of the first release, one of level 2 a version that it "
-    "refuses") {
+TEST_CASE("a configuration uses the encoding of 0.1 at level 1 and a new version at level 2") {
     const std::vector<std::byte> first = bytes_of_list(voters(1)),
                                  second = bytes_of_list(at_level_2());
     CHECK(first.size() == 16 + 20);
@@ -39,7 +38,7 @@ TEST_CASE(
     CHECK(*decode_configuration(second) == at_level_2());
 }
 
-TEST_CASE("a list of a later level is incompatible, and each level has one encoding") {
+TEST_CASE("an unknown feature level is incompatible, and each level has exactly one encoding") {
     const auto with = [](std::size_t at, u8 value) {
         std::vector<std::byte> bytes = bytes_of_list(at_level_2());
         bytes[at] = std::byte{value};
@@ -54,7 +53,7 @@ TEST_CASE("a list of a later level is incompatible, and each level has one encod
     CHECK(check_configuration(wrong));
 }
 
-TEST_CASE("a level is a change, and goes along with every other one") {
+TEST_CASE("raising the feature level is a configuration change, and later changes keep the level") {
     configuration before = at_level_2();
     core::copy_level({}, before);
     const result<configuration> joint = core::join(before, at_level_2());
@@ -64,7 +63,7 @@ TEST_CASE("a level is a change, and goes along with every other one") {
     CHECK(core::same_level(*core::join(at_level_2(), before), at_level_2()));
 }
 
-TEST_CASE("the answer of the first release to a marker deposes no leader") {
+TEST_CASE("the reply of 0.1 to a version marker does not depose the leader") {
     lone leader(joined(2));
     win_with_one_vote(leader);
     const term_t term = leader.node.term();
@@ -73,7 +72,7 @@ TEST_CASE("the answer of the first release to a marker deposes no leader") {
     CHECK(leader.node.term() == term);
 }
 
-TEST_CASE("voters to come stand behind the members, and need level 2") {
+TEST_CASE("pending voters are encoded after the members and require feature level 2") {
     configuration list = at_level_2();
     list.away.push_back({{7}, member_role::voter, {}, 0x18000, "a:1"});
     const std::vector<std::byte> bytes = bytes_of_list(list);

@@ -9,7 +9,7 @@
 
 using namespace raftkit;
 
-TEST_CASE("a result turns into a std::expected") {
+TEST_CASE("a result converts to std::expected") {
 #if defined(__cpp_lib_expected)
     const result<bool> no(false);
     const std::expected<bool, error> copied = no;

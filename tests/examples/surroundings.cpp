@@ -1,5 +1,5 @@
-// The examples in header comments, each where the names are known that it takes for granted.
-// check.py puts them into <example/...>, and sees to it that none is left out.
+// Compiles the examples from header comments, each in a scope that declares the names it assumes.
+// check.py extracts them into <example/...> and checks that none is missing here.
 
 #include <chrono>
 #include <cstdio>
@@ -236,7 +236,8 @@ void codes() {
 #endif
 
 #if __has_include(<openssl/core.h>)
-// A template, so that the node of open() is not compiled: tests/adapters/tls_open_test.cpp does.
+// A template, so that the node behind open() is not instantiated here.
+// tests/adapters/tls_open_test.cpp instantiates it.
 template <class words>
 void opens_over(open_options options, tls::credentials keys) {
 #include <example/include/raftkit/open_over.hpp>

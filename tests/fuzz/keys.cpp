@@ -1,4 +1,4 @@
-// The key file of a cipher.
+// Fuzzes the parser of a cipher's key file.
 #include "fuzz.hpp"
 
 #include <raftkit/base/error_text.hpp>
@@ -10,7 +10,7 @@ namespace {
 
 constexpr const char* hex_digits = "0123456789abcdefABCDEF";
 
-// No word, and no number of a line, is so long.
+// Detects leaked key material: no word or line number in a message has eight hex digits in a row.
 bool shows_digits(const std::string& said) {
     for (std::size_t at = 0; at + 8 <= said.size(); ++at) {
         if (said.substr(at, 8).find_first_not_of(hex_digits) == std::string::npos) return true;

@@ -1,5 +1,5 @@
-// What has to do with a login: the users file, the header Authorization, and requests of somebody
-// who has not logged in. The same bytes are taken for each.
+// Fuzzes authentication. Each input is parsed as a users file, as an Authorization header and as
+// requests from an unauthenticated client.
 #include "fuzz.hpp"
 
 #include <kvd/resp.hpp>
@@ -35,7 +35,7 @@ void as_stranger(std::string_view text) {
         if (step != kvd::request_parser::step::request) break;
         FUZZ_PROPERTY(stranger.args() == known.args());
     }
-    FUZZ_PROPERTY(stranger.memory() <= 4096 + 40 * text.size());  // nothing on its word
+    FUZZ_PROPERTY(stranger.memory() <= 4096 + 40 * text.size());  // claimed sizes allocate nothing
 }
 
 void run_logins(fuzz::byte_span input) {

@@ -1,4 +1,5 @@
-// Requests with a key: a table as it stands in a snapshot, and framed commands that are fed to one.
+// Fuzzes idempotent requests: decodes a session table from snapshot bytes and applies framed
+// commands to it.
 #include "fuzz.hpp"
 
 #include <raftkit/session/table.hpp>
@@ -10,7 +11,7 @@ namespace {
 
 constexpr once::bounds small{.table_bytes = 8192, .replies_a_session = 4, .window = seconds(3)};
 
-// u8 bytes | a framed command, a second of log time each
+// Each entry is a u8 length and a framed command, and advances the log time by one second.
 void feed(once::table& table, byte_reader entries) {
     for (i64 stamp = 0; entries.ok() && !entries.at_end();) {
         const fuzz::exact_copy held(entries.take_bytes(entries.take_u8()));
@@ -31,7 +32,7 @@ void feed(once::table& table, byte_reader entries) {
     }
 }
 
-// u16 bytes | a table, or none | entries
+// The input is a u16 length, an encoded table of that length (possibly empty), and the entries.
 void run_once(byte_span input) {
     byte_reader from(input);
     const fuzz::exact_copy held(from.take_bytes(from.take_u16()));

@@ -1,9 +1,14 @@
-// What stands between a socket and its frames, and the files that it is set up by. All but the
-// first need OpenSSL.
+// Fuzzes the stream layer between a socket and its frames, and the TLS credential files. The first
+// input byte selects a case, and all cases but 0 need OpenSSL:
 //
-//   u8: 0 frames through odd records | 1 a caller, mode::secure | 2 mode::both | 3 the same, as
-//       changes to a real ClientHello | 4 a file of secrets | 5 PEM
-//   u8: the bytes of a part, and a seed | the rest
+// 0: frames sent through records of odd sizes
+// 1: an incoming connection in mode::secure
+// 2: an incoming connection in mode::both
+// 3: an incoming connection in mode::both, with the input XORed into a real ClientHello
+// 4: a file of shared secrets
+// 5: a PEM file
+//
+// The second byte sets the write size and the seed. The remaining bytes are the payload.
 #include "frames.hpp"
 
 #include <sys/socket.h>
@@ -35,7 +40,8 @@ void begin(Stream& one, u8 seed) {
     if constexpr (Stream::secures) one.begin({.seed = seed, .record_max = seed + 1u}, {}, {});
 }
 
-// The frames that a connection gives, encoded again; a last byte if it ends for garbage.
+// Returns the frames that a connection decodes, encoded again. One extra byte is appended if the
+// connection fails on invalid input.
 template <class Stream>
 fuzz::bytes frames_through(byte_span bytes, u8 seed) {
     static poller loop;
@@ -70,7 +76,7 @@ fuzz::bytes frames_through(byte_span bytes, u8 seed) {
 
 const tls::credentials& keys() {
     static const tls::credentials made = [] {
-        sockets ends;  // for their descriptors
+        sockets ends;  // used only to close the pipe's descriptor
         int pipe_ends[2];
         FUZZ_PROPERTY(::pipe(pipe_ends) == 0);
         ends.near = tcp_socket(pipe_ends[0]);
@@ -93,7 +99,8 @@ fuzz::bytes changed_client_hello(byte_span changes) {
     return made;
 }
 
-// No bytes that were written beforehand end a handshake. Who passes as plain loses none of his.
+// Prerecorded bytes must never complete a TLS handshake. A connection that is accepted as plaintext
+// must deliver all its bytes.
 void call(byte_span bytes, u8 step, tls::mode how) {
     const tls::peers all(keys(), "", how);
     tls::stream called;
@@ -136,7 +143,7 @@ void read_secrets(std::string_view text) {
 
 void read_pem(std::string_view text) {
     const tls::secret plain = tls::inner::plain_pem(text);
-    FUZZ_PROPERTY(plain.empty() || plain.reveal().ends_with('\n'));  // so all had room
+    FUZZ_PROPERTY(plain.empty() || plain.reveal().ends_with('\n'));  // the output was not truncated
     FUZZ_PROPERTY(plain == tls::inner::plain_pem(as_an_editor_saves(text)));
     tls::inner::held_chain chain;
     const std::string why = tls::inner::read_certificates(text, chain);

@@ -1,4 +1,4 @@
-// Every fuzz target by its name; its source is NAME.cpp.
+// The list of fuzz targets. The source of each target is NAME.cpp.
 RAFTKIT_FUZZ_EACH(wire)
 RAFTKIT_FUZZ_EACH(resp)
 RAFTKIT_FUZZ_EACH(configuration)

@@ -1,4 +1,5 @@
-// inspect on a directory of sealed snapshots. Buckets: tests/backup/key_file_test.cpp.
+// Tests of inspect on a directory of encrypted snapshots. tests/backup/key_file_test.cpp covers
+// buckets.
 
 #include <doctest/doctest.h>
 
@@ -17,7 +18,7 @@ using backup_tests::shell;
 
 namespace {
 
-// Changes the chunks that it has sealed, before the store makes its checksums: as a forger would.
+// Tampers with encrypted chunks before the store computes its checksums, so the checksums match.
 struct forger : codec::sealed<codec::sodium_cipher> {
     using sealed::sealed;
     result<u32> encode(const chunk_place& at, byte_span plain, mutable_byte_span into) noexcept {
@@ -28,7 +29,7 @@ struct forger : codec::sealed<codec::sodium_cipher> {
     bool forges = false;
 };
 
-// Adds a key to the file `keys`, and with it a snapshot to `store`.
+// Appends a key to the file `keys` and saves a snapshot encrypted with it in `store`.
 void save(shell& here, u64 index, u64 key, bool forged) {
     (void)here.run("umask 077; printf '%d:%064d\\n' " + std::to_string(key) + " " +
                    std::to_string(key) + " >> keys");
@@ -58,7 +59,7 @@ TEST_CASE("the key of each snapshot is listed without a key file") {
     CHECK(here.status == 0);
 }
 
-TEST_CASE("a sealed snapshot is read with the key file, and names that option without it") {
+TEST_CASE("reading an encrypted snapshot needs --key-file, and the error names that option") {
     shell here;
     save(here, 6, 42, false);
     for (const std::string command : {"verify store", "diff store store", "extract store files",
@@ -72,7 +73,7 @@ TEST_CASE("a sealed snapshot is read with the key file, and names that option wi
     CHECK(here.run("cat files/*") == "the state at 6");
 }
 
-TEST_CASE("an export is plain with the key file, and stays sealed without it") {
+TEST_CASE("an export is decrypted with the key file and stays encrypted without it") {
     shell here;
     save(here, 6, 42, false);
     CHECK(has(here.run("inspect export store - --key-file keys"), "the state at 6"));
@@ -83,7 +84,7 @@ TEST_CASE("an export is plain with the key file, and stays sealed without it") {
               ": intact, 14 bytes"));
 }
 
-TEST_CASE("a chunk that was changed, with right checksums, is damage for who has the key") {
+TEST_CASE("a tampered chunk with valid checksums is reported as corrupt if the key is given") {
     shell here;
     save(here, 6, 42, true);
     CHECK(has(here.run("inspect verify store"), ": checksums match (not decrypted)"));

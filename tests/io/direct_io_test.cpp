@@ -11,7 +11,7 @@
 
 using namespace raftkit;
 
-TEST_CASE("a copy for the device is exact at every alignment, and touches nothing else") {
+TEST_CASE("copy_for_device copies exactly the given bytes at every alignment") {
     raftkit::detail::direct_buffer buffer;
     REQUIRE(buffer.allocate(64u << 10));
     const mutable_byte_span to = buffer.bytes();
@@ -30,7 +30,7 @@ TEST_CASE("a copy for the device is exact at every alignment, and touches nothin
     }
 }
 
-TEST_CASE("a child process shares no page of a huge buffer, and may use it") {
+TEST_CASE("a forked child sees a zeroed huge-page buffer instead of sharing its pages") {
     raftkit::detail::direct_buffer buffer;
     if (!buffer.allocate_huge()) {  // a system without huge pages
         CHECK(buffer.bytes().empty());
@@ -46,7 +46,7 @@ TEST_CASE("a child process shares no page of a huge buffer, and may use it") {
     CHECK(buffer.bytes().back() == std::byte{7});
 }
 
-TEST_CASE("neither what is no disk nor what is not there suits direct writes") {
+TEST_CASE("direct writes are not used for a virtual file system or a missing path") {
     CHECK_FALSE(raftkit::detail::suits_direct_writes("/proc"));
     CHECK_FALSE(raftkit::detail::suits_direct_writes("/no/such/place"));
 }

@@ -1,4 +1,4 @@
-// A process without a free descriptor: the files of its nodes are opened all the same.
+// Checks that a node can still open its files when the process has no free descriptors.
 
 #include <doctest/doctest.h>
 
@@ -21,7 +21,7 @@ struct scratch_directory {
     std::string path = "/tmp/raftkit-descriptors-XXXXXX";
 };
 
-// Takes every descriptor that is left, as clients do that never close their sockets.
+// Uses up all free descriptors, like clients that never close their sockets.
 class crowd {
 public:
     crowd() {
@@ -48,7 +48,7 @@ private:
 
 }  // namespace
 
-TEST_CASE("files are opened where everybody else finds no descriptor, and what is closed is kept") {
+TEST_CASE("files open from reserved descriptors, and closing a file refills the reserve") {
     const scratch_directory where;
     posix_files files;
     files.keep_descriptors();
@@ -66,11 +66,11 @@ TEST_CASE("files are opened where everybody else finds no descriptor, and what i
         CHECK(files.sync_directory(where.path));
         CHECK(files.list(where.path));
         open.clear();
-        clients.come();  // whoever is quick finds nothing that was closed
+        clients.come();  // the clients cannot take the descriptors that were just closed
     }
 }
 
-TEST_CASE("a log changes its files where everybody else finds no descriptor") {
+TEST_CASE("the log rolls over to new segments when the process has no free descriptors") {
     const scratch_directory where;
     wal_options options;
     options.directory = where.path + "/log";

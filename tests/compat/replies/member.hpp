@@ -18,7 +18,7 @@ struct ticket {
     u64 token;
 };
 
-// Its replies have padding, and its failures a pointer.
+// A state machine whose replies have padding and whose errors contain a pointer.
 struct ticket_office {
     u64 last = 0;
     result<ticket> apply(std::string_view text) {

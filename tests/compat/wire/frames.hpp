@@ -1,7 +1,7 @@
 #pragma once
-// One frame of every kind that nodes send, with each field set, and how a frame is told in words.
-// record.cpp writes both down with the headers of a release; wire_test.cpp holds today's against
-// it.
+// A sample frame of every kind, with each field set, and a text description of each frame.
+// record.cpp records both with the headers of a release, and wire_test.cpp compares the current
+// encoding with that recording.
 
 #include <deque>
 #include <string>
@@ -24,7 +24,7 @@ inline std::string hex(byte_span bytes) {
     return text;
 }
 
-// ---- in words ----
+// ---- text descriptions ----
 
 class words {
 public:
@@ -164,8 +164,8 @@ private:
                         {{3}, member_role::learner, member_role::voter, 78, "three.example:7003"}};
         return made;
     }
-    // An entry of every kind, with and without a time. Of a replacement and a digest the core and
-    // the wire know no more than that they are bytes.
+    // Returns an entry of every kind, with and without a timestamp. The core and the wire format
+    // treat the bodies of replacement and digest entries as opaque bytes.
     run_view entries() {
         std::vector<std::byte> list;
         encode(members(), list);

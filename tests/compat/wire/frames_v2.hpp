@@ -12,7 +12,7 @@
 
 namespace compat::v2 {
 
-// ---- in words ----
+// ---- text descriptions ----
 
 inline std::string level_fields(const configuration& of) {
     std::string text =

@@ -1,5 +1,5 @@
-// Prints every frame of frames.hpp, and from 0.2 on of frames_v2.hpp: a line in words, then a line
-// of bytes. record.sh compiles it with the headers of a release.
+// Prints every frame of frames.hpp, and from 0.2 on also of frames_v2.hpp, as a line of text
+// followed by a line of hex. record.sh compiles it with the headers of a release.
 #include <cstdio>
 
 #include "frames.hpp"

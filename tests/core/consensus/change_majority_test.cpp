@@ -1,5 +1,5 @@
-// Changes of the members that the members themselves could not carry, and what a leader tells of
-// it.
+// Tests of membership changes that would leave no responsive quorum, and of the leader's count of
+// spare voters.
 
 #include <doctest/doctest.h>
 
@@ -14,7 +14,7 @@ struct five : lone {
         win_with_votes(*this, {2, 3});
         elected = node.deadline();
     }
-    // They have everything, and are heard `later` than the election.
+    // The nodes in `who` acknowledge the whole log at `later` after the election.
     void heard(std::initializer_list<u64> who, duration later) {
         node.date(elected + later);
         for (const u64 id : who) hear_stored(id, node.status().last.value);
@@ -32,20 +32,20 @@ struct five : lone {
 }  // namespace
 
 TEST_CASE(
-    "a change is refused that leaves no majority of answering voters, and says how many lack") {
+    "a change that leaves no responsive quorum is rejected with the number of missing voters") {
     five leader;
     leader.heard({2, 3, 4, 5}, {});
-    leader.heard({2, 3}, seconds(2));  // 4 and 5 are silent since
+    leader.heard({2, 3}, seconds(2));  // nodes 4 and 5 have stopped responding
     CHECK(leader.node.status().spare_voters == 0);
     const error why = leader.change({1, 4, 5});
     CHECK(why.code == errc::invalid_change);
     CHECK(why.detail == 1);
     CHECK(leader.change({4, 5}).detail == 2);
-    CHECK(leader.node.members().index == index_t{});  // nothing was begun
-    CHECK_FALSE(leader.change({1, 2, 3, 4}));         // three of four
+    CHECK(leader.node.members().index == index_t{});  // no change was started
+    CHECK_FALSE(leader.change({1, 2, 3, 4}));         // three of the four voters respond
 }
 
-TEST_CASE("a change that no majority may carry is made by force") {
+TEST_CASE("a forced change is accepted without a responsive quorum") {
     five leader;
     leader.heard({2, 3, 4, 5}, {});
     leader.heard({2, 3}, seconds(2));
@@ -53,17 +53,17 @@ TEST_CASE("a change that no majority may carry is made by force") {
     CHECK(leader.node.members().joint);
 }
 
-TEST_CASE("a leader tells how many more voters may fail") {
+TEST_CASE("a leader reports how many more voters may fail") {
     five leader;
     leader.heard({2, 3, 4, 5}, {});
     CHECK(leader.node.status().spare_voters == 2);
     leader.heard({2, 3, 4}, seconds(2));
     CHECK(leader.node.status().spare_voters == 1);
-    leader.node.peer_changed({4}, false);  // its connection is gone: nobody waits for a timeout
+    leader.node.peer_changed({4}, false);  // a lost connection counts without waiting for a timeout
     CHECK(leader.node.status().spare_voters == 0);
 }
 
-TEST_CASE("a new leader that has not heard enough voters yet asks for patience") {
+TEST_CASE("a new leader rejects a change as busy until enough voters have had time to respond") {
     five leader;
     leader.heard({2, 3}, {});
     CHECK(leader.change({1, 4, 5}).code == errc::busy);

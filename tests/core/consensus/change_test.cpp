@@ -1,4 +1,4 @@
-// What a leader keeps of a member that is removed, and of one that comes under its name.
+// Tests of the leader's state for a removed member and for a new member with the same id.
 
 #include <doctest/doctest.h>
 
@@ -10,7 +10,7 @@ namespace {
 
 constexpr u64 one = 1u << 16, two = 2u << 16, three = 3u << 16, another = 33u << 16;
 
-// Of two voters and the learner 3, which is removed, can't be told, and has entries up to 6.
+// The leader of two voters. Learner 3 has been removed but has not learned of its removal.
 struct leader_without_three : lone {
     leader_without_three() : lone(joined(2), {}, one) {
         win_with_one_vote(*this, two);
@@ -18,7 +18,7 @@ struct leader_without_three : lone {
         REQUIRE(add({}));
         settle();
         hear(3, introduce{}, three);
-        settle();  // named now
+        settle();  // the configuration now has node 3's incarnation
         REQUIRE(node.members().find({3})->incarnation == three);
         configuration without = node.members();
         std::erase_if(without.members, [](const member& each) { return each.id == node_id{3}; });
@@ -33,7 +33,7 @@ struct leader_without_three : lone {
         with.members.push_back({{3}, member_role::learner, member_role::none, directory, {}});
         return bool(node.change_members(with));
     }
-    // 2 stores everything, until nothing more comes of it.
+    // Node 2 acknowledges entries until the leader appends no more.
     void settle() {
         turn();
         for (index_t before; before != node.status().last;) {
@@ -53,12 +53,12 @@ struct leader_without_three : lone {
 
 }  // namespace
 
-TEST_CASE("what a removed member acknowledged does not count for who is added under its name") {
+TEST_CASE("a removed member's acknowledgements do not count for a new member with the same id") {
     for (const u64 directory : {u64{0}, another}) {
         CAPTURE(directory);
         leader_without_three leader;
         const u64 last = leader.node.status().last.value;
-        leader.hear_stored(3, last - 2, three);  // on its way out
+        leader.hear_stored(3, last - 2, three);  // sent while it is being removed
         REQUIRE(leader.match_of_three() == index_t{last - 2});
         leader.hear_stored(2, last, two);
         REQUIRE(leader.add(directory));

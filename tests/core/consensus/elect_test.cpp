@@ -1,4 +1,4 @@
-// What counts as a vote, and when.
+// Tests of when a vote counts.
 
 #include <doctest/doctest.h>
 
@@ -6,13 +6,13 @@
 
 using namespace lone_tests;
 
-TEST_CASE("a node does not lead by its own vote before that is durable") {
-    // Else it could lead one term in two lives, before a power cut and behind it.
+TEST_CASE("a node does not become leader before its own vote is durable") {
+    // Otherwise it could lead the same term twice, before and after a power cut.
     lone node(joined(1));
     std::optional<ticket> vote;
     for (int campaigns = 0; campaigns < 10; ++campaigns) {
         node.node.advance(node.node.deadline());
-        while (node.node.has_effects()) {  // a disk that takes its time
+        while (node.node.has_effects()) {  // the disk does not complete the write yet
             const effects& out = node.node.take_effects();
             if (out.has & effects::persisting) vote = out.persist.id;
         }
@@ -24,7 +24,7 @@ TEST_CASE("a node does not lead by its own vote before that is durable") {
     CHECK(node.node.leads());
 }
 
-TEST_CASE("a voter that answers again and again takes no other voter's place") {
+TEST_CASE("repeated RequestVote replies from one voter do not displace another voter's reply") {
     lone candidate(joined(3));
     candidate.node.advance({});
     candidate.node.advance(candidate.node.deadline());

@@ -78,7 +78,7 @@ TEST_CASE("a wiped node does not campaign under a configuration in which it was 
     CHECK_FALSE(wiped.node.status().joined);
 }
 
-TEST_CASE("a member registers voters only, and tells other nodes why not") {
+TEST_CASE("a member registers only voters, and gives other nodes the reason for the rejection") {
     configuration members = named_voters(3);
     members.members[2].role = member_role::learner;
     lone asked(founder_with(members), {}, original(1));
@@ -126,7 +126,8 @@ TEST_CASE("the answer to a repaired learner completes a repair in 0.2, but makes
     CHECK(registrations_in_0_2 == 1);
 }
 
-TEST_CASE("a would-be founder gives up its list when it is told that the cluster exists") {
+TEST_CASE(
+    "a would-be founder drops its bootstrap configuration on learning that the cluster exists") {
     lone wiped(empty_with_list(2), {}, replacement(1));
     wiped.node.advance({});
     const auto answer = [](verdict outcome) {
@@ -139,7 +140,8 @@ TEST_CASE("a would-be founder gives up its list when it is told that the cluster
     CHECK_FALSE(campaigns(wiped));
 }
 
-TEST_CASE("an imported backup does not keep a wiped node from giving up its list") {
+TEST_CASE(
+    "an imported backup does not stop a wiped node from dropping its bootstrap configuration") {
     core::recovered found = empty_with_list(3);
     found.hard.term = {4};
     found.base.at = found.last = {{70}, {4}};
@@ -244,11 +246,13 @@ TEST_CASE("with founds_cluster off, a node joins when it is told to or sees a fo
     founder.hear(2, core::answer_introduction(original(1), verdict::registered, {}), original(2));
     CHECK_FALSE(campaigns(founder));
     CHECK(founder.node.status().awaits_founding);
-    SUBCASE("told") {
+    SUBCASE("it is told to found the cluster") {
         REQUIRE(founder.node.reconfigure({}));
         founder.node.advance(instant{} + seconds(11));
     }
-    SUBCASE("sees a campaign") { founder.hear(2, vote_request{{1}, {}, 1, true}, original(2)); }
+    SUBCASE("it sees a founder campaign") {
+        founder.hear(2, vote_request{{1}, {}, 1, true}, original(2));
+    }
     CHECK(founder.node.status().joined);
     CHECK_FALSE(founder.node.status().awaits_founding);
 }

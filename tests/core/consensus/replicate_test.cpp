@@ -18,7 +18,7 @@ core::about newest_version() {
     return version;
 }
 
-// Leads three voters that run the newest version. Only node 2 has stored the first entry.
+// The leader of three voters that run the newest version. Only node 2 has stored the first entry.
 struct leader_of_three : lone {
     core::peer_programs versions;
 
@@ -57,7 +57,7 @@ struct leader_of_three : lone {
 
 }  // namespace
 
-TEST_CASE("a leader cancels the snapshot transfer to a peer that is no longer the same") {
+TEST_CASE("a leader cancels a snapshot transfer when the peer is repaired, downgraded or removed") {
     leader_of_three leader;
     leader.propose_level_2();
     leader.replicate_to_node_2();
@@ -78,8 +78,7 @@ TEST_CASE("a leader cancels the snapshot transfer to a peer that is no longer th
     CHECK(leader.cancelled_ships == 1);
 }
 
-TEST_CASE(
-    "a leader finds out whether a peer that cannot read its raise has all committed entries") {
+TEST_CASE("a leader probes at the commit index a peer that cannot read the new feature level") {
     leader_of_three leader;
     leader.learn_version(3, {});
     leader.propose_level_2();

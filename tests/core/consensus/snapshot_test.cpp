@@ -1,4 +1,4 @@
-// What of the log may go, and what a peer that is sent a snapshot may say meanwhile.
+// Tests of log compaction, and of AppendEntries replies that arrive during a snapshot transfer.
 
 #include <doctest/doctest.h>
 
@@ -15,7 +15,7 @@ snapshot_meta snapshot_at(u64 index, u64 term) {
     return made;
 }
 
-// Of three voters, with the entries 1 to 5, all of them committed and applied; 3 is silent.
+// The leader of three voters, with entries 1 to 5 committed and applied. Node 3 has not responded.
 struct leader_of_five : lone {
     leader_of_five() : lone(joined(3)) {
         win_with_one_vote(*this);
@@ -36,7 +36,7 @@ struct leader_of_five : lone {
 
 }  // namespace
 
-TEST_CASE("compaction keeps the entry that it is told to keep, and all behind it") {
+TEST_CASE("compaction keeps the given entry and all entries after it") {
     leader_of_five leader;
     leader.node.snapshot_published(snapshot_at(5, 1));
     leader.node.compact_to({4});
@@ -44,11 +44,11 @@ TEST_CASE("compaction keeps the entry that it is told to keep, and all behind it
     CHECK(leader.node.status().first == index_t{4});
     leader.node.compact_to({4});
     CHECK(leader.node.status().first == index_t{4});
-    leader.node.compact_to({9});  // above what there is: all that the snapshot holds
+    leader.node.compact_to({9});  // past the end of the log, so it stops at the snapshot
     CHECK(leader.node.status().first == index_t{6});
 }
 
-TEST_CASE("entries that the machine has not applied stay, whatever snapshot is kept") {
+TEST_CASE("compaction keeps unapplied entries even if a snapshot covers them") {
     core::recovered found = joined(3);
     found.hard = {{1}, {}, {10}};
     found.last = {{20}, {1}};
@@ -61,16 +61,16 @@ TEST_CASE("entries that the machine has not applied stay, whatever snapshot is k
     follower.node.loaded(follower.loads[0].id, {}, first);
     follower.turn();
     follower.node.applied({3});
-    // While it is fetched the commit index passes it: it is kept, and not restored.
+    // The commit index passes the snapshot during the transfer, so it is stored but not restored.
     follower.hear(2, append_of(1, {{20}, {1}}, {}, 20));
     REQUIRE_FALSE(follower.node.snapshot_received(snapshot_at(15, 1)));
     REQUIRE(follower.node.status().snapshot == index_t{15});
     follower.node.compact_to({16});
     follower.turn();
-    CHECK(follower.node.status().first == index_t{4});  // the next one to be applied
+    CHECK(follower.node.status().first == index_t{4});  // the next entry to apply
 }
 
-TEST_CASE("a peer that has the log after all is sent entries again, and no snapshot any more") {
+TEST_CASE("a leader switches from a snapshot back to AppendEntries once the peer's log suffices") {
     // scenario D81
     leader_of_five leader;
     leader.node.snapshot_published(snapshot_at(5, 1));
@@ -79,7 +79,7 @@ TEST_CASE("a peer that has the log after all is sent entries again, and no snaps
     leader.turn();
     REQUIRE(leader.ships == 1);
     REQUIRE(leader.of(3).mode == core::peer_mode::snapshotting);
-    leader.hear_stored(3, 2);  // not far enough: the log begins at 4
+    leader.hear_stored(3, 2);  // not enough, because the leader's log begins at 4
     CHECK(leader.of(3).mode == core::peer_mode::snapshotting);
     leader.hear_stored(3, 4);
     CHECK(leader.of(3).mode != core::peer_mode::snapshotting);

@@ -1,4 +1,4 @@
-// Where a core goes on after a restart.
+// Tests of where the core resumes after a restart.
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 
 using namespace lone_tests;
 
-TEST_CASE("a machine that is durable by itself gets every entry once, also across a restart") {
+TEST_CASE("a durable state machine resumes after its applied index at a restart") {
     core::recovered found = joined(3);
     found.hard = {{1}, {}, {9}};
     found.last = {{9}, {1}};
