@@ -5,7 +5,7 @@
 #include <fcntl.h>
 #include <sys/uio.h>
 
-#include <raftkit/storage/wal/impl/wal.hpp>
+#include <raftkit/node/typed.hpp>
 #include <raftkit/storage/wal/wal.hpp>
 
 #include "quiet.hpp"

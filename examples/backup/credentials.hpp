@@ -12,6 +12,8 @@
 #include <cctype>
 #include <cstdlib>
 #include <fstream>
+#include <mutex>
+#include <set>
 #include <sstream>
 #include <string>
 #include <string_view>
@@ -46,12 +48,20 @@ inline std::string plain_text(std::string text) {
     return text;
 }
 
+/// Returns a copy of `text` that lives until the process exits, as `error::where` requires.
+/// Thread-safe.
+inline const char* interned(const std::string& text) {
+    static std::mutex mutex;
+    static std::set<std::string> texts;
+    const std::lock_guard lock(mutex);
+    return texts.insert(text).first->c_str();
+}
+
 // What stands in the part [profile] of `text`, which was read from `path`.
 inline result<s3_options::login> login_in(const std::string& text, const std::string& path,
                                           const std::string& profile) {
     const auto refused = [&](const std::string& why) {
-        return error{errc::invalid_option, 0,
-                     raftkit::detail::kept_text("the credentials file " + path + why)};
+        return error{errc::invalid_option, 0, interned("the credentials file " + path + why)};
     };
     if (text.find('\0') != std::string::npos)  // as half of the bytes of UTF-16 are
         return refused(" is UTF-16 or is not a text file. Save it as UTF-8");

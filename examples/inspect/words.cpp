@@ -7,6 +7,7 @@
 #include <cstring>
 #include <ctime>
 
+#include <raftkit/server_tools.hpp>
 #include <serving/damage_place.hpp>
 
 namespace inspect {
@@ -22,7 +23,7 @@ bool is_damage(const error& why) {
 
 void complain(const std::string& path, u64 offset, const char* what) {
     std::printf("  DAMAGED %s: %s\n", serving::damage_place(path, offset, what).c_str(),
-                detail::damage_words(what).c_str());
+                server_tools::corruption_text(what).c_str());
     damaged = true;
 }
 void complain_of_no_state(const std::string& directory, index_t upto) {
@@ -36,7 +37,7 @@ void complain_of_no_state(const std::string& directory, index_t upto) {
 bool has_complained() { return damaged; }
 void complain(const std::string& path, const error& why) {
     const bool in_words = why.os == 0 || std::strstr(why.where, ": ") != nullptr;
-    if (is_damage(why) && in_words) return complain(path, detail::number_in(why), why.where);
+    if (is_damage(why) && in_words) return complain(path, server_tools::number_in(why), why.where);
     if (is_damage(why)) {
         std::printf("  DAMAGED %s: %s\n", path.c_str(), to_string(why).c_str());
         damaged = true;

@@ -1,6 +1,6 @@
 // AUTH, HELLO with AUTH, and what a role may do, in the words of Redis 7.0.
 
-#include <raftkit/io/detail/secret.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "local_commands.hpp"
 #include "session.hpp"
@@ -27,7 +27,8 @@ void session::log_in(std::string_view user, std::string_view password,
               : fail("WRONGPASS invalid username-password pair or user is disabled.");
     };
     serving::login given{std::string(user), serving::secret(password)};
-    raftkit::detail::wipe(const_cast<char*>(password.data()), password.size());  // the parser's
+    raftkit::server_tools::wipe(const_cast<char*>(password.data()),
+                                password.size());  // the parser's
     if (!who.needs_login()) return decide(user == "default");
     who.log_in(std::move(given), [this, decide](bool right) {
         decide(right);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include <raftkit/server_tools.hpp>
+
 #include "data_commands.hpp"
 #include "local_commands.hpp"
 
@@ -18,7 +20,7 @@ constexpr std::size_t stranger_requests_max = 64, stranger_out_pause = 64u << 10
 }  // namespace
 
 session::session(server& of, serving::channel link, raftkit::u64 id)
-    : who(of.door(), raftkit::detail::remote_host(link.socket()), [this] { leave(); }),
+    : who(of.door(), raftkit::server_tools::remote_host(link.socket()), [this] { leave(); }),
       server_(&of),
       link_(std::move(link)),
       id_(id),
@@ -64,7 +66,7 @@ void session::take_input() {
         if (!who.count_input(size)) return leave();
         parser_.add({piece.data(), size});
         end_of_input_ |= link_.ended();
-        if (who.is_stranger()) raftkit::detail::wipe(piece.data(), size);
+        if (who.is_stranger()) raftkit::server_tools::wipe(piece.data(), size);
     }
     process();
     server_->count_bytes(*this);

@@ -4,6 +4,7 @@
 #include <span>
 
 #include <raftkit/io/socket.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include <serving/help_text.hpp>
 
@@ -32,7 +33,7 @@ std::string take_nodes(const std::string& text, std::vector<std::string>& into) 
     for (std::size_t at = 0; at <= text.size();) {
         const std::size_t comma = std::min(text.find(',', at), text.size());
         into.push_back(text.substr(at, comma - at));
-        if (!raftkit::detail::may_be_address(into.back())) {
+        if (!raftkit::server_tools::may_be_address(into.back())) {
             return "expected a list like 127.0.0.1:6101,127.0.0.1:6102, not '" + into.back() + "'";
         }
         at = comma + 1;

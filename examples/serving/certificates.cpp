@@ -4,6 +4,8 @@
 #include <cstdlib>
 #include <cstring>
 
+#include <raftkit/server_tools.hpp>
+
 #include "client_address.hpp"
 #include "handshakes.hpp"
 
@@ -19,7 +21,7 @@ tls::secret take_passphrase() {
     char* const text = std::getenv("TLS_KEY_FILE_PASS");
     if (text == nullptr) return {};
     tls::secret kept{std::string_view(text)};
-    raftkit::detail::wipe(text, std::strlen(text));
+    raftkit::server_tools::wipe(text, std::strlen(text));
     return kept;
 }
 

@@ -3,14 +3,14 @@
 
 #include <string>
 
-#include <raftkit/node/detail/startup/first_start.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "options.hpp"
 
 namespace serving {
 
 /// Returns the steps by which the node of `of` joins a cluster, in the server's own terms.
-inline raftkit::detail::join_steps join_steps_of(const options& of) {
+inline raftkit::server_tools::join_steps join_steps_of(const options& of) {
     const std::string id = std::to_string(of.id.value);
     const auto own = of.cluster.find(of.id);
     const std::string address = own != of.cluster.end() ? own->second : "HOST:PEER_PORT";
@@ -25,7 +25,7 @@ inline raftkit::detail::join_steps join_steps_of(const options& of) {
 /// through old configurations while it catches up, and does not wait for their members.
 inline std::string first_start_text(const options& of, const raftkit::node_status& now) {
     if (of.join != 0 && now.readiness != raftkit::node_readiness::state::not_added) return {};
-    return raftkit::detail::first_start_text(now, join_steps_of(of));
+    return raftkit::server_tools::first_start_text(now, join_steps_of(of));
 }
 
 /// Returns `first_start_text` in parentheses after a blank, or nothing if that is empty.

@@ -1,6 +1,8 @@
 #pragma once
 // Sockets and buffers of clients, as every server wants them.
 
+#include <cerrno>
+
 #include <raftkit/io/socket.hpp>
 
 namespace serving {
@@ -26,6 +28,13 @@ inline void keep_alive(const raftkit::tcp_socket& client, raftkit::u64 seconds) 
 inline bool has_input(const raftkit::tcp_socket& client) noexcept {
     char first = 0;
     return ::recv(client.fd(), &first, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+}
+
+/// Returns whether the peer has closed or reset the connection. Unread input hides a close.
+inline bool has_hung_up(const raftkit::tcp_socket& peer) noexcept {
+    char first = 0;
+    const auto got = ::recv(peer.fd(), &first, 1, MSG_PEEK | MSG_DONTWAIT);
+    return got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR);
 }
 
 // To assign an empty string or vector keeps the memory.

@@ -10,6 +10,8 @@
 
 #include <raftkit/io/clock.hpp>
 
+#include "cpu_time.hpp"
+
 namespace serving {
 
 namespace {
@@ -29,7 +31,7 @@ void nudge_in(long microseconds) noexcept {
 // No fixed period: under a tracer a signal takes longer than that, and nothing else would run.
 void offer(int) noexcept {
     const int was = errno;
-    const raftkit::duration worked = raftkit::detail::thread_time() - worked_before;
+    const raftkit::duration worked = thread_cpu_time() - worked_before;
     const bool offers = giving_way::can_afford(raftkit::monotonic_now() - begun - worked, worked);
     if (offers) ::sched_yield();
     nudge_in(offers ? 100 : 2000);
@@ -47,7 +49,7 @@ void mask_nudges(int how) noexcept {
 
 giving_way::giving_way() noexcept {
     begun = raftkit::monotonic_now();
-    worked_before = raftkit::detail::thread_time();
+    worked_before = thread_cpu_time();
     sigevent to_this_thread{};
     to_this_thread.sigev_notify = SIGEV_THREAD_ID;
     to_this_thread.sigev_signo = nudge;

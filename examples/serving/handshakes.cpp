@@ -1,6 +1,11 @@
 #include "handshakes.hpp"
 
+#include <algorithm>
 #include <array>
+
+#include <raftkit/server_tools.hpp>
+
+#include "cpu_time.hpp"
 
 namespace serving {
 
@@ -24,7 +29,7 @@ void handshakes::begin(raftkit::tcp_socket with) {
     caller& who = going_.emplace_back();
     who.at = std::prev(going_.end());
     who.fd = with.fd();
-    who.host = raftkit::detail::remote_host(with);
+    who.host = raftkit::server_tools::remote_host(with);
     who.socket = std::move(with);
     who.tls = std::make_unique<client_tls>(keys_, false, "");
     who.call = [this, &who](raftkit::u32) { on_ready(who); };
@@ -33,31 +38,31 @@ void handshakes::begin(raftkit::tcp_socket with) {
 }
 
 void handshakes::on_ready(caller& who) {
-    if (paused_.empty() && time_.has_some(monotonic_now())) return step(who);
+    if (paused_.empty() && next_step_at() <= monotonic_now()) return step(who);
     who.place.queue(monotonic_now());
     loop_->unwatch(who);  // its step also finds an error, and the alert before it
     paused_.push_back(&who);
-    timer_.arm(time_.again());
+    timer_.arm(next_step_at());
 }
 
 // One a turn.
 void handshakes::resume() {
     timer_.drain();
-    if (!paused_.empty() && time_.has_some(monotonic_now())) {
+    if (!paused_.empty() && next_step_at() <= monotonic_now()) {
         caller& who = *paused_.front();
         paused_.pop_front();
         who.place.dequeue(monotonic_now());
         loop_->watch(who, raftkit::poll_in) ? step(who) : end(who);
     }
     timer_.arm(raftkit::never);
-    if (!paused_.empty()) timer_.arm(time_.again());
+    if (!paused_.empty()) timer_.arm(next_step_at());
 }
 
 void handshakes::step(caller& who) {
     const instant from = monotonic_now();
-    const raftkit::duration before = raftkit::detail::thread_time();
+    const raftkit::duration before = thread_cpu_time();
     const raftkit::result<void> done = who.tls->secure(who.socket);
-    time_.spend(from, raftkit::detail::thread_time() - before);
+    charged_until_ = std::max(charged_until_, from) + (thread_cpu_time() - before) * 2;
     if (!done && done.why().code == raftkit::errc::busy)
         return loop_->change(who, raftkit::poll_in | (who.tls->unsent() ? raftkit::poll_out : 0));
     if (!done) refuse(who);

@@ -6,7 +6,6 @@
 #include <list>
 #include <map>
 
-#include <raftkit/base/detail/time_share.hpp>
 #include <raftkit/io/timer.hpp>
 
 #include "channel.hpp"
@@ -38,6 +37,8 @@ private:
         raftkit::u64 held_back = 0;
     };
 
+    // Returns when the next step may run. Up to 100 us of work may run without a pause.
+    raftkit::instant next_step_at() const { return charged_until_ - raftkit::microseconds(200); }
     void on_ready(caller& who);
     void step(caller& who);
     void resume();
@@ -51,7 +52,9 @@ private:
     std::function<void(channel)> welcome_;
     std::list<caller> going_, over_;  // the second until the turn ends: it may be on the stack
     std::deque<caller*> paused_;
-    raftkit::detail::time_share time_{2, raftkit::microseconds(100)};
+    // Each step moves this time forward by twice its CPU time, which limits the handshakes to half
+    // of the event loop's time.
+    raftkit::instant charged_until_{};
     raftkit::timer timer_;
     calling_watcher alarm_;
     std::map<raftkit::tls::fault, told> told_;

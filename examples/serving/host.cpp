@@ -2,7 +2,7 @@
 
 #include <cstdarg>
 
-#include <raftkit/io/detail/error_output.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "damage_place.hpp"
 
@@ -19,13 +19,13 @@ void say(const char* format, ...) noexcept {
     std::vsnprintf(text.data(), text.size() + 1, format, again);
     va_end(again);
     va_end(values);
-    const std::string time = raftkit::detail::utc_text(raftkit::unix_ms()).data();
-    (void)raftkit::detail::write_error_output(time + " " + text);
+    const std::string time = raftkit::server_tools::utc_text(raftkit::unix_ms()).data();
+    (void)raftkit::server_tools::write_error_output(time + " " + text);
 }
 
 void say_ready(raftkit::node_id self, const std::string& client, const std::string& peer) {
-    (void)raftkit::detail::write_error_output("ready id=" + std::to_string(self.value) +
-                                              " client=" + client + " peer=" + peer + "\n");
+    (void)raftkit::server_tools::write_error_output("ready id=" + std::to_string(self.value) +
+                                                    " client=" + client + " peer=" + peer + "\n");
 }
 
 void set_level(raftkit::presets::log_lines& lines, log_level wanted) {
@@ -47,7 +47,7 @@ int say_damaged(const char* program, const std::string& file, raftkit::u64 offse
         "more of the voters are permanently lost, run inspect recover on the survivor with the "
         "newest log, or restore a backup with --begin-with. Both methods can lose the latest "
         "writes\n",
-        program, place.c_str(), raftkit::detail::damage_words(what).c_str());
+        program, place.c_str(), raftkit::server_tools::corruption_text(what).c_str());
     return 3;
 }
 
@@ -65,7 +65,7 @@ int say_not_opened(const char* program, const options& of, const error& why) {
         return 1;
     }
     if (why.code == errc::corrupt)
-        return say_damaged(program, of.data, raftkit::detail::number_in(why), why.where);
+        return say_damaged(program, of.data, raftkit::server_tools::number_in(why), why.where);
     const char* advice = "";
     if (of.join != 0 && std::string_view(why.where).ends_with("belongs to another cluster"))
         advice =

@@ -25,10 +25,10 @@
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/thread.hpp>
-#include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/drive/loop.hpp>
 #include <raftkit/policy/observe/prometheus.hpp>
 #include <raftkit/policy/observe/tee.hpp>
+#include <raftkit/server_tools.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/storage/wal/wal.hpp>
 
@@ -222,7 +222,7 @@ private:
     raftkit::instant looked_after_{};
     std::size_t next_looked_after_ = 0;
     std::vector<Session*> left_[2];  // for the next turn; those first for whom this one did nothing
-    raftkit::detail::first_start_log first_start_;
+    raftkit::server_tools::first_start_log first_start_;
     raftkit::node_id leader_;  // the last one that was known
     std::pair<raftkit::member_care::wait, raftkit::node_id> care_{};
 };
@@ -335,8 +335,8 @@ int host<Node, Server, Session>::listen_for_clients() {
     for (client_port& each : ports_) {
         each.secured = &each != ports_;
         if (each.secured ? told.tls_port == 0 : is_tls_only(*options_)) continue;
-        auto made = raftkit::detail::listen_at(each.secured ? tls_listen_address(*options_)
-                                                            : options_->client);
+        auto made = raftkit::server_tools::listen_at(each.secured ? tls_listen_address(*options_)
+                                                                  : options_->client);
         if (!made && each.secured)
             return failed("--tls-port", std::to_string(told.tls_port), made.why());
         if (!made) return failed("--client", options_->client, made.why());

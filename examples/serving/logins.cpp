@@ -1,12 +1,13 @@
 #include "logins.hpp"
 
 #include <raftkit/io/clock.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "giving_way.hpp"
 
 namespace serving {
 
-using raftkit::detail::same_in_even_time;
+using raftkit::server_tools::constant_time_equal;
 
 bool logins::open(const loop_calls& loop) {
     if (!next_group_.open()) return false;
@@ -43,7 +44,7 @@ void logins::ask(const std::shared_ptr<attempt>& one) {
 
 bool logins::was_right(const attempt& one) const {
     const auto before = right_.find(one.given.name);
-    return before != right_.end() && same_in_even_time(before->second, one.quick);
+    return before != right_.end() && constant_time_equal(before->second, one.quick);
 }
 
 void logins::go_on() {
@@ -93,7 +94,7 @@ void logins::judge_quickly(const std::weak_ptr<attempt>& waits, const std::strin
 void logins::judge_slowly(const claim& asked, const std::weak_ptr<attempt>& waits,
                           const std::string& made) {
     const user* const now = users_->find(asked.given.name);  // the file may be another
-    if (now != nullptr && same_in_even_time(now->hash, made)) return accept(asked, waits);
+    if (now != nullptr && constant_time_equal(now->hash, made)) return accept(asked, waits);
     ++refused;
     guessers_.was_wrong(asked.host, raftkit::monotonic_now());
     // That host may just have become a guesser, and its other attempts go behind.

@@ -10,7 +10,7 @@
 
 #include <raftkit/config.hpp>
 #include <raftkit/io/clock.hpp>
-#include <raftkit/io/detail/error_output.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "data_place.hpp"
 #include "new_user.hpp"
@@ -28,7 +28,7 @@ int main_of(const program& of, const parsed& asked, const Options& values) {
         std::fprintf(stderr,
                      "%s %s: stopped: out of memory. Raise the memory limit (MemoryMax=, ulimit "
                      "-v) or lower --max-client-memory, then restart the server\n",
-                     raftkit::detail::utc_text(raftkit::unix_ms()).data(), name);
+                     raftkit::server_tools::utc_text(raftkit::unix_ms()).data(), name);
         std::_Exit(1);
     });
     switch (asked.want) {
@@ -42,7 +42,7 @@ int main_of(const program& of, const parsed& asked, const Options& values) {
     }
     if (const std::string why = why_no_data_directory(values.data); !why.empty()) {
         std::fprintf(stderr, "%s %s: --data %s: %s\n",
-                     raftkit::detail::utc_text(raftkit::unix_ms()).data(), name,
+                     raftkit::server_tools::utc_text(raftkit::unix_ms()).data(), name,
                      values.data.c_str(), why.c_str());
         return 3;
     }

@@ -7,6 +7,7 @@
 
 #include <raftkit/core/configuration_change.hpp>
 #include <raftkit/io/socket.hpp>
+#include <raftkit/server_tools.hpp>
 
 namespace serving {
 
@@ -27,7 +28,7 @@ inline std::string member_ids(const raftkit::configuration& of) {  // 1,2,3
 }
 
 inline bool is_peer_address(const std::string& text) {
-    return raftkit::detail::may_be_address(text) && !text.ends_with(":0") &&
+    return raftkit::server_tools::may_be_address(text) && !text.ends_with(":0") &&
            text.size() <= raftkit::address_bytes_max;
 }
 

@@ -3,6 +3,7 @@
 #include <array>
 
 #include <raftkit/io/clock.hpp>
+#include <raftkit/server_tools.hpp>
 
 namespace serving {
 
@@ -25,7 +26,7 @@ raftkit::result<void> metrics_port::open(const loop_calls& loop, const std::stri
     loop_ = &loop;
     metrics_ = std::move(metrics);
     ready_ = std::move(ready);
-    auto listener = raftkit::detail::listen_at(address);
+    auto listener = raftkit::server_tools::listen_at(address);
     if (!listener) return listener.why();
     listener_ = std::move(*listener);
     accepts_.fd = listener_.fd();

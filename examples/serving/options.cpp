@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <raftkit/io/socket.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "browser_rules.hpp"
 #include "config_file.hpp"
@@ -26,7 +27,7 @@ bool parse_number(const std::string& text, u64& value) {
 }
 
 std::string check_address(const std::string& text) {
-    if (raftkit::detail::may_be_address(text) && text.size() <= raftkit::address_bytes_max)
+    if (raftkit::server_tools::may_be_address(text) && text.size() <= raftkit::address_bytes_max)
         return {};
     return "expected an address as HOST:PORT, " + not_this(text);
 }

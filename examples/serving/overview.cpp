@@ -5,7 +5,7 @@
 
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/config.hpp>
-#include <raftkit/io/detail/error_output.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "readiness.hpp"
 #include "size_text.hpp"
@@ -65,7 +65,7 @@ std::string founding_text(const overview& of) {
                "If the cluster already exists, its members may be rejecting this node: see the "
                "warnings below. ";
     }
-    return text + raftkit::detail::other_cluster_text(now, of.join) + ". ";
+    return text + raftkit::server_tools::other_cluster_text(now, of.join) + ". ";
 }
 
 // Says why the node cannot take part in the cluster at all; empty if it can.
@@ -345,7 +345,7 @@ std::string overview_json(const overview& of) {
     json_writer out;
     out.open();
     out.say("state", name_of(found.how)).say("summary", found.text);
-    out.say("time", raftkit::detail::utc_text(of.unix_ms).data());
+    out.say("time", raftkit::server_tools::utc_text(of.unix_ms).data());
     out.say("program", of.program).say("version", RAFTKIT_VERSION_STRING);
     out.open("cluster").say("name", of.cluster_name).say("id", cluster).close();
     out.open("node").add("id", json_number(now.self.value)).say("role", name_of(now.role));

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include <raftkit/base/instant.hpp>
-#include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/status.hpp>
 #include <raftkit/policy/observe/tally.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "snapshot_sends.hpp"
 
@@ -48,7 +48,7 @@ struct overview {
         std::vector<std::string> open;                                  // ports, a sentence each
         std::vector<std::string> pressing;  // what will shut somebody out
     } protection;
-    raftkit::detail::join_steps join;  ///< How this node would join a cluster.
+    raftkit::server_tools::join_steps join;  ///< How this node would join a cluster.
 
     const member* find(raftkit::node_id id) const;
     // How far logs and snapshots are: of `now`, the members that are known, and the reports.

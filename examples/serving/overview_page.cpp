@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include <raftkit/io/clock.hpp>
-#include <raftkit/io/detail/error_output.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "member_changes.hpp"
 #include "size_text.hpp"
@@ -299,7 +299,7 @@ std::string overview_page(const overview& of, const std::string& nonce) {
     const verdict found = judge(of);
     const std::string state = name_of(found.how);
     const std::string node = html_text(of.program) + " node " + number(of.now.self.value);
-    std::string time = raftkit::detail::utc_text(of.unix_ms).data();
+    std::string time = raftkit::server_tools::utc_text(of.unix_ms).data();
     time = time.substr(0, 10) + " " + time.substr(11, 8) + " UTC";
     const bool named = of.cluster_name != of.program;
     const std::string cluster = named ? ", cluster " + html_text(of.cluster_name) : "";

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include <raftkit/io/clock.hpp>
-#include <raftkit/io/detail/error_output.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "signals.hpp"
 
@@ -23,7 +23,7 @@ std::string label(const char* name, std::string_view value) {
 }
 
 std::string time_text(raftkit::i64 seconds) {
-    return std::string(raftkit::detail::utc_text(seconds * 1000).data(), 19) + "Z";
+    return std::string(raftkit::server_tools::utc_text(seconds * 1000).data(), 19) + "Z";
 }
 
 }  // namespace
@@ -35,7 +35,7 @@ protection::findings protection::read_files() {
     const std::string& path = options_->protection.users_file;
     if (path.empty()) return found;
     std::string why =
-        users_file_.read(path, raftkit::detail::readers::anybody, users::file_bytes_max);
+        users_file_.read(path, raftkit::server_tools::readers::anybody, users::file_bytes_max);
     const bool first = users_taken_.empty();
     if (why.empty() && (first || users_file_.text() != users_taken_)) {
         const auto people = std::make_shared<users>();

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include <raftkit/io/detail/kept_file.hpp>
 #include <raftkit/io/timer.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "certificates.hpp"
 #include "errand.hpp"
@@ -57,7 +57,7 @@ private:
     const options* options_;
     const loop_calls* loop_ = nullptr;
     std::function<void()> users_changed_;
-    raftkit::detail::kept_file users_file_;  // the reading thread's, as is the next
+    raftkit::server_tools::secret_file users_file_;  // the reading thread's, as is the next
     secret users_taken_;
     bool asked_ = false;
     raftkit::u64 generation_ = 0;           // of the certificates

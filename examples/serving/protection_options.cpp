@@ -137,8 +137,9 @@ std::string settle_peer_name(options& values) {
 bool is_loopback(const std::string& text) {
     const auto at = raftkit::parse_address(text);
     if (!at) return false;
-    const std::string plain = raftkit::text_of(raftkit::detail::without_mapping(*at));
-    return plain.starts_with("127.") || plain.starts_with("[::1]:");
+    const std::string plain = raftkit::text_of(*at);
+    return plain.starts_with("127.") || plain.starts_with("[::ffff:127.") ||
+           plain.starts_with("[::1]:");
 }
 
 }  // namespace

@@ -8,13 +8,13 @@
 #include <memory>
 
 #include <raftkit/base/checksum.hpp>
-#include <raftkit/base/detail/typed_lines.hpp>
+#include <raftkit/server_tools.hpp>
 
 namespace serving {
 
 namespace {
 
-using raftkit::detail::trimmed;
+using raftkit::server_tools::trimmed;
 
 constexpr std::string_view hash_letters =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789./$=";
@@ -92,7 +92,7 @@ std::string read_name_and_role(std::string_view name, std::string_view role_name
 std::string users::read(std::string_view text) {
     if (text.find('\0') != text.npos) return "the file is UTF-16 or is not text: save it as UTF-8";
     for (int number = 1; !text.empty(); ++number) {
-        const std::string_view line = raftkit::detail::take_entry(text);
+        const std::string_view line = raftkit::server_tools::take_entry(text);
         if (line.empty()) continue;
         user next;
         std::string why = read_user(line, next);
@@ -126,7 +126,7 @@ std::string hash_of(const secret& password, const std::string& setting) {
     const auto work = std::make_unique<crypt_data>();
     const char* const made = crypt_rn(text.data(), setting.c_str(), work.get(), sizeof *work);
     std::string hash = made != nullptr ? made : "";
-    raftkit::detail::wipe(work.get(), sizeof *work);
+    raftkit::server_tools::wipe(work.get(), sizeof *work);
     return hash;
 }
 

@@ -7,13 +7,13 @@
 #include <string>
 #include <string_view>
 
-#include <raftkit/io/detail/secret.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "role.hpp"
 
 namespace serving {
 
-using raftkit::detail::secret;
+using raftkit::server_tools::secret;
 
 struct user {
     std::string name, hash;

@@ -4,8 +4,8 @@
 
 #include <list>
 
-#include <raftkit/io/detail/resolver.hpp>
 #include <raftkit/io/timer.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "leader_link.hpp"
 
@@ -35,7 +35,7 @@ private:
     leader_link::means with_;
     std::list<leader_link> links_;  // those that are over go with the next tick
     raftkit::timer timer_;
-    raftkit::detail::resolver names_;
+    raftkit::server_tools::resolver names_;
     serving::calling_watcher alarm_, names_found_;
     raftkit::instant quiet_until_{};
 };

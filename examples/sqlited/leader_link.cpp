@@ -109,8 +109,7 @@ bool leader_link::can_take(const forwarded_request& next) {
         asked_.authorization != next.authorization)
         return false;
     const raftkit::tcp_socket& socket = channel_->socket();
-    if (serving::has_input(socket) || raftkit::detail::hung_up_on(socket) ||
-        !channel_->still_trusted())
+    if (serving::has_input(socket) || serving::has_hung_up(socket) || !channel_->still_trusted())
         end("");
     return is_idle();
 }

@@ -4,6 +4,7 @@
 
 #include <array>
 
+#include <raftkit/server_tools.hpp>
 #include <serving/client_sockets.hpp>
 
 #include "access.hpp"
@@ -58,7 +59,7 @@ std::string request::parameter(std::string_view name) const {
 }
 
 session::session(server& of, serving::channel link, raftkit::u64)
-    : who(of.door(), raftkit::detail::remote_host(link.socket()), [this] { leave(); }),
+    : who(of.door(), raftkit::server_tools::remote_host(link.socket()), [this] { leave(); }),
       server_(&of),
       link_(std::move(link)),
       handle_(std::make_shared<session*>(this)) {
@@ -132,7 +133,7 @@ void session::take_value(std::string_view text) {
             authorization_ = serving::secret::with_room(authorization_bytes_max);
         logins_ == 1 ? authorization_.add(text) : void(authorization_ = {});
     }
-    raftkit::detail::wipe(in_.data() + (text.data() - in_.data()), text.size());
+    raftkit::server_tools::wipe(in_.data() + (text.data() - in_.data()), text.size());
 }
 
 void session::end_of_header() {
@@ -184,7 +185,7 @@ void session::take_input() {
         link_.read({reinterpret_cast<std::byte*>(piece.data()), read_bytes});
     if (got) in_.append(piece.data(), static_cast<std::size_t>(*got));
     if (got && who.needs_login())
-        raftkit::detail::wipe(piece.data(), static_cast<std::size_t>(*got));
+        raftkit::server_tools::wipe(piece.data(), static_cast<std::size_t>(*got));
     active |= bool(got);
     if (!got && got.why().code != raftkit::errc::busy) {
         const bool said_all = got.why().code == raftkit::errc::not_found;

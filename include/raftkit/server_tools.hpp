@@ -1,0 +1,66 @@
+#pragma once
+// Helpers for a server or a command-line tool that is built around a node. They let the application
+// treat addresses, secrets and log lines in the same way as the library does. Unless its comment
+// says otherwise, a function is thread-safe and does not block, and a class is not thread-safe.
+
+#include <raftkit/base/detail/typed_lines.hpp>
+#include <raftkit/io/detail/error_output.hpp>
+#include <raftkit/io/detail/kept_file.hpp>
+#include <raftkit/io/detail/resolver.hpp>
+#include <raftkit/node/detail/startup/first_start.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace server_tools {
+
+/// Returns whether a text has the form HOST:PORT. A host name is not resolved.
+using detail::may_be_address;
+/// Returns a socket that listens on HOST:PORT, or the system's error. If HOST is empty or a name,
+/// the socket listens on every IPv4 and IPv6 address of this host.
+using detail::listen_at;
+/// Returns the numeric address of a socket's peer without the port, or "" if it is unknown.
+using detail::remote_host;
+/// Resolves HOST:PORT on background threads. `ask(key, address)` starts a lookup, or fails with
+/// `busy`. When `fd()` is readable, `take()` returns pointers to the completed answers.
+using detail::resolver;
+
+/// A password or a key that cannot be printed by accident and is erased when it is destroyed.
+using detail::secret;
+/// `wipe(bytes, size)` overwrites memory with zeros, even if the memory is never read again.
+using detail::wipe;
+/// Compares two strings in a time that does not depend on where they differ.
+inline constexpr auto& constant_time_equal = detail::same_in_even_time;
+/// A small file of secrets that can be reloaded. `read(path, readers, bytes_max)` blocks, and
+/// returns an error message or "". `text()` returns the contents. A pipe is read only once.
+using secret_file = detail::kept_file;
+/// Selects whether `secret_file` rejects a file that other users can read (`owner`) or accepts it
+/// (`anybody`).
+using detail::readers;
+/// Returns a text without the blanks and invisible characters that editors leave at its ends.
+using detail::trimmed;
+/// Removes the first line from a text, and returns that line trimmed and without its `#` comment.
+using detail::take_entry;
+
+/// Writes a line to standard error. Drops the line and returns false if the output is not ready.
+using detail::write_error_output;
+/// Formats Unix time in milliseconds as a zero-terminated ISO 8601 string in a `std::array`.
+using detail::utc_text;
+/// Returns the offset, index or id that an error carries in `detail`, or 0 if it carries none.
+using detail::number_in;
+/// Returns a description of the corruption that the given `error::where` string reports.
+inline constexpr auto& corruption_text = detail::damage_words;
+
+/// The application's own wording for the steps that add a node to a cluster.
+using detail::join_steps;
+/// `first_start_text(status, steps)` returns what a new node is waiting for, or "".
+using detail::first_start_text;
+/// `other_cluster_text(status, steps)` describes the peer `status.differs`, which must be set, and
+/// the remedy.
+using detail::other_cluster_text;
+/// Logs a node's first start to `to`, and a line whenever the reason for its waiting changes. Call
+/// `begin(status, directory)` after opening the node, and `look(status)` while it returns true.
+using detail::first_start_log;
+
+}  // namespace server_tools
+
+RAFTKIT_NAMESPACE_END
