@@ -315,7 +315,7 @@ void session::flush() {
 
 // As much as the socket takes; false: the connection is broken.
 bool session::send_out() {
-    while (out_at_ < out_.size() || link_.unsent()) {
+    while (has_output()) {
         const raftkit::byte_span rest = raftkit::as_bytes(std::string_view(out_).substr(out_at_));
         const raftkit::result<raftkit::u64> sent = link_.write(rest);
         if (!sent) return false;
@@ -342,8 +342,7 @@ void session::update_interest(bool flush_follows) {
     const bool later = parsed_ || closing_ || end_of_input_ || requests_.size() >= requests_max ||
                        full() || no_room() || asked_apart();
     const bool left_for_later = !requests_.empty() && requests_.front()->confirmed && !held_back_;
-    const bool waits_to_send =
-        (out_at_ < out_.size() || link_.unsent() || left_for_later) && !flush_follows;
+    const bool waits_to_send = (has_output() || left_for_later) && !flush_follows;
     const raftkit::u32 wanted =
         (later ? 0 : raftkit::poll_in) | (waits_to_send ? raftkit::poll_out : 0);
     if (wanted == interest_) return;

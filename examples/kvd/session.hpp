@@ -93,6 +93,7 @@ public:
     }
     void release_buffers();
     std::size_t held() const;
+    bool has_output() const { return out_at_ < out_.size() || link_.unsent(); }
     bool active = true;
     raftkit::u64 counted = 0;  // both the server's
     raftkit::instant idle_since = raftkit::monotonic_now();

@@ -9,6 +9,7 @@
 //   unpark()   when there is room again, after park()
 //   gone(), flush_queued
 //   held()     bytes in its buffers; `counted` is the host's
+//   has_output()  whether replies wait for the client to read them
 //   release_buffers()  if it does not need them; end()
 //   active     set when something came or left; waits() for an answer, or for news
 //   when_full: what a client is told in its protocol when there are too many
@@ -593,13 +594,23 @@ void host<Node, Server, Session>::look_after_clients(raftkit::instant now) {
     memory_.give_back(now);
 }
 
-// Those who hold most and read nothing, until there is room for the others.
+// Disconnects stalled clients, largest first, until half of the memory limit is free.
+//
+// The server itself stalls a client whose request or reply has to wait for memory. Such a client
+// has no output to read, and is spared unless sending all output would not end the shortage.
 template <class Node, class Server, class Session>
 void host<Node, Server, Session>::evict(raftkit::instant now) {
+    raftkit::u64 held_without_output = 0;
+    each_session([&](Session& each) {
+        if (!each.has_output()) held_without_output += each.counted;
+    });
+    const bool deadlocked = held_without_output > options_->client_memory;
     std::vector<Session*> stalled;
     each_session([&](Session& each) {
-        const bool reads = now - each.idle_since < raftkit::seconds(3);
-        if (!reads && each.counted > buffer_kept) stalled.push_back(&each);
+        // `idle_since` is updated only once a second. `active` covers the time since then.
+        if (each.active || now - each.idle_since < raftkit::seconds(3)) return;
+        if (each.counted > buffer_kept && (each.has_output() || deadlocked))
+            stalled.push_back(&each);
     });
     std::sort(stalled.begin(), stalled.end(), [](const Session* one, const Session* other) {
         return one->counted > other->counted;

@@ -60,6 +60,7 @@ public:
     std::size_t held() const {
         return in_.capacity() + out_.capacity() + asked_.body.capacity() + link_.memory();
     }
+    bool has_output() const { return !out_.empty() || link_.unsent(); }
     bool active = true;
     raftkit::u64 counted = 0;
     raftkit::instant idle_since = raftkit::monotonic_now();
@@ -117,7 +118,6 @@ private:
     void go_on_with_request();
     void log_in();
     void admit();
-    bool has_output() const { return !out_.empty() || link_.unsent(); }
     void end_of_answer();
     void fail_request(const std::exception& failure, std::size_t output_before);
     void update_interest();

@@ -51,6 +51,37 @@ def test_all_clients_memory():
         assert int(info(node)["evicted_clients"]) > 0
 
 
+def test_waiting_client_stays():
+    """a client whose large request waits for memory is not disconnected with the clients that do not read"""
+    with Cluster(1, ["--max-client-memory", 6 * MB]) as cluster:
+        node = cluster.leader()
+        assert node.ask("SET", "big", "x" * 3_900_000) == "OK"
+        request = encode("SET", "other", "x" * 3_000_000)
+        with node.connect() as writer, node.connect() as stalled:
+            wait_until(lambda: int(info(node)["mem_clients_normal"]) < MB, what="empty buffers")
+            writer.send(request[:-10])
+            wait_until(lambda: int(info(node)["mem_clients_normal"]) >= 3_000_000, what="the request")
+            stalled.send(encode("GET", "big") * 8)
+            wait_until(lambda: int(info(node)["mem_clients_normal"]) > 6 * MB, what="full buffers")
+            writer.send(request[-10:])
+            wait_until(lambda: info(node)["evicted_clients"] != "0", what="an eviction")
+            assert writer.read() == "OK"
+            assert info(node)["evicted_clients"] == "1"
+
+
+def test_unfinished_requests_memory():
+    """clients whose unfinished requests alone exceed the memory limit are disconnected"""
+    with Cluster(1, ["--max-client-memory", MB]) as cluster:
+        node = cluster.leader()
+        with node.connect() as writer:
+            try:
+                writer.send(encode("SET", "big", "x" * 3_000_000)[:-10])
+            except ConnectionError:
+                pass  # The server stopped reading, and then disconnected the client.
+            assert writer.closed_by_peer()
+        assert info(node)["evicted_clients"] == "1"
+
+
 def test_idle_time_out():
     """--timeout ends idle connections, and leaves alone who asks, or listens for news"""
     with Cluster(1, ["--timeout", 3]) as cluster:
