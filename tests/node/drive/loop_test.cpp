@@ -260,6 +260,36 @@ TEST_CASE("three nodes whose machines have threads of their own") {
     }
 }
 
+// ThreadSanitizer finds the failure: the apply thread must not read the options, which the event
+// loop replaces. The flags are relaxed so that the test itself does not order the two threads.
+TEST_CASE("reconfigure() takes effect while the apply thread is running a callback") {
+    struct blocking_read : awaited<operation> {
+        std::atomic<bool> entered{false}, released{false};
+    } read;
+    read.finish = [](operation& self, error how, byte_span reply) noexcept {
+        blocking_read& blocked = static_cast<blocking_read&>(self);
+        blocked.entered.store(true, std::memory_order_relaxed);
+        (void)loop_cluster::eventually(
+            [&] { return blocked.released.load(std::memory_order_relaxed); });
+        awaited<operation>::end(self, how, reply);
+    };
+    basic_loop_cluster<threaded_policies> c(1);
+    c.start_all();
+    c.node(c.leader()).read_stale(read);
+    REQUIRE(loop_cluster::eventually([&] { return read.entered.load(std::memory_order_relaxed); }));
+
+    node_options changed = c.options;
+    changed.apply_slice = milliseconds(7);
+    REQUIRE(c.node(1).reconfigure(changed));
+    CHECK(loop_cluster::eventually([&] {
+        duration current;
+        c.on_loop_of(1, [&] { current = c.node(1).options().apply_slice; });
+        return current == changed.apply_slice;
+    }));
+    read.released.store(true, std::memory_order_relaxed);
+    CHECK(read.wait().code == errc::ok);
+}
+
 TEST_CASE("a stopped loop refuses what comes late instead of keeping it") {
     loop_cluster c(1);
     c.start_all();
