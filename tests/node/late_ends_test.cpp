@@ -128,33 +128,30 @@ TEST_CASE("a restore waits for one that was given up before the machine had hear
     REQUIRE(c.start(1));
     c.poll();
     puppet first(c, 2, shelf), second(c, 3, shelf);
-    const auto until = [&](auto&& enough) {
-        return c.run_until([&] {
-            first.listen();
-            second.listen();
-            return enough();
-        });
+    c.after_tick = [&] {
+        first.listen();
+        second.listen();
     };
     const term_t term{made[0].meta.id.at.term.value + 5};
     first.say(append_of(term.value, {}, {}, 0));
     c.poll();
     c.at(1).gate.closed = true;
     first.offer(term.value, made[1]);
-    REQUIRE(until([&] { return c.status(1).snapshots_kept == 1; }));
+    REQUIRE(c.run_until([&] { return c.status(1).snapshots_kept == 1; }));
     // Its leader falls silent, and it wins an election: the install is given up.
-    REQUIRE(until([&] { return c.status(1).role == role_kind::leader; }));
+    REQUIRE(c.run_until([&] { return c.status(1).role == role_kind::leader; }));
     CHECK_FALSE(c.status(1).installing);
     first.votes = second.votes = false;
     const term_t next{c.status(1).term.value + 1};
     second.say(append_of(next.value, {}, {}, 0));
     c.poll();  // a term is durable before an offer of it counts
     second.offer(next.value, made[0]);
-    REQUIRE(until([&] { return c.at(1).heard.published == 2; }));
+    REQUIRE(c.run_until([&] { return c.at(1).heard.published == 2; }));
     CHECK(c.at(1).heard.restored == 0);
     c.at(1).gate.open();
-    CHECK(until([&] { return c.at(1).heard.restored == 1; }));
+    CHECK(c.run_until([&] { return c.at(1).heard.restored == 1; }));
     CHECK(c.status(1).applied == made[0].meta.id.at.index);
-    CHECK(until([&] { return second.told == install_status::installed; }));
+    CHECK(c.run_until([&] { return second.told == install_status::installed; }));
     CHECK(c.values(1).at(7) == 8);
 }
 

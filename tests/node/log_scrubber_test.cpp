@@ -115,17 +115,10 @@ TEST_CASE("a leader that cannot read entries for a learner checks its log and se
     added.next = *leader.up->members();
     added.next.members.push_back({{2}, member_role::learner, {}, 0, {}});
     leader.up->change_members(added);
-    const auto run_both_until = [&](auto done, duration most) {
-        return leader.run_until(
-            [&] {
-                learner.poll(leader.now);
-                return done();
-            },
-            most);
-    };
-    CHECK(run_both_until([&] { return leader.heard.failed != 0; }, seconds(2)));
+    leader.after_tick = [&] { learner.poll(leader.now); };
+    CHECK(leader.run_until([&] { return leader.heard.failed != 0; }, seconds(2)));
     CHECK(leader.heard.last_failed.use == bulk_use::scrub);
-    CHECK(run_both_until(
+    CHECK(leader.run_until(
         [&] { return learner.machine().digest() == leader.up->machine().digest(); }, seconds(20)));
 }
 

@@ -8,7 +8,7 @@ using namespace node_tests;
 namespace {
 
 // What the clocks of the machine show to a node that is given them.
-instant shown;
+const instant* shown;
 duration slept, between;  // the thread waits between the two clocks of a reading
 u32 looks;
 
@@ -16,47 +16,9 @@ suspension::reading fake_sleep() noexcept {
     ++looks;
     return {slept, slept + between};
 }
-instant fake_clock() noexcept { return shown; }
+instant fake_clock() noexcept { return *shown; }
 
 void with_leases(node_options& each) { each.lease_reads = true; }
-
-// Two nodes under somebody's own drive, which reads the kit's clock or one of its own.
-struct self_driven {
-    explicit self_driven(node_clocks clocks) {
-        for (u64 id = 1; id <= 2; ++id) {
-            node_options options;
-            options.who.self = {id};
-            options.bootstrap = voters({1, 2});
-            options.lease_reads = true;
-            test_policies rules;
-            rules.observer.to = &heard;
-            nodes.push_back(std::make_unique<test_node>(
-                options, plain_storage(disks[id - 1]), heard_transport(hub, heard),
-                testing::register_map{}, memory_snapshots(), std::move(rules)));
-            nodes.back()->use_clocks(clocks);
-            REQUIRE(nodes.back()->open());
-        }
-    }
-    void turn() {
-        shown = shown + milliseconds(1);
-        for (auto& each : nodes) (void)each->poll(shown);
-    }
-    test_node& lead() {
-        for (int turns = 0; turns < 20'000; ++turns) {
-            turn();
-            for (auto& each : nodes) {
-                if (each->status().serving_reads) return *each;
-            }
-        }
-        FAIL("nobody leads");
-        return *nodes[0];
-    }
-
-    test_hub hub;
-    witness heard;
-    plain_disk disks[2];
-    std::vector<std::unique_ptr<test_node>> nodes;
-};
 
 // In one turn: nobody else can have said anything.
 bool served_alone(test_node& leader, instant now) {
@@ -133,15 +95,19 @@ TEST_CASE("a leader that slept, and was replaced meanwhile, serves no read from 
 }
 
 TEST_CASE("a node that is given a clock, or a manual drive, looks at the machine's sleep") {
-    shown = {};
-    // The first look at a clock finds that nothing is known yet, so that read takes a round.
-    self_driven clocked({.monotonic = &fake_clock}), simulated({});
-    for (self_driven* each : {&clocked, &simulated}) {
-        test_node& leader = each->lead();
-        for (int k = 0; k < 200; ++k) each->turn();
-        CHECK(served_alone(leader, shown) == (each == &simulated));
-        for (int k = 0; k < 200; ++k) each->turn();
-        CHECK(served_alone(leader, shown));
+    // The first check of a clock has no earlier reading, so that read needs a round trip.
+    for (const bool has_clock : {true, false}) {
+        cluster custom(2, with_leases);
+        custom.opens_through_drive = false;
+        shown = &custom.now;
+        if (has_clock)
+            custom.prepare = [](test_node& each) { each.use_clocks({.monotonic = &fake_clock}); };
+        custom.start_all();
+        test_node& leader = custom.node(custom.elect());
+        custom.run(milliseconds(200));
+        CHECK(served_alone(leader, custom.now) == !has_clock);
+        custom.run(milliseconds(200));
+        CHECK(served_alone(leader, custom.now));
     }
     cluster c(3, with_leases);
     c.start_all();

@@ -22,6 +22,13 @@ struct pair_and_witness : cluster {
               each.bootstrap.reset();
           }) {
         prepare = [this](node_type& each) { each.policies().work_on.gate = &work; };
+        after_tick = [this] {
+            if (up == nullptr) return;
+            up->poll(now);
+            check_order(up->status());
+            led |= up->status().role == role_kind::leader;
+            REQUIRE_FALSE(up->status().serving_reads);
+        };
         options = at(1).options;
         options.who.self = {4};
         options.snapshot_free_min = 0;
@@ -40,36 +47,17 @@ struct pair_and_witness : cluster {
         REQUIRE(start(1));
         REQUIRE(start(2));
         start_witness();
-        REQUIRE(until([&] { return leader() != 0; }));
-        until([] { return false; }, milliseconds(300));
-    }
-    template <class Enough>
-    bool until(Enough&& enough, duration most = seconds(20)) {
-        return run_until(
-            [&] {
-                if (up != nullptr) {
-                    up->poll(now);
-                    check_order(up->status());
-                    led |= up->status().role == role_kind::leader;
-                    REQUIRE_FALSE(up->status().serving_reads);
-                }
-                return enough();
-            },
-            most);
+        elect();
+        run(milliseconds(300));
     }
     void write(u32 from, u32 to) {
-        for (u32 k = from; k < to; ++k) {
-            set_command wish(k, k);
-            node(leader()).propose(wish);
-            REQUIRE(until([&] { return wish.done(); }));
-            REQUIRE(wish.ok());
-        }
+        for (u32 k = from; k < to; ++k) REQUIRE(set(k, k).code == errc::ok);
     }
     template <class Node>
     snapshot_id save(Node& of) {
         asked<snapshot_ticket> ticket;
         of.snapshot_now(ticket);
-        REQUIRE(until([&] { return ticket.done(); }));
+        REQUIRE(run_until([&] { return ticket.done(); }));
         REQUIRE(ticket.ok());
         return ticket.id;
     }
@@ -81,7 +69,7 @@ struct pair_and_witness : cluster {
         } else {
             up->read(wish);
         }
-        REQUIRE(until([&] { return wish.done(); }));
+        REQUIRE(run_until([&] { return wish.done(); }));
         return wish.how;
     }
 
@@ -102,10 +90,10 @@ TEST_CASE("a member and a witness go on without the other member") {
     c.write(0, 20);
     const u64 gone = c.leader();
     c.crash(gone);
-    REQUIRE(c.until([&] { return c.leader() == 3 - gone; }));
+    REQUIRE(c.run_until([&] { return c.leader() == 3 - gone; }));
     c.write(20, 40);
     CHECK(c.values(c.leader()).size() == 40);
-    CHECK(c.until([&] { return c.up->status().applied == c.status(c.leader()).applied; }));
+    CHECK(c.run_until([&] { return c.up->status().applied == c.status(c.leader()).applied; }));
     for (const error& why : {c.refusal<asked<operation>>(), c.refusal<asked<proposal>>()}) {
         CHECK(why.code == errc::not_leader);
         CHECK(why.detail == c.leader());
@@ -126,7 +114,7 @@ TEST_CASE("a witness that alone has the last entries gives them to the survivor,
     c.hub.cut({left}, {4}, false);
     c.hub.cut({4}, {left}, false);
     c.led = false;
-    REQUIRE(c.until([&] { return c.leader() == left; }));
+    REQUIRE(c.run_until([&] { return c.leader() == left; }));
     CHECK(c.led);
     CHECK(c.values(left).size() == 8);
     c.write(8, 10);
@@ -143,10 +131,10 @@ TEST_CASE("a leader that closes is not handed the lead again by the witness") {
     c.work.closed = true;  // it has to wait for a save
     asked<snapshot_ticket> ticket;
     c.node(old).snapshot_now(ticket);
-    c.until([] { return false; }, milliseconds(3));
+    c.run(milliseconds(3));
     c.node(old).close(c.now + seconds(3));
     c.led = false;
-    REQUIRE(c.until([&] { return c.status(next).serving_reads; }, milliseconds(500)));
+    REQUIRE(c.run_until([&] { return c.status(next).serving_reads; }, milliseconds(500)));
     CHECK(c.led);
     CHECK_FALSE(c.node(old).closed());
     CHECK(c.values(next).size() == 12);
@@ -159,7 +147,7 @@ TEST_CASE("a witness installs a snapshot without its state, and starts from it")
     c.write(0, 300);
     const snapshot_id saved = c.save(c.node(c.leader()));
     c.start_witness();
-    REQUIRE(c.until([&] { return c.up->status().applied == c.status(c.leader()).applied; }));
+    REQUIRE(c.run_until([&] { return c.up->status().applied == c.status(c.leader()).applied; }));
     CHECK(c.heard.restored == 1);
     REQUIRE(c.shelf.list()->size() == 1);
     CHECK(c.shelf.list()->front().meta.id == saved);
@@ -170,7 +158,7 @@ TEST_CASE("a witness installs a snapshot without its state, and starts from it")
     c.start_witness();
     const u64 gone = c.leader();
     c.crash(gone);
-    REQUIRE(c.until([&] { return c.leader() == 3 - gone; }));
+    REQUIRE(c.run_until([&] { return c.leader() == 3 - gone; }));
     c.write(300, 320);
     CHECK(c.heard.restored == 2);  // that is nothing but its place
     for (u32 round = 0; round < 3; ++round) {
@@ -191,15 +179,15 @@ TEST_CASE("a witness sends no snapshot: who needs one waits for a member that ha
     (void)c.save(*c.up);
     c.crash(has);
     REQUIRE(c.start(lacks));
-    CHECK_FALSE(c.until([&] { return c.leader() != 0; }, seconds(30)));
+    CHECK_FALSE(c.run_until([&] { return c.leader() != 0; }, seconds(30)));
     CHECK(c.led);
     CHECK(c.heard.offered_first == index_t{});
     CHECK(c.heard.pieces == 0);
     CHECK(c.values(lacks).empty());
 
     REQUIRE(c.start(has));
-    REQUIRE(c.until([&] { return c.leader() == has; }));
-    CHECK(c.until([&] { return c.values(lacks).size() == 300; }));
+    REQUIRE(c.run_until([&] { return c.leader() == has; }));
+    CHECK(c.run_until([&] { return c.values(lacks).size() == 300; }));
     CHECK(c.at(lacks).heard.restored == 1);
 }
 
@@ -210,14 +198,14 @@ TEST_CASE("a newcomer that is sent to a witness for a snapshot gets it from its 
     c.write(0, 300);
     (void)c.save(c.node(c.leader()));
     c.start_witness();
-    REQUIRE(c.until([&] { return c.heard.restored == 1; }));
+    REQUIRE(c.run_until([&] { return c.heard.restored == 1; }));
     REQUIRE(c.start(3));
     asked<membership_change> change;
     change.next = voters({1, 2, 3, 4});
     change.next.members[2].role = member_role::learner;
     c.node(c.leader()).change_members(change);
-    REQUIRE(c.until([&] { return c.at(3).heard.restored == 1; }));
-    CHECK(c.until([&] { return c.values(3).size() == 300; }));
+    REQUIRE(c.run_until([&] { return c.at(3).heard.restored == 1; }));
+    CHECK(c.run_until([&] { return c.values(3).size() == 300; }));
     CHECK(c.heard.pieces != 0);  // that say: not here
 }
 
@@ -238,7 +226,7 @@ TEST_CASE("a cluster with a witness begins with the state of another one") {
     REQUIRE(c.start(1));
     REQUIRE(c.start(2));
     c.start_witness(begin);
-    REQUIRE(c.until([&] { return c.leader() != 0; }));
+    REQUIRE(c.run_until([&] { return c.leader() != 0; }));
     c.crash(3 - c.leader());
     c.write(30, 40);
     CHECK(c.values(c.leader()).size() == 40);

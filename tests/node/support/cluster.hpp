@@ -118,7 +118,7 @@ public:
                                              one.make_store(), std::move(rules));
         one.drive = std::make_unique<drive::manual<node_type>>(*one.up);
         if (prepare) prepare(*one.up);
-        const result<void> opened = one.drive->open();
+        const result<void> opened = opens_through_drive ? one.drive->open() : one.up->open();
         if (opened && checks_order) check_order(one.up->status());
         return opened;
     }
@@ -161,6 +161,7 @@ public:
         for (const instant end = now + most; now < end; now = now + tick_length) {
             if (now + tick_length >= end) hub.wake_all();
             poll_due_nodes();
+            if (after_tick) after_tick();
             if (interrupted()) return false;
             if (enough()) return true;
         }
@@ -234,6 +235,10 @@ public:
     bool tracing = false;      // Nodes started from now on append their trace to `traced`.
     std::string traced;
     std::function<void(node_type&)> prepare;  // Called before each open().
+    // Called in every tick of run_until(), after the polls. It drives peers outside the fixture.
+    std::function<void()> after_tick;
+    // If false, start() opens the node directly instead of through drive::manual.
+    bool opens_through_drive = true;
 
 protected:
     void poll_due_nodes() {
