@@ -39,7 +39,7 @@ auto answers_of(resolver& of) {
 
 }  // namespace
 
-TEST_CASE("a name has all of its addresses, with the port, or a reason that names it") {
+TEST_CASE("a lookup returns every address with its port, or an error that names the host") {
     resolver names(hosts);
     CHECK(names.fd() < 0);
     CHECK(names.take().empty());
@@ -58,7 +58,7 @@ TEST_CASE("a name has all of its addresses, with the port, or a reason that name
     CHECK(detail::subject_of(got[0]->why) == "nobody:1");
 }
 
-TEST_CASE("the system's resolver is asked where no other is given") {
+TEST_CASE("the system resolver is used by default") {
     resolver names;
     REQUIRE(names.ask(1, "name.invalid:7001"));
     const auto got = answers_of(names);
@@ -67,8 +67,7 @@ TEST_CASE("the system's resolver is asked where no other is given") {
     CHECK(got[0]->why.code == errc::not_found);
 }
 
-TEST_CASE(
-    "nobody waits for a slow resolver: neither who asks, nor who ends; open questions are few") {
+TEST_CASE("a slow lookup blocks neither ask() nor destruction, and pending lookups are limited") {
     {
         resolver names(hosts);
         u64 asked = 0;

@@ -1,4 +1,5 @@
-// What the server says to words that it does not know: never the name of something that it has not.
+// Tests of the server's replies to unknown commands. A reply must never suggest a command that the
+// server lacks.
 
 #include <kvd/commands.hpp>
 
@@ -18,7 +19,7 @@ std::string answer_to(const std::vector<std::string_view>& args) {
     return row == nullptr ? unknown_command(args) : subcommand_error(*row, args);
 }
 
-// The words in capitals, without those that stand for options and arguments.
+// Returns the upper-case words of `text`, which are taken to be command names.
 std::vector<std::string> names_in(std::string_view text) {
     std::vector<std::string> found;
     std::string word;
@@ -28,7 +29,7 @@ std::vector<std::string> names_in(std::string_view text) {
             continue;
         }
         if (word.size() > 2 && word != "WATCH")
-            found.push_back(word);  // that one it says not to have
+            found.push_back(word);  // WATCH appears only as an unsupported command
         word.clear();
     }
     return found;
@@ -36,7 +37,7 @@ std::vector<std::string> names_in(std::string_view text) {
 
 }  // namespace
 
-TEST_CASE("a command that is written nearly right is named") {
+TEST_CASE("a misspelled command gets a suggestion") {
     CHECK(answer_to({"gte", "a"}) ==
           "ERR unknown command 'gte', with args beginning with: 'a' (did you mean GET?)");
     CHECK(answer_to({"EXIST", "a"}).ends_with("(did you mean EXISTS?)"));
@@ -46,7 +47,7 @@ TEST_CASE("a command that is written nearly right is named") {
     CHECK(answer_to({std::string(1000, 'x')}).size() < 200);
 }
 
-TEST_CASE("instead of Redis's other commands those are named that this server has") {
+TEST_CASE("an unsupported Redis command gets a hint that names only supported commands") {
     CHECK(answer_to({"KEYS", "*"}) ==
           "ERR unknown command 'KEYS', with args beginning with: '*' (use SCAN)");
     CHECK(answer_to({"hget", "a", "b"})
@@ -71,7 +72,7 @@ TEST_CASE("instead of Redis's other commands those are named that this server ha
     }
 }
 
-TEST_CASE("every command with subcommands answers HELP, and names what is near") {
+TEST_CASE("every command with subcommands supports HELP and suggests a close subcommand") {
     for (const char* each : {"client", "command", "config", "cluster", "sentinel", "raft"}) {
         CAPTURE(each);
         const command_row& row = *find_command(each);

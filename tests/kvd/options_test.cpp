@@ -1,5 +1,5 @@
-// What people write into a configuration file, or on the command line, is what they meant, or a
-// message says where and why not.
+// Checks that options from a configuration file or the command line are either parsed as the user
+// intended, or rejected with the location and the reason.
 #include <doctest/doctest.h>
 
 #include <cstdio>
@@ -34,7 +34,7 @@ kvd::parsed from_file(const std::string& text) {
 const std::string node = "id = 1\ncluster = 1=127.0.0.1:7101,2=127.0.0.1:7102\n";
 const std::string rest = "client = 127.0.0.1:6101\n";
 
-// What a file says whose line of `data` is this.
+// Returns the data directory parsed from a file that ends with `line`, or the error.
 std::string data_of(const std::string& line) {
     const kvd::parsed seen = from_file(node + rest + line);
     return seen.want == kvd::wish::run ? seen.values.data : "refused: " + seen.message;
@@ -54,7 +54,7 @@ std::string replaced(std::string text, const std::string& old, const std::string
 
 }  // namespace
 
-TEST_CASE("a file says the same however it was saved or typed") {
+TEST_CASE("a configuration file parses the same despite editor and typing variations") {
     const std::string clean = node + rest + "data = data1\nelection-ms = 700-900\n";
     const std::string saved[] = {clean,
                                  "\xef\xbb\xbf" + clean,
@@ -92,7 +92,7 @@ TEST_CASE("a file says the same however it was saved or typed") {
     }
 }
 
-TEST_CASE("quotes are taken off, and what is between them is text") {
+TEST_CASE("quotes are removed, and the text between them is taken literally") {
     CHECK(data_of("data = \"data1\"") == "data1");
     CHECK(data_of("data = 'data1'   # why") == "data1");
     CHECK(data_of("data = \u201cdata1\u201d") == "data1");
@@ -109,7 +109,7 @@ TEST_CASE("quotes are taken off, and what is between them is text") {
     CHECK(from_file(node + rest + "data = d\ncluster-name = \"\"").want == kvd::wish::wrong);
 }
 
-TEST_CASE("what can't be what was meant is refused with its line, its cause and what to do") {
+TEST_CASE("a malformed line is rejected with its line number, the cause and a remedy") {
     const std::string at_4 = path + ":4: ";
     const auto refused = [&](const std::string& line, const std::string& why) {
         CAPTURE(line);
@@ -139,7 +139,7 @@ TEST_CASE("what can't be what was meant is refused with its line, its cause and 
     refused(std::string(100'000, 'x') + "=1", "unknown option");
 }
 
-TEST_CASE("a file that is no text is refused before it is read") {
+TEST_CASE("a file that is not UTF-8 text, too large or unreadable is rejected") {
     std::string wide;
     for (const char each : node + rest + "data = d\n") wide += {each, '\0'};
     check_refused(from_file("\xff\xfe" + wide),
@@ -153,7 +153,7 @@ TEST_CASE("a file that is no text is refused before it is read") {
     check_refused(from_file(""), "--id is missing");
 }
 
-TEST_CASE("a directory that an older version named with its quotes stays in use") {
+TEST_CASE("a data directory that an older version created with quotes in its name stays in use") {
     std::filesystem::remove_all(folder);
     const std::filesystem::path there = std::filesystem::absolute("kvd_options_test_dir");
     std::filesystem::create_directories(there);
@@ -164,7 +164,7 @@ TEST_CASE("a directory that an older version named with its quotes stays in use"
         std::ofstream(directory + "/node.identity") << "a node";
     };
     make_node("\"data1\"");
-    std::filesystem::create_directories("data1");  // made by whoever mounts or prepares it
+    std::filesystem::create_directories("data1");  // an empty mount point, for example
     const kvd::parsed seen = from_file(node + rest + "data = \"data1\"  # mine\n");
     CHECK(seen.values.data == "\"data1\"");
     CHECK(seen.values.advice.find("rename the directory to data1") != std::string::npos);
@@ -174,7 +174,7 @@ TEST_CASE("a directory that an older version named with its quotes stays in use"
     make_node("data1");
     check_refused(parse({"--config", path}),
                   "Rename the directory that does not belong to this node");
-    make_node("data3\u00a0");  // as a web page has it at the end of a line
+    make_node("data3\u00a0");  // a no-break space pasted from a web page
     CHECK(data_of("data = data3\u00a0\n") == "data3\u00a0");
     CHECK(data_of("data=#4") == "#4");
     std::filesystem::create_directories("~");
@@ -183,7 +183,7 @@ TEST_CASE("a directory that an older version named with its quotes stays in use"
     std::filesystem::remove_all(there);
 }
 
-TEST_CASE("what the command line says, or a later line, is not asked of the file") {
+TEST_CASE("the command line overrides the file, and a later line overrides an earlier one") {
     const kvd::parsed twice =
         from_file(node + rest + "data = ~/d\ndata = d1\nClient = 127.0.0.1:6102");
     REQUIRE_MESSAGE(twice.want == kvd::wish::run, twice.message);
@@ -195,7 +195,7 @@ TEST_CASE("what the command line says, or a later line, is not asked of the file
     CHECK(parse({"--config", path, "--data", "d2"}).values.data == "d2");
 }
 
-TEST_CASE("a name that no new cluster may have is refused, unless the cluster was made with it") {
+TEST_CASE("an invalid cluster name is rejected unless the cluster was created with it") {
     const std::string data = "data = " + folder + "/named\n";
     for (const std::string name : {"prod;", "prod // east", "\"prod", "m\xfcnchen", "\"prod\""}) {
         CAPTURE(name);
@@ -215,7 +215,7 @@ TEST_CASE("a name that no new cluster may have is refused, unless the cluster wa
     }
 }
 
-TEST_CASE("the command line says as well what only looks right") {
+TEST_CASE("command-line values with look-alike or invisible characters are rejected") {
     const std::vector<std::string> good{
         "--id", "1", "--cluster", "1=127.0.0.1:7101", "--client", "127.0.0.1:6101"};
     const auto with = [&](const std::vector<std::string>& more) {
@@ -236,7 +236,7 @@ TEST_CASE("the command line says as well what only looks right") {
                   "--trailing: the value '1\\r' contains a carriage");
 }
 
-TEST_CASE("what the options allow is valid for every part of a node") {
+TEST_CASE("every accepted option value is valid for all components of a node") {
     const auto check_values = [](const std::vector<std::string>& more) {
         std::vector<std::string> all{"--client", "127.0.0.1:6101", "--data", "d"};
         if (more[0] != "--cluster")

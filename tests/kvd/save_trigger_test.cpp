@@ -1,4 +1,4 @@
-// A server's log is bounded by bytes and time, whatever --snapshot-entries counts.
+// Checks that a server's log is bounded by size and age, independently of --snapshot-entries.
 #include <doctest/doctest.h>
 
 #include <serving/save_trigger.hpp>
@@ -19,22 +19,22 @@ constexpr instant now{1'000'000'000};
 
 }  // namespace
 
-TEST_CASE("a server saves after so many entries, and before that when its log has outgrown it") {
+TEST_CASE("a server snapshots after the configured entry count, or earlier if the log is large") {
     serving::save_trigger rule;
     rule.by_option.count = 1000;
     rule.by_growth.interval.period = minutes(60 * 24 * 365);
     REQUIRE(rule.validate());
     CHECK(!rule.due(grown(999, 1 << 20), now));
-    CHECK(rule.due(grown(1000, 1 << 20), now));  // however little that is
+    CHECK(rule.due(grown(1000, 1 << 20), now));  // even though the log is small
     CHECK(rule.due(grown(70, 70u << 20), now));
-    CHECK(!rule.due(grown(70, 70u << 20, 100u << 20), now));  // of a large state: not worth it yet
+    CHECK(!rule.due(grown(70, 70u << 20, 100u << 20), now));  // the log is smaller than the state
     CHECK(rule.due(grown(500, 500u << 20, 100u << 20), now));
     growth closing = grown(500, 500u << 20);
     closing.closing = true;
     CHECK(!rule.due(closing, now));
 }
 
-TEST_CASE("a server saves an old log, and nothing if saves are made by hand only") {
+TEST_CASE("a server snapshots an old log, unless snapshots are manual only") {
     serving::save_trigger rule;
     const growth little = grown(1, 100);
     CHECK(rule.wake_at(little) < now + minutes(61));

@@ -1,9 +1,10 @@
 #pragma once
 // A model of the rules of member identity (include/raftkit/node/README.md, M1 to M7).
 //
-// The cluster works through a fixed history of configurations, one entry each, so every log is a
-// prefix of that history and its length stands for the whole log. An election is one step. Each id
-// has two data directories, the original and a replacement, and either may be mounted at any time.
+// The cluster works through a fixed history of configurations, one entry each. Every log is a
+// prefix of that history, so a log is represented by its length. An election is a single step. Each
+// node id has two data directories, the original and a replacement, and either may be mounted at
+// any time.
 
 #include <array>
 #include <bit>
@@ -37,9 +38,9 @@ using configuration = std::string_view;
 
 struct scenario {
     std::vector<configuration> history;  // [0] is the bootstrap list; a repeated entry is a write.
-    u8 wipeable = 0;                     // one bit for each id, as in the next two
-    u8 wiped_with_list = 0;              // may be started with the bootstrap list after the wipe
-    u8 old_version = 0;                  // answers every introduction, as 0.2 does
+    u8 wipeable = 0;                     // a bit set of the node ids that may be wiped
+    u8 wiped_with_list = 0;  // bit set: may restart with the bootstrap list after a wipe
+    u8 old_version = 0;      // bit set: answers every introduction, as 0.2 does
     bool old_disks_return = false;
 };
 
@@ -129,8 +130,9 @@ private:
         return own.last == 0 && own.has_list == 0 ? "....." : story_.history[own.last];
     }
 
-    // Whether `judge` binds the id of `peer` to the mounted directory. An original founder has met
-    // the other originals; any other node is assumed to have met whichever directory is mounted.
+    // Returns true if node `judge` associates the id `peer` with the mounted directory. An original
+    // founder has met the other originals. Any other node is assumed to have met whichever
+    // directory is mounted.
     bool recognizes(const state& now, u8 judge, u8 peer) const {
         const configuration members = members_at(now, judge);
         if (members[peer] == '.' || is_named(now, members, peer)) return true;
@@ -258,7 +260,8 @@ private:
         if (is_quorum(members, stored)) step("commits", next);
     }
 
-    // The leader names a directory that it has met, and promotes a learner that has caught up.
+    // The leader adds only a directory that it has met, and promotes only a learner that has caught
+    // up.
     bool may_append(const state& now, u8 last) const {
         const configuration from = story_.history[last];
         const configuration to = story_.history[last + 1U];

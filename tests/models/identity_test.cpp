@@ -41,7 +41,7 @@ scenario every_voter_in_turn() {
             .wiped_with_list = 0b110};
 }
 
-// Any of the other four may miss the replacement.
+// One of five members is replaced, and any of the other four may miss the change.
 scenario one_of_five_is_replaced() {
     return {.history = {"uuuuu", "VVVV.", "VVVVl", "VVVVv", "VVVVv"},
             .wipeable = 0b10000,

@@ -1,6 +1,6 @@
-// Requests with a key: two clients, three copies each, in a table with room for one. The rules run
-// in the kit's own table, which is rebuilt from the state for each step; the variants reach into
-// it.
+// A model of idempotent requests: two clients send up to three copies of a request each, and the
+// session table has space for one session. The model uses raftkit's real table, rebuilt from the
+// model state at each step. The faulty variants manipulate that state.
 
 #include "verdicts.hpp"
 
@@ -28,7 +28,7 @@ struct once_model {
     static constexpr once::bounds one_session{.table_bytes = 1024, .window = seconds(window)};
 
     struct client {
-        u8 until = 0, copies = 0, settles = 0;  // until 0: it has not begun
+        u8 until = 0, copies = 0, settles = 0;  // until is 0 before the client starts
         u8 executed = 0, told_never = 0, executed_late = 0, denied = 0;
         u8 record = 0, record_until = 0;  // 1: executed, 2: settled
     };
@@ -51,7 +51,8 @@ struct once_model {
     template <class Visit>
     void steps(const state& now, Visit&& visit) const {
         if (now.time < time_max) visit(later(now), [] { return std::string("a second passes"); });
-        // With a record the table could not be rebuilt: the kit's time never falls.
+        // The clock goes back only while the table is empty. Otherwise the table could not be
+        // rebuilt, because its log time never decreases.
         const bool empty = now.clients[0].record == 0 && now.clients[1].record == 0;
         if (variant == wrong::raw_stamps && empty && now.went_back == 0) {
             state next = now;
@@ -77,7 +78,8 @@ struct once_model {
     static once::request_key key_of(u8 who, u8 until, bool settles) {
         return {who == 0 ? "a" : "b", 1, 0, instant{seconds(until).ns}, false, settles};
     }
-    // Each record is made when its `until` allows it, in a table that has room for both.
+    // Rebuilds the table. Each record is inserted at the time that its `until` implies, into a
+    // table that has space for both sessions.
     static once::table table_of(const state& now) {
         once::table made({.window = one_session.window});
         made.pass_time(-1);
@@ -131,18 +133,18 @@ struct once_model {
 
 }  // namespace
 
-TEST_CASE("copies that come at any time are executed once, and not after `never`") {
+TEST_CASE("duplicates are executed at most once, and never after the verdict `never`") {
     must_hold(once_model{}, 50'000);
 }
 
-TEST_CASE("a table that evicts when it is full executes a request again") {
+TEST_CASE("a table that evicts sessions when it is full executes a request twice") {
     must_break(once_model{wrong::evicts_when_full}, twice);
 }
 
-TEST_CASE("a retry that renews its `until` is executed after it was refused for good") {
+TEST_CASE("a retry that renews its `until` is executed after a final rejection") {
     must_break(once_model{wrong::renews_until}, after_all);
 }
 
-TEST_CASE("log time that falls with a leader's clock lets a late copy in") {
+TEST_CASE("log time that follows a leader's clock backwards lets a late duplicate execute") {
     must_break(once_model{wrong::raw_stamps}, after_all);
 }

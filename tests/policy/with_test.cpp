@@ -44,7 +44,7 @@ constexpr bool misspelt = raftkit::detail::has_misspelt_policy<Policies>();
 
 }  // namespace
 
-TEST_CASE("with() puts each policy in the place of its kind, and keeps the other defaults") {
+TEST_CASE("with() assigns each policy to the member for its kind and keeps the other defaults") {
     const auto mine = presets::with(retention::newest{7}, counts_commits{3}, trigger::entries{11},
                                     throttle::none{}, compaction::to_snapshot{}, inline_executor{},
                                     corruption::repair{}, some_archive{5}, snapshot_quota{});
@@ -63,7 +63,7 @@ TEST_CASE("with() puts each policy in the place of its kind, and keeps the other
     CHECK_FALSE(misspelt<std::remove_const_t<decltype(mine)>>);
 }
 
-TEST_CASE("a policy under another name is noticed, of every kind and in every base") {
+TEST_CASE("a policy under a wrong member name is detected for every kind and in base classes") {
     CHECK(misspelt<extra<trigger::standard>>);
     CHECK(misspelt<extra<compaction::trailing, manual_policies>>);
     CHECK(misspelt<extra<throttle::none>>);
@@ -76,7 +76,7 @@ TEST_CASE("a policy under another name is noticed, of every kind and in every ba
     CHECK(misspelt<inherits_typo>);
 }
 
-TEST_CASE("policies may have other members") {
+TEST_CASE("members that are not policies are not reported as misspelled") {
     CHECK_FALSE(misspelt<manual_policies>);
     CHECK_FALSE(misspelt<overrides>);
     CHECK_FALSE(misspelt<refers>);

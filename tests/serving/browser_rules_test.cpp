@@ -1,5 +1,5 @@
-// What a browser sends from elsewhere is refused, and nothing else. tests/e2e/sqlited.py has the
-// cases over HTTP; here are those of the parts.
+// Checks that cross-origin browser requests, and only those, are rejected. This file has the unit
+// tests, and tests/e2e/sqlited.py tests the same rules over HTTP.
 
 #include <serving/browser_rules.hpp>
 
@@ -22,18 +22,18 @@ int status_of(const headers& sent, const std::vector<std::string>& names = {}) {
 
 }  // namespace
 
-TEST_CASE("a page that hides where it is from counts as foreign") {
+TEST_CASE("a request with the Origin null counts as cross-origin") {
     CHECK(status_of({{"Host", "db1:6101"}, {"Origin", "null"}}) == 403);
     CHECK(status_of({{"Host", "null"}, {"Origin", "null"}}) == 403);
 }
 
-TEST_CASE("hosts are compared without port, letter case and the dot that ends a full name") {
+TEST_CASE("hosts are compared ignoring the port, letter case and a trailing dot") {
     CHECK(status_of({{"host", "DB1.lan.:6101"}, {"ORIGIN", "http://db1.LAN"}}) == 0);
     CHECK(status_of({{"Host", "[::1]:6101"}, {"Origin", "http://[::1]"}}) == 0);
     CHECK(status_of({{"Host", "[::1]:6101"}, {"Origin", "http://[::2]"}}) == 403);
 }
 
-TEST_CASE("Sec-Fetch-Mode without Sec-Fetch-Site is a program's, whatever else it sends") {
+TEST_CASE("a request with Sec-Fetch-Mode but no Sec-Fetch-Site is not treated as a browser's") {
     const std::string name = "db.example.com";
     CHECK(status_of({{"Host", name}, {"Accept-Language", "*"}}) == 421);
     CHECK(status_of({{"Host", name}, {"Accept-Language", "*"}, {"Sec-Fetch-Mode", "cors"}}) == 0);
@@ -41,7 +41,7 @@ TEST_CASE("Sec-Fetch-Mode without Sec-Fetch-Site is a program's, whatever else i
           421);
 }
 
-TEST_CASE("a name with a dot before it allows all names below it") {
+TEST_CASE("an allowed name with a leading dot also matches all its subdomains") {
     const std::vector<std::string> names{known_name("Db.Example.com."),
                                          known_name(".intern.example")};
     for (const auto& [host, status] :
@@ -56,7 +56,7 @@ TEST_CASE("a name with a dot before it allows all names below it") {
     }
 }
 
-TEST_CASE("what is no name is not taken for one") {
+TEST_CASE("known_name rejects text that is not a host name") {
     for (const char* text : {"", ".", "a..b", "a:1", "http://a", "a b", "*", "*.a", "[::1]"}) {
         CAPTURE(text);
         CHECK(known_name(text).empty());

@@ -1,4 +1,5 @@
-// A long computation is interrupted to let others run, at a bounded price.
+// Tests of giving_way, which interrupts a long computation so that other threads can run, at a
+// bounded cost.
 #include <serving/giving_way.hpp>
 
 #include <doctest/doctest.h>
@@ -12,7 +13,7 @@ namespace giving_way_test {
 using raftkit::milliseconds;
 using serving::giving_way;
 
-TEST_CASE("a thread that hears no signals is interrupted while it gives way, and no longer") {
+TEST_CASE("a thread that blocks signals is interrupted only while giving_way is in scope") {
     int slept[2] = {};
     raftkit::thread worker;
     const auto body = [](void* with) noexcept {
@@ -29,7 +30,7 @@ TEST_CASE("a thread that hears no signals is interrupted while it gives way, and
     CHECK(slept[1] == 0);
 }
 
-TEST_CASE("who gives way keeps a third of the time") {
+TEST_CASE("a yielding thread keeps at least a third of the time") {
     CHECK(giving_way::can_afford(milliseconds(1), {}));
     CHECK(giving_way::can_afford(milliseconds(80), milliseconds(40)));
     CHECK_FALSE(giving_way::can_afford(milliseconds(82), milliseconds(40)));

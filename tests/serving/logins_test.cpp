@@ -1,4 +1,5 @@
-// The users file, logins beside the loop, and who is a stranger for how long.
+// Tests of the users file, of password checks off the event loop, and of the limits on
+// unauthenticated connections.
 #include <serving/visitor.hpp>
 
 #include <doctest/doctest.h>
@@ -56,7 +57,8 @@ struct door : gate {
             REQUIRE(errno == EINTR);
         }
     }
-    // Returns how many turns it took: one for each hash, and for each group that is let in.
+    // Runs until no login is pending. Returns the number of event-loop iterations: one for each
+    // hash and one for each group of admitted clients.
     int settle() {
         int turns = 0;
         for (; std::ranges::any_of(all, &visitor::is_checked); ++turns) turn();
@@ -69,7 +71,7 @@ struct door : gate {
     std::string said, host = "10.0.0.1";
 };
 
-TEST_CASE("a users file that is wrong names its line, and repeats nothing of it") {
+TEST_CASE("an invalid users file is rejected with the line number but without the line's text") {
     const std::string good = line_of("app", "pw", "write");
     const std::pair<std::string, const char*> rows[] = {
         {"app:hunter2:write", "line 1: HASH is not a complete"},
@@ -89,7 +91,7 @@ TEST_CASE("a users file that is wrong names its line, and repeats nothing of it"
     }
 }
 
-TEST_CASE("the digest of users is that of who may do what, not of how the file is written") {
+TEST_CASE("the digest of a users file depends on its users and roles, not on its formatting") {
     const std::string one = line_of("a", "1", "read"), two = line_of("b", "2", "write");
     const auto digest = [](const std::string& text) {
         users people;
@@ -101,7 +103,7 @@ TEST_CASE("the digest of users is that of who may do what, not of how the file i
     CHECK(digest(one + two) != digest(one + two.substr(0, two.size() - 6) + "admin"));
 }
 
-TEST_CASE("Authorization is Basic or Bearer, in any case") {
+TEST_CASE("the Authorization header accepts Basic and Bearer in any letter case") {
     const auto read = [](const char* header) {
         const auto found = login_in(header);
         return found ? found->name + "|" + std::string(found->password.reveal()) : "none";
@@ -114,7 +116,7 @@ TEST_CASE("Authorization is Basic or Bearer, in any case") {
         CHECK(read(wrong) == "none");
 }
 
-TEST_CASE("only the whole password of that user is right, also when another was right before") {
+TEST_CASE("only the user's exact password is accepted, even after a successful login") {
     door here(line_of("app", "right", "write") + line_of("ops", "other", "admin"));
     for (int round = 0; round < 2; ++round) {
         here.said.clear();
@@ -134,24 +136,24 @@ TEST_CASE("only the whole password of that user is right, also when another was 
     CHECK(here.passwords.refused == 16);
 }
 
-TEST_CASE("who was right before goes first, and many with one password cost few hashes") {
+TEST_CASE("a remembered password is checked first, and many equal logins need few hashes") {
     // In real time, a slow hash would go first whenever the quick ones took more than 20 ms.
     const testing_support::manual_clock stopped;
     door here(line_of("app", "right", "write"));
     here.come("app", "right");
     CHECK(here.settle() == 2);
     here.come("nobody", "x");
-    CHECK(here.settle() == 2);  // as a wrong password does
+    CHECK(here.settle() == 2);  // an unknown user costs as much as a wrong password
     here.said.clear();
     here.come("app", "wrong");
     for (int each = 0; each < 4; ++each) here.come("app", "right");
     CHECK(here.settle() == 3);
     CHECK(here.said == "app+app+app+app+app-");
     for (int each = 0; each < 100; ++each) here.come("app", "right");
-    CHECK(here.settle() == 100 / 4);  // one hash, which lets the first group in
+    CHECK(here.settle() == 100 / 4);  // one hash, which also admits the first group
 }
 
-TEST_CASE("a crowd is let in a few at a time, and by the file of that moment") {
+TEST_CASE("many waiting logins are admitted in small groups, using the current users file") {
     door here(line_of("app", "right", "write"));
     for (int each = 0; each < 100; ++each) here.come("app", "right");
     while (here.said.empty()) here.turn();
@@ -164,7 +166,7 @@ TEST_CASE("a crowd is let in a few at a time, and by the file of that moment") {
     CHECK(std::ranges::count(here.said, '-') == 92);
 }
 
-TEST_CASE("a host that guesses waits behind others, but is not locked out") {
+TEST_CASE("a host that guesses passwords waits behind other hosts but is not locked out") {
     door here(line_of("app", "right", "write") + line_of("ops", "other", "admin"));
     for (std::size_t each = 1; each < strangers::count_max; ++each) here.come("app", "wrong");
     const visitor& among_them = here.come("ops", "other");
@@ -178,7 +180,7 @@ TEST_CASE("a host that guesses waits behind others, but is not locked out") {
     CHECK(among_them.may() == role::admin);
 }
 
-TEST_CASE("who waits behind all others has no claim to a place") {
+TEST_CASE("a deprioritized login can be evicted to admit a new connection") {
     door here(line_of("app", "right", "write"));
     for (raftkit::u32 each = 0; each < guessers::wrong_max; ++each) here.come("app", "wrong");
     here.settle();
@@ -191,10 +193,10 @@ TEST_CASE("who waits behind all others has no claim to a place") {
     CHECK(here.waiting.has_room(raftkit::instant{}));
 }
 
-TEST_CASE("a right password is remembered though its caller has lost its place during the hash") {
+TEST_CASE("a correct password is remembered even if its client is evicted during the hash") {
     door here(line_of("app", "right", "write"));
     visitor& sent_away = here.come("app", "right");
-    here.turn();  // the quick hash; the slow one has begun
+    here.turn();  // completes the quick hash and starts the slow one
     sent_away.leave();
     here.turn();
     const visitor& again = here.come("app", "right");
@@ -203,7 +205,7 @@ TEST_CASE("a right password is remembered though its caller has lost its place d
     CHECK(here.passwords.refused == 0);
 }
 
-TEST_CASE("a host guesses from its eighth wrong password on, until it has been quiet") {
+TEST_CASE("a host counts as guessing from its eighth wrong password until it is quiet for 60 s") {
     guessers known;
     const raftkit::instant begin = raftkit::instant{} + seconds(100);
     for (raftkit::u32 each = 0; each < guessers::wrong_max; ++each) {
@@ -217,7 +219,7 @@ TEST_CASE("a host guesses from its eighth wrong password on, until it has been q
     CHECK_FALSE(known.has("a", begin + seconds(60)));
 }
 
-TEST_CASE("those who come and go keep no first login waiting, and are counted") {
+TEST_CASE("a stream of failing logins does not starve a first login, and the failures count") {
     door here(line_of("app", "right", "write"));
     const visitor& first = here.come("app", "right");
     for (int turns = 0; first.is_checked(); ++turns) {
@@ -231,12 +233,12 @@ TEST_CASE("those who come and go keep no first login waiting, and are counted") 
     CHECK(here.passwords.refused > 0);
 }
 
-TEST_CASE("a password that was changed is wrong at once, and its connections have no user") {
+TEST_CASE("a changed password is rejected at once, and its connections lose their user") {
     const std::string stays = line_of("ops", "same", "admin");
     door here(line_of("app", "old", "write") + stays);
     const visitor &app = here.come("app", "old"), &ops = here.come("ops", "same");
     here.settle();
-    here.come("app", "old");  // is being checked
+    here.come("app", "old");  // this login is pending during the change
     here.use(line_of("app", "new", "write") + stays);
     here.settle();
     CHECK(here.said == "app+ops+app-");
@@ -244,7 +246,7 @@ TEST_CASE("a password that was changed is wrong at once, and its connections hav
     CHECK(ops.is_still_a_user());
 }
 
-TEST_CASE("each request of HTTP has the role of its own header") {
+TEST_CASE("each HTTP request gets the role of its own Authorization header") {
     door here(line_of("ci", "0f", "read"));
     visitor& who = here.come();
     CHECK_FALSE(who.log_in_by("Bearer ci.0f", [] {}));
@@ -256,7 +258,7 @@ TEST_CASE("each request of HTTP has the role of its own header") {
     CHECK((who.log_in_by("Bearer ci.0f", [] {}) && who.may() == role::read));
 }
 
-TEST_CASE("a stranger loses its place to a newer one when it has had its chance, or after 10 s") {
+TEST_CASE("an unauthenticated connection is evicted after its grace period, or closed after 10 s") {
     strangers among;
     const raftkit::instant begin = raftkit::instant{} + seconds(100);
     std::vector<strangers::place> places(strangers::count_max);
@@ -266,7 +268,7 @@ TEST_CASE("a stranger loses its place to a newer one when it has had its chance,
     CHECK_FALSE(among.has_room(begin + raftkit::milliseconds(999)));
     places[0].waits = places[7].failed = true;
     among.make_room(begin);
-    among.make_room(begin + seconds(1));  // there is some
+    among.make_room(begin + seconds(1));  // a slot is free, so nothing is evicted
     places[7].take(among, begin + seconds(1), [] {});
     among.make_room(begin + seconds(1));
     CHECK(ended == std::vector<std::size_t>{7, 1});

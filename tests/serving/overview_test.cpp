@@ -1,4 +1,4 @@
-// What a node says of itself, as people and programs read it; and that names stay text there.
+// Tests of a node's status overview in HTML and JSON, including the escaping of untrusted text.
 
 #include <serving/overview.hpp>
 
@@ -18,7 +18,7 @@ namespace {
 
 constexpr const char* hostile = "<script>alert(1)</script>\"'&\\\x1b\n\xff\xc3\x28ü";
 
-// Node 1 of three leads, and all is well.
+// Returns the overview of node 1, the leader of a healthy cluster of three.
 overview healthy() {
     overview made;
     made.program = made.cluster_name = "kvd";
@@ -57,7 +57,7 @@ bool has(const std::string& text, const std::string& part) {
 
 }  // namespace
 
-TEST_CASE("a healthy leader says how far each member is, and how many may fail") {
+TEST_CASE("a healthy leader reports each member's progress and how many voters may fail") {
     overview now = healthy();
     now.add_progress({});
     CHECK(judge(now).how == health::ok);
@@ -76,7 +76,7 @@ TEST_CASE("a healthy leader says how far each member is, and how many may fail")
     CHECK(has(overview_page(now, "n"), "<title>OK: kvd node 1</title>"));
 }
 
-TEST_CASE("a follower knows the lag of nobody, and leads to who does") {
+TEST_CASE("a follower reports no lag and links to the leader's page") {
     overview now = healthy();
     now.now.self = {2};
     now.now.role = raftkit::role_kind::follower;
@@ -88,7 +88,7 @@ TEST_CASE("a follower knows the lag of nobody, and leads to who does") {
     CHECK(has(overview_page(now, "n"), "see <a href=\"http://10.0.0.1:6101/overview\">node 1</a>"));
 }
 
-TEST_CASE("the worst that is known comes as a word, with what it means") {
+TEST_CASE("the summary reports the most severe condition and its consequence") {
     overview now = healthy();
     now.members[2].silent = true;
     now.now.spare_voters = 0;
@@ -107,7 +107,7 @@ TEST_CASE("the worst that is known comes as a word, with what it means") {
     CHECK(has(overview_page(now, "n"), "<title>PROBLEM: kvd node 1</title>"));
 }
 
-TEST_CASE("of a member that the leader cares for the page says that, and not that it is silent") {
+TEST_CASE("for a member that the autopilot handles, the page shows the autopilot's state instead") {
     using enum raftkit::member_care::wait;
     overview now = healthy();
     now.members[2].silent = true;
@@ -119,7 +119,7 @@ TEST_CASE("of a member that the leader cares for the page says that, and not tha
     }
 }
 
-TEST_CASE("of a voter to come that does not answer the page says both") {
+TEST_CASE("an unresponsive pending voter is reported as both unresponsive and catching up") {
     overview now = healthy();
     now.members[2].silent = true;
     now.now.care = {raftkit::member_care::wait::catching_up, {3}};
@@ -127,20 +127,20 @@ TEST_CASE("of a voter to come that does not answer the page says both") {
     CHECK(has(judge(now).text, "Node 3 will be promoted once it has caught up"));
 }
 
-TEST_CASE("a snapshot on its way says to whom, and how far it is") {
+TEST_CASE("a snapshot transfer is shown with its receiver and its progress") {
     overview now = healthy();
     now.now.peers[1].mode = raftkit::core::peer_mode::snapshotting;
     snapshot_sends sends;
     sends.on(raftkit::snapshot_progress{raftkit::bulk_use::receive, {}, {3}, 9, 9, {}});
     now.now.newest_snapshot.at.index = {50};
     now.now.snapshot_bytes = 4096;
-    SUBCASE("before the first report it is the newest one") {
+    SUBCASE("before the first progress report, the newest snapshot is shown") {
         now.add_progress(sends);
         CHECK(has(
             overview_json(now),
             R"("under_way":[{"what":"send","peer":3,"index":50,"bytes":0,"bytes_total":4096}])"));
     }
-    SUBCASE("one that waits for its turn says why") {
+    SUBCASE("a queued transfer shows why it waits") {
         const raftkit::error why{raftkit::errc::busy, 0, "sender: the peer is busy"};
         sends.on(raftkit::snapshot_progress{raftkit::bulk_use::send, {}, {3}, 0, 2000, {}, why});
         now.add_progress(sends);
@@ -148,7 +148,7 @@ TEST_CASE("a snapshot on its way says to whom, and how far it is") {
         CHECK(has(overview_json(now), R"("waits":"the receiving node)"));
         CHECK(has(overview_page(now, "n"), "waiting to be sent to node 3"));
     }
-    SUBCASE("after that it is what was reported") {
+    SUBCASE("after a progress report, the reported values are shown") {
         sends.on(raftkit::snapshot_progress{
             raftkit::bulk_use::send, {{{40}, {7}}, 1}, {3}, 500, 2000, {}});
         now.add_progress(sends);
@@ -160,7 +160,7 @@ TEST_CASE("a snapshot on its way says to whom, and how far it is") {
     }
 }
 
-TEST_CASE("names, addresses, paths and lines of the log stay text in JSON and in HTML") {
+TEST_CASE("names, addresses, paths and log lines are escaped in JSON and in HTML") {
     overview now = healthy();
     now.cluster_name = now.directory = now.members[1].address = now.members[1].client_address =
         hostile;
@@ -181,7 +181,7 @@ TEST_CASE("names, addresses, paths and lines of the log stay text in JSON and in
     CHECK(page.find("alert(1)</script>") == page.npos);
 }
 
-TEST_CASE("a browser is told to run this page's script and to load nothing from elsewhere") {
+TEST_CASE("the content security policy allows only the page's own script") {
     const web_answer one = answer_overview(healthy(), overview_path);
     const std::string found = one.headers.substr(one.headers.find("script-src 'nonce-") + 18);
     const std::string nonce = found.substr(0, found.find('\''));
@@ -191,7 +191,7 @@ TEST_CASE("a browser is told to run this page's script and to load nothing from 
     CHECK(answer_overview(healthy(), overview_data_path).type == std::string("application/json"));
 }
 
-TEST_CASE("the log has a line of a long snapshot every ten seconds, and one at its end") {
+TEST_CASE("a long snapshot transfer is logged every ten seconds and when it completes") {
     const testing_support::errors_read errors;
     server_lines log;
     raftkit::snapshot_progress now{raftkit::bulk_use::send, {{{9}, {1}}, 1}, {3}, 0, 100, {}};
@@ -210,7 +210,7 @@ TEST_CASE("the log has a line of a long snapshot every ten seconds, and one at i
     CHECK(seconds == "10 10 20 20 30 30 31 31 ");
 }
 
-TEST_CASE("of the log's problems the newest are kept") {
+TEST_CASE("only the most recent problem lines are kept") {
     recent_lines lines;
     for (int at = 0; at < 30; ++at) recent_lines::take(&lines, "line " + std::to_string(at));
     CHECK(lines.all().size() == recent_lines::count_max);
@@ -218,7 +218,7 @@ TEST_CASE("of the log's problems the newest are kept") {
     CHECK(lines.all().back() == "line 29");
 }
 
-TEST_CASE("a node that gets no entries and is on no list of members was removed") {
+TEST_CASE("a node that receives no entries and is not in its configuration counts as removed") {
     cluster_view view;
     view.patience = raftkit::seconds(2);
     raftkit::configuration members;
@@ -233,13 +233,13 @@ TEST_CASE("a node that gets no entries and is on no list of members was removed"
     now.last = {10};
     CHECK(!removed_at(100));
     CHECK(!removed_at(104));
-    now.last = {11};  // it catches up, and the entry that adds it may be among the next
+    now.last = {11};  // it is catching up, and a later entry may add it
     CHECK(!removed_at(105));
     CHECK(!removed_at(109));
     CHECK(removed_at(110));
     add(3);
     CHECK(!removed_at(111));
-    members = {};  // it waits to be added for the first time
+    members = {};  // it is waiting to be added for the first time
     CHECK(!removed_at(112));
     CHECK(!removed_at(200));
 
@@ -249,7 +249,7 @@ TEST_CASE("a node that gets no entries and is on no list of members was removed"
     CHECK(has(judge(seen).text, "Node 1 was removed from the cluster"));
 }
 
-TEST_CASE("a first start names who is missing, and who was started with other members") {
+TEST_CASE("at the first start, the page names missing members and those with a different list") {
     overview seen = healthy();
     seen.now.role = raftkit::role_kind::follower;
     seen.now.leader = {};
@@ -290,7 +290,7 @@ TEST_CASE("a follower's page warns while another member is a pending voter") {
     CHECK(judge(seen).how == health::warning);
 }
 
-TEST_CASE("a node that asks for votes is no follower in its own row of the page") {
+TEST_CASE("a pre-candidate is shown as a candidate in its own row of the page") {
     overview seen = healthy();
     seen.now.role = raftkit::role_kind::pre_candidate;
     seen.now.leader = {};

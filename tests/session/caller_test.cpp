@@ -1,4 +1,4 @@
-// Whom a client asks, how soon, and what it says in the end.
+// Tests of the client's retry logic: which member it tries next, when, and the final outcome.
 
 #include <doctest/doctest.h>
 
@@ -17,7 +17,7 @@ caller of_three(bool keyed, u64 seed = 1) {
     return caller({{1}, {2}, {3}}, start + seconds(30), keyed, seed);
 }
 error leader_is(u64 id) { return {errc::not_leader, 0, "test", id}; }
-// It is told the same until it gives up.
+// Answers every attempt with the same error until the client gives up.
 outcome told_for_ever(caller& asks, error always) {
     client::next step = asks.begin(start);
     while (!step.ended) {
@@ -29,7 +29,7 @@ outcome told_for_ever(caller& asks, error always) {
 
 }  // namespace
 
-TEST_CASE("a named leader is asked at once, also one that the client did not know") {
+TEST_CASE("a leader hint is followed immediately, even to a member the client did not know") {
     caller asks = of_three(false);
     CHECK(asks.begin(start).member == node_id{1});
     for (const u64 id : {u64{3}, u64{7}}) {
@@ -40,7 +40,7 @@ TEST_CASE("a named leader is asked at once, also one that the client did not kno
     CHECK(asks.answered({}, start).ended == outcome::done);
 }
 
-TEST_CASE("hints that go round in a circle are followed by a pause") {
+TEST_CASE("circular leader hints lead to a pause") {
     caller asks = of_three(true);
     client::next step = asks.begin(start);
     u32 at_once = 0;
@@ -49,7 +49,7 @@ TEST_CASE("hints that go round in a circle are followed by a pause") {
     CHECK(at_once == 4);
 }
 
-TEST_CASE("pauses double from 10 ms to a second, and clients do not come back in step") {
+TEST_CASE("pauses double from 10 ms to one second and are jittered between clients") {
     caller asks = of_three(true);
     client::next step = asks.begin(start);
     for (duration most = milliseconds(10); step.at < start + seconds(10);
@@ -70,7 +70,7 @@ TEST_CASE("pauses double from 10 ms to a second, and clients do not come back in
     CHECK(first_pauses.size() == 20);
 }
 
-TEST_CASE("what is lost is asked again under a key alone") {
+TEST_CASE("a lost request is retried only if it is idempotent") {
     CHECK(of_three(false).lost(start).ended == outcome::unknown);
     caller asks = of_three(true);
     const client::next again = asks.lost(start);
@@ -79,7 +79,7 @@ TEST_CASE("what is lost is asked again under a key alone") {
     CHECK(asks.answered({errc::reply_lost, 0, "test"}, again.at).ended == outcome::done);
 }
 
-TEST_CASE("a later refusal does not turn a doubt into `not done`; the table's word does") {
+TEST_CASE("only the session table, not a later rejection, resolves an unknown outcome") {
     for (const errc refusal : {errc::busy, errc::not_leader, errc::too_large, errc::not_started}) {
         CAPTURE(int(refusal));
         caller sure = of_three(true), in_doubt = of_three(true);

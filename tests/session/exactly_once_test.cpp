@@ -1,4 +1,5 @@
-// The wrapper without a node: what the machine inside sees of a log, and its snapshots.
+// Tests of exactly_once without a node: which commands the inner state machine receives, and what
+// its snapshots contain.
 
 #include <doctest/doctest.h>
 
@@ -62,7 +63,7 @@ configuration keyed_list() {
     return made;
 }
 
-// A machine, and the log that it is given.
+// A state machine together with the log that feeds it.
 template <class Machine>
 struct logged {
     void agree() { machine.on_membership({{++last}, {1}}, keyed_list()); }
@@ -77,7 +78,8 @@ struct logged {
         open.bytes += one.bytes;
         ++open.count;
     }
-    // Of each entry since the last call: its reply, or the place of its error.
+    // Applies the entries added since the last call. Returns the reply of each, or the `where` of
+    // its error.
     std::vector<std::string> apply() {
         const command_range batch(std::exchange(open, {}));
         reply_sink replies;
@@ -124,7 +126,7 @@ using once_words = logged<exactly_once<words>>;
 
 }  // namespace
 
-TEST_CASE("the position decides: before the list a command is plain, whatever it looks like") {
+TEST_CASE("commands before the enabling configuration are plain, even if they look framed") {
     once_words one;
     const detail::command_frame frame(one.key(1));
     const std::string alike(as_text(frame.bytes()));
@@ -138,7 +140,7 @@ TEST_CASE("the position decides: before the list a command is plain, whatever it
     CHECK(one.machine->all == alike + "aab");
 }
 
-TEST_CASE("camunda #34690: a command in a frame that it does not know stops the machine") {
+TEST_CASE("camunda #34690: a command with an unknown frame version makes apply() fail") {
     once_words one;
     one.agree();
     reply_sink replies;
@@ -147,7 +149,7 @@ TEST_CASE("camunda #34690: a command in a frame that it does not know stops the 
     CHECK(one.machine->all.empty());
 }
 
-TEST_CASE("a batch stays a batch, and is cut only where an entry is not executed") {
+TEST_CASE("a batch is split only at entries that are not executed") {
     logged<exactly_once<batched_words>> many;
     many.agree();
     for (u64 number = 1; number <= 3; ++number) many.add(many.key(number), "x");
@@ -167,7 +169,7 @@ TEST_CASE("a batch stays a batch, and is cut only where an entry is not executed
     CHECK(many.machine->batches == 3);
 }
 
-TEST_CASE("however a log is cut into batches, replies and tables are the same") {
+TEST_CASE("replies and session tables do not depend on batch boundaries") {
     constexpr once::bounds tight{.table_bytes = 32'768,
                                  .reply_bytes = 100,
                                  .replies_a_session = 3,
@@ -197,8 +199,8 @@ TEST_CASE("however a log is cut into batches, replies and tables are the same") 
     }
 }
 
-// Equal replies take a short cut; sessions that are rarely heard expire in the middle of a batch.
-TEST_CASE("the same with equal replies, refusals, and sessions that pause") {
+// Equal replies take a fast path, and rarely used sessions expire in the middle of a batch.
+TEST_CASE("batch boundaries do not matter with equal replies, rejections and idle sessions") {
     constexpr once::bounds brief{.replies_a_session = 2, .window = duration{20'000}};
     for (u64 seed = 1; seed <= 60; ++seed) {
         CAPTURE(seed);
@@ -229,7 +231,7 @@ TEST_CASE("the same with equal replies, refusals, and sessions that pause") {
     }
 }
 
-TEST_CASE_TEMPLATE("what the machine inside refuses is never answered as if it had gone well",
+TEST_CASE_TEMPLATE("a retry of a command that the inner state machine rejected never succeeds",
                    Machine, echo, batched_echo) {
     logged<exactly_once<Machine>> one;
     one.agree();
@@ -239,7 +241,7 @@ TEST_CASE_TEMPLATE("what the machine inside refuses is never answered as if it h
     CHECK(one.ask(second, "no") == "once: its reply was not kept");
 }
 
-TEST_CASE("a snapshot has the table and log time, also without a record, in pieces of any size") {
+TEST_CASE("a snapshot restores the table and log time, even if empty, with any chunk size") {
     once_words one;
     one.agree();
     one.ask({}, "a");
@@ -259,7 +261,7 @@ TEST_CASE("a snapshot has the table and log time, also without a record, in piec
     }
 }
 
-TEST_CASE("a snapshot from before the list restores, and one behind it needs its table") {
+TEST_CASE("a snapshot needs a session table only if idempotent requests were enabled") {
     once_words plain, keyed;
     plain.ask({}, "old");
     keyed.agree();
@@ -272,7 +274,7 @@ TEST_CASE("a snapshot from before the list restores, and one behind it needs its
     CHECK(keyed.machine.requests().sessions() == 0);
 }
 
-TEST_CASE("a state of another cluster replaces the machine's, and leaves table and log time") {
+TEST_CASE("importing another cluster's state keeps the session table and the log time") {
     once_words ours, theirs;
     ours.agree();
     theirs.agree();
@@ -288,7 +290,7 @@ TEST_CASE("a state of another cluster replaces the machine's, and leaves table a
     CHECK(ours.machine->all == "theirs");
 }
 
-TEST_CASE("a snapshot that was copied, by a recovery or into an archive, brings table and frames") {
+TEST_CASE("a snapshot copied by recovery or archiving restores the table and enables framing") {
     once_words before, after;
     before.agree();
     const request_key key = before.key(1);
@@ -299,7 +301,7 @@ TEST_CASE("a snapshot that was copied, by a recovery or into an archive, brings 
     CHECK(after.ask(key, "a") == "a");
 }
 
-TEST_CASE("of a chain the newest table counts, and the digest covers it") {
+TEST_CASE("a delta chain restores its newest session table, and the digest covers the table") {
     using registers = logged<exactly_once<testing::register_map>>;
     const auto set = [](registers& in, u32 number) {
         const auto bytes = testing::register_command(testing::register_op::add, number, 1);
@@ -317,7 +319,7 @@ TEST_CASE("of a chain the newest table counts, and the digest covers it") {
     chain.insert(chain.end(), changes.begin(), changes.end());
     REQUIRE(other.restore(chain, keyed_list(), 9).code == errc::ok);
     CHECK(other.machine.digest() == one.machine.digest());
-    set(one, 2);  // only its stamp counts
+    set(one, 2);  // a duplicate, which changes only the log time
     CHECK(other.machine->state() == one.machine->state());
     CHECK(other.machine.digest() != one.machine.digest());
 }

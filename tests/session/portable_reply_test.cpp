@@ -1,4 +1,5 @@
-// The portable form of replies, which is a storage and wire format, and the way back from it.
+// Tests of the conversions to and from the portable form of replies, which is a storage and wire
+// format.
 
 #include <raftkit/session/detail/portable_reply.hpp>
 
@@ -29,7 +30,7 @@ template <class Reply>
 std::string bytes_of(const Reply& reply) {
     return {reinterpret_cast<const char*>(&reply), sizeof reply};
 }
-// Overwrites bytes that have no meaning, as the stack of another process would.
+// Overwrites insignificant bytes with garbage, as the stack of another process would.
 std::string soiled(std::string bytes, std::size_t begin, std::size_t end) {
     return bytes.replace(begin, end - begin, end - begin, '\x5a');
 }
@@ -49,8 +50,7 @@ const std::string taken_without_text = "\4\0\0\0\3\0\0\0"s + zeros(8) + "\7" + z
 
 }  // namespace
 
-TEST_CASE(
-    "replies without padding or pointers, and those that cannot be inspected, are left alone") {
+TEST_CASE("replies without padding or pointers, and opaque replies, are not converted") {
     using detail::portable_reply;
     CHECK(!portable_reply<long>::converted);
     CHECK(!portable_reply<double>::converted);
@@ -74,7 +74,7 @@ TEST_CASE("padding and the unused part of an optional or a result are zero") {
     CHECK(received<outcome>(portable<outcome>(good)).value().value().token == 2);
 }
 
-TEST_CASE("an error travels with its text instead of its pointer") {
+TEST_CASE("an error is sent with its text instead of its pointer") {
     const std::string text = "the lock is taken\0"s;
     CHECK(portable<error>(soiled(bytes_of(taken), 2, 4)) == taken_without_text + text);
     CHECK(portable<result<void>>(bytes_of(result<void>(taken))) == taken_without_text + text);

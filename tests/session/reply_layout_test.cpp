@@ -1,5 +1,5 @@
-// Which reply types are known to contain pointers, and which bytes are padding. Members that were
-// built by different compilers must agree on both, and no type may break the build.
+// Tests of the detection of pointers and padding in reply types. Members built by different
+// compilers must agree on both, and no type may break the build.
 
 #include <raftkit/session/detail/reply_layout.hpp>
 
@@ -104,7 +104,7 @@ struct copies_text {
     copies_text(const char* text) noexcept : first(*text) {}
     char first;
 };
-// The default constructor does not compile for a T that has none, and need not until it is used.
+// The default constructor is invalid for a T that has none, which is legal until it is used.
 template <class T>
 struct strong_type {
     constexpr strong_type() : value() {}
@@ -129,7 +129,7 @@ template <class... Each>
 constexpr bool none_contains_pointers =
     ((!contains_pointer<Each>() && !contains_pointer<holding<Each>>()) && ...);
 
-// 'x' for each byte that clear_padding() keeps, '.' for each that it clears.
+// Returns 'x' for each byte that clear_padding() keeps and '.' for each byte that it clears.
 template <class T>
 std::string kept_bytes() {
     std::string bytes(sizeof(T), '\xff');
@@ -161,7 +161,7 @@ TEST_CASE("inspecting a type does not instantiate the default constructors of it
     CHECK(all_contain_pointers<with_pointer>);
 }
 
-TEST_CASE("no pointer is reported where there is none, or where it cannot be seen") {
+TEST_CASE("no pointer is reported for a type that has none or cannot be inspected") {
     CHECK(none_contains_pointers<int, double, errc, padded, derived, empty, packed>);
     CHECK(none_contains_pointers<std::optional<long>, std::variant<int, padded>>);
     CHECK(none_contains_pointers<with_anonymous_union, with_bit_fields, std::chrono::seconds>);
@@ -175,7 +175,7 @@ TEST_CASE("no pointer is reported where there is none, or where it cannot be see
     CHECK(none_contains_pointers<union_and_template>);
 }
 
-TEST_CASE("padding is cleared, and nothing else") {
+TEST_CASE("clear_padding clears exactly the padding bytes") {
     CHECK(kept_bytes<padded>() == "x.......xxxxxxxx");
     CHECK(kept_bytes<derived>() == "x.......xxxxxxxxx.......");
     CHECK(kept_bytes<std::array<private_members, 2>>() == "x...xxxxx...xxxx");
@@ -186,7 +186,7 @@ TEST_CASE("padding is cleared, and nothing else") {
     CHECK(kept_bytes<empty>() == ".");
 }
 
-TEST_CASE("a byte that a bit-field fills in part is never cleared") {
+TEST_CASE("a byte that a bit-field partly fills is never cleared") {
     const auto check = []<class T>(T) {
         if constexpr (known_layout<T>) CHECK(kept_bytes<T>() == "x.......xxxxxxxx");
     };

@@ -1,4 +1,4 @@
-// The table of requests, row by row; its bounds, its bytes, and what it forecasts.
+// Tests of the session table: its verdicts, bounds, encoding and forecasts.
 
 #include <doctest/doctest.h>
 
@@ -18,7 +18,7 @@ namespace {
 constexpr once::bounds small{
     .table_bytes = 16'384, .reply_bytes = 64, .replies_a_session = 4, .window = seconds(10)};
 
-// A table behind a log whose leader has a clock that goes right.
+// A session table fed by a log whose leader has an accurate clock.
 struct fed {
     explicit fed(const once::bounds& of = small) : table(of) { table.pass_time(stamp); }
     void pass(duration time) {
@@ -36,7 +36,7 @@ struct fed {
         return made.what;
     }
     verdict settle(request_key of) { return of.settles = true, ask(of); }
-    // Until a new one is refused.
+    // Adds sessions until one is rejected, and returns how many were added.
     u64 fill() {
         u64 count = 0;
         while (ask(key("filler-" + std::to_string(count), 1)) == verdict::execute) ++count;
@@ -50,7 +50,7 @@ struct fed {
 
 }  // namespace
 
-TEST_CASE("tigerbeetle #2153: a session needs no beginning, so none is repeated") {
+TEST_CASE("tigerbeetle #2153: a session needs no registration that could be duplicated") {
     fed log;
     const request_key first = log.key("a", 1), second = log.key("a", 2);
     CHECK(log.ask(second, "two") == verdict::execute);
@@ -63,7 +63,7 @@ TEST_CASE("tigerbeetle #2153: a session needs no beginning, so none is repeated"
     CHECK(log.table.sessions() == 2);
 }
 
-TEST_CASE("a request that is settled ends as it did, or never will be") {
+TEST_CASE("settling a request returns its reply, or guarantees that it is never executed") {
     fed log;
     const request_key done = log.key("a", 1), late = log.key("a", 2);
     REQUIRE(log.ask(done, "41") == verdict::execute);
@@ -74,7 +74,7 @@ TEST_CASE("a request that is settled ends as it did, or never will be") {
     CHECK(log.ask(log.key("a", 3)) == verdict::execute);
 }
 
-TEST_CASE("a late copy is refused for a window, and then nobody can tell") {
+TEST_CASE("a late duplicate is rejected for one window, after which its outcome is unknown") {
     fed log;
     const request_key done = log.key("a", 1), late = log.key("b", 1), just = log.key("c", 1);
     REQUIRE(log.ask(done) == verdict::execute);
@@ -95,7 +95,7 @@ TEST_CASE("a late copy is refused for a window, and then nobody can tell") {
     CHECK(log.ask(ahead) == verdict::too_early);
 }
 
-TEST_CASE("what a client has answered is freed, and never executed again") {
+TEST_CASE("an acknowledged request is freed and never executed again") {
     fed log;
     const std::string large(60, 'x');
     REQUIRE(log.ask(log.key("a", 1), large) == verdict::execute);
@@ -107,7 +107,7 @@ TEST_CASE("what a client has answered is freed, and never executed again") {
     CHECK(log.ask(log.key("a", 1)) == verdict::forgotten);
 }
 
-TEST_CASE("a request in order waits for the one before it, however that ends") {
+TEST_CASE("an in_order request waits until its predecessor is executed, settled or abandoned") {
     fed log;
     const auto ordered = [&](u64 number) {
         request_key made = log.key("a", number);
@@ -124,7 +124,7 @@ TEST_CASE("a request in order waits for the one before it, however that ends") {
     CHECK(log.ask(given_up) == verdict::execute);
 }
 
-TEST_CASE("replies that are too large, or too many, are lost; that they were executed is not") {
+TEST_CASE("replies beyond the size or count limit are dropped, but their execution is remembered") {
     fed log;
     REQUIRE(log.ask(log.key("a", 1), std::string(65, 'x')) == verdict::execute);
     CHECK(log.ask(log.key("a", 1)) == verdict::reply_lost);
@@ -134,12 +134,12 @@ TEST_CASE("replies that are too large, or too many, are lost; that they were exe
     CHECK(log.ask(log.key("a", 996)) == verdict::reply_lost);
     CHECK(log.ask(log.key("a", 997)) == verdict::same_reply);
     CHECK(log.reply == "997");
-    // Equal ones are one.
+    // Equal replies count as one towards the limit.
     for (u64 number = 1; number <= 1000; ++number) log.ask(log.key("b", number));
     CHECK(log.ask(log.key("b", 1)) == verdict::same_reply);
 }
 
-TEST_CASE("iggy #3753, dragonboat's eviction: a full table refuses newcomers, and forgets nobody") {
+TEST_CASE("iggy #3753, dragonboat's eviction: a full table rejects new sessions and evicts none") {
     fed log;
     const request_key first = log.key("first", 1);
     REQUIRE(log.ask(first, "mine") == verdict::execute);
@@ -151,7 +151,7 @@ TEST_CASE("iggy #3753, dragonboat's eviction: a full table refuses newcomers, an
         REQUIRE(log.ask(log.key("first", number), std::to_string(number)) == verdict::execute);
     CHECK(log.settle(log.key("in doubt", 1)) == verdict::never);
     CHECK(log.table.bytes() <= small.table_bytes);
-    // No slot leaks, though nobody says goodbye; and no entry does much of that work.
+    // Sessions expire although no client closes them, and each entry expires only a few.
     const u64 before = log.table.sessions();
     log.pass(small.window * 2);
     log.pass(seconds(1));
@@ -161,7 +161,7 @@ TEST_CASE("iggy #3753, dragonboat's eviction: a full table refuses newcomers, an
     CHECK(log.ask(log.key("new", 1)) == verdict::execute);
 }
 
-TEST_CASE("atomix #330, #982: a clock that jumps, either way, expires nobody") {
+TEST_CASE("atomix #330, #982: a clock jump in either direction expires no session") {
     fed log;
     const request_key open = log.key("a", 1);
     const instant before = log.table.log_time();
@@ -175,7 +175,7 @@ TEST_CASE("atomix #330, #982: a clock that jumps, either way, expires nobody") {
     CHECK(log.ask(open) == verdict::execute);
 }
 
-TEST_CASE("logcabin's bounds: a table that needs wider ones is refused, not cut") {
+TEST_CASE("logcabin's bounds: a table that exceeds the bounds is rejected, not truncated") {
     fed log;
     log.fill();
     once::bounds narrow = small;
@@ -183,7 +183,7 @@ TEST_CASE("logcabin's bounds: a table that needs wider ones is refused, not cut"
     CHECK(once::table::decode(log.table.encode(), narrow).why().code == errc::incompatible);
 }
 
-TEST_CASE("a table's bytes stay what they are, and damage is no table") {
+TEST_CASE("the table's encoding is stable, and a truncated or newer encoding is rejected") {
     fed log;
     REQUIRE(log.ask(log.key("a", 2), "ok") == verdict::execute);
     std::vector<std::byte> bytes = log.table.encode();
@@ -211,7 +211,7 @@ TEST_CASE("a table's bytes stay what they are, and damage is no table") {
     CHECK(once::table::decode(bytes, small).why().code == errc::incompatible);
 }
 
-TEST_CASE("whatever is asked: once at most, never after `never`, and alike after a restore") {
+TEST_CASE("random requests execute at most once, not after `never`, and equally after a restore") {
     std::map<verdict, u64> seen;
     for (u64 seed = 1; seed <= 20; ++seed) {
         CAPTURE(seed);

@@ -22,7 +22,7 @@ std::vector<install_phase> after(install_phase now) {
 
 }  // namespace
 
-TEST_CASE("an install takes its phases in order, and may end in each of them") {
+TEST_CASE("an install passes through its phases in order and can be abandoned in each") {
     using phase = install_phase;
     using phases = std::vector<phase>;
     CHECK(after(phase::none) == phases{phase::asking});
@@ -36,7 +36,7 @@ TEST_CASE("an install takes its phases in order, and may end in each of them") {
     CHECK(after(phase::committed) == phases{phase::none});
 }
 
-TEST_CASE("no snapshot replaces a state before the whole of it is here") {
+TEST_CASE("an install replaces the state only after the entire snapshot is stored") {
     detail::install one;
     CHECK_FALSE(one.runs());
     for (const install_phase next :

@@ -99,7 +99,7 @@ TEST_CASE("a query for a pragma reports the value that writes use") {
     while (sqlite3_step(pragmas->get()) == SQLITE_ROW) {
         const std::string name =
             reinterpret_cast<const char*>(sqlite3_column_text(pragmas->get(), 0));
-        // These count events, list what is loaded, or perform an action.
+        // These pragmas count events, list what is loaded, or perform an action.
         if (name == "data_version" || name.ends_with("_list") || name.starts_with("wal_") ||
             name == "incremental_vacuum" || name == "shrink_memory" ||
             name == "case_sensitive_like") {
@@ -115,6 +115,6 @@ TEST_CASE("a query for a pragma reports the value that writes use") {
         CHECK(admit(list_of(sql), statement_use::query) == list_of(sql));
 }
 
-TEST_CASE("an attempt to switch foreign keys off is told what DROP TABLE would do") {
+TEST_CASE("an attempt to disable foreign keys is rejected with a warning about ON DELETE actions") {
     CHECK(contains(admit(list_of("PRAGMA foreign_keys = OFF")), "ON DELETE actions"));
 }

@@ -1,5 +1,5 @@
-// Functions whose results may differ between nodes, found before a statement becomes an entry; and
-// what the nodes compare.
+// Tests that SQL functions whose results may differ between nodes are detected before a statement
+// enters the log, and tests of the sample results that nodes compare.
 
 #include <sqlited/inexact_functions.hpp>
 #include <sqlited/machine_results.hpp>
@@ -32,7 +32,7 @@ bool names(const std::string& said, const std::string& function, int statement) 
 
 }  // namespace
 
-TEST_CASE("every function whose last bit is the C library's is found, in any letter case") {
+TEST_CASE("every function whose rounding depends on the C library is detected in any letter case") {
     folder place("inexact-all");
     const member here(place.path);
     for (const sql_function& each : approximating) {
@@ -46,7 +46,7 @@ TEST_CASE("every function whose last bit is the C library's is found, in any let
     CHECK(names(said_to(here, "SELECT fts5_source_id()"), "fts5_source_id", 0));
 }
 
-TEST_CASE("what is exact, or only has the name of a function, is not refused") {
+TEST_CASE("exact functions, and identifiers named like a function, are accepted") {
     folder place("inexact-not");
     const member here(place.path);
     CHECK(said_to(here, "CREATE TABLE log(exp, sin DEFAULT 'cos(1)')",
@@ -55,12 +55,12 @@ TEST_CASE("what is exact, or only has the name of a function, is not refused") {
                   "SELECT sqrt(2), mod(7, 3), floor(1.5), pi(), degrees(1), round(1.25, 1)",
                   "SELECT printf('%.3f', 0.1), random(), datetime('now'), replace('a', 'b', 'c')",
                   "DROP TABLE log") == "");
-    // What fails anyway says why by itself.
+    // A statement that fails anyway is accepted here, so that it reports its own error.
     CHECK(said_to(here, "SELECT", "SELECT a FROM nowhere", "SELECT nothing(1)", "ATTACH 'x' AS x",
                   "CREATE TABLE raftkit_load(a)", "BEGIN", "") == "");
 }
 
-TEST_CASE("a function is found behind whatever the schema has it called by") {
+TEST_CASE("an inexact function is detected when the schema calls it indirectly") {
     const std::string t = "CREATE TABLE t(a, b DEFAULT 1)";
     const std::vector<std::string> hidden[] = {
         {"INSERT INTO t(a) VALUES(1)", "CREATE TABLE t(a, b DEFAULT (exp(1)))"},
@@ -81,12 +81,12 @@ TEST_CASE("a function is found behind whatever the schema has it called by") {
         CAPTURE(statements.back());
         folder place("inexact-hidden");
         member here(place.path);
-        // A schema that was made before the operator wanted this.
+        // The schema already existed before the check was enabled.
         for (std::size_t k = 1; k < statements.size(); ++k)
             REQUIRE(here.execute(statements[k]).starts_with("{\"results\""));
         CHECK(names(said_to(here, statements.front()), "exp", 0));
         CHECK(said_to(here, "CREATE TABLE other(a)", "INSERT INTO other VALUES(1)") == "");
-        // One that is to be made now.
+        // The request itself creates the schema.
         folder fresh("inexact-fresh");
         member next(fresh.path);
         for (std::size_t k = 1; k + 1 < statements.size(); ++k) next.execute(statements[k]);
@@ -101,7 +101,7 @@ TEST_CASE("a function is found behind whatever the schema has it called by") {
     }
 }
 
-TEST_CASE("what is looked through is the schema of the moment") {
+TEST_CASE("the check uses the current schema") {
     folder place("inexact-moment"), elsewhere("inexact-elsewhere");
     member here(place.path), there(elsewhere.path);
     const std::string insert = "INSERT INTO t(a) VALUES(1)";
@@ -110,7 +110,7 @@ TEST_CASE("what is looked through is the schema of the moment") {
     CHECK(said_to(here, insert) == "");
     CHECK(names(said_to(there, insert), "exp", 0));
     CHECK(said_to(here, insert) == "");
-    CHECK(said_to(here, "DROP TABLE t", "CREATE TABLE t(x)") == "");  // which is not done yet
+    CHECK(said_to(here, "DROP TABLE t", "CREATE TABLE t(x)") == "");  // checked but not executed
     CHECK(names(said_to(here, "UPDATE t SET b = exp(a)"), "exp", 0));
     here.execute("DROP TABLE t", "CREATE TABLE t(a, b DEFAULT (exp(1)))");
     CHECK(names(said_to(here, insert), "exp", 0));
@@ -118,7 +118,7 @@ TEST_CASE("what is looked through is the schema of the moment") {
     CHECK(said_to(here, insert) == "");
 }
 
-TEST_CASE("a table that is too costly to make twice is to be filled apart") {
+TEST_CASE("a CREATE TABLE AS that is too costly to check is rejected with advice to split it") {
     folder place("inexact-costly");
     const member here(place.path);
     const std::string many =
@@ -130,14 +130,14 @@ TEST_CASE("a table that is too costly to make twice is to be filled apart") {
     }
 }
 
-TEST_CASE("stored entries go on calling these functions") {
+TEST_CASE("entries that are already in the log may still call inexact functions") {
     folder place("inexact-stored");
     member here(place.path);
     CHECK(here.execute("SELECT exp(0), length(fts5_source_id()) > 0").find("[[1.0,1]]") !=
           std::string::npos);
 }
 
-TEST_CASE("what machines compare is the same twice, and another in another time zone") {
+TEST_CASE("a host's sample results are repeatable and depend on the time zone") {
     const machine_results one = results_of_this_machine(), again = results_of_this_machine();
     CHECK(one.math.size() == 16);
     CHECK(one.math == again.math);

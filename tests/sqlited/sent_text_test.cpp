@@ -1,4 +1,5 @@
-// What people save, paste and type around SQL, and SQL that must stay as it is.
+// Tests of request bodies with artifacts from editors and pasting. The SQL itself must stay
+// unchanged.
 
 #include <sqlited/sent_text.hpp>
 
@@ -23,15 +24,16 @@ bool says(const std::string& text, const char* part) {
 
 }  // namespace
 
-TEST_CASE("spaces of other kinds around texts are spaces, and within texts they stay") {
+TEST_CASE("Unicode spaces are normalized outside JSON strings and preserved inside them") {
     CHECK(taken("\u00a0[\"SELECT\u00a0'a'\",\u3000\"SELECT \\\"\u00a0\"]\u200b\r\n") ==
           " [\"SELECT\u00a0'a'\", \"SELECT \\\"\u00a0\"]\r\n");
     const std::string clean = "[ \"SELECT 1\" ]\r\n";
     CHECK(taken(clean) == clean);
-    CHECK(taken("\ufeff" + clean) == "\ufeff" + clean);  // JSON's parser takes it
+    // the JSON parser accepts a byte order mark
+    CHECK(taken("\ufeff" + clean) == "\ufeff" + clean);
 }
 
-TEST_CASE("what is no list of statements is refused with the place and the cause") {
+TEST_CASE("a body that is not a list of statements is rejected with the position and the cause") {
     CHECK(taken("[\"SELECT 1\",\n \u201cSELECT 2\u201d]") ==
           "refused: the body is not JSON at line 2, character 2, which is \u201c: JSON strings are "
           "quoted with "
@@ -61,7 +63,7 @@ TEST_CASE("the text after a NUL byte in a body is not dropped") {
     CHECK(says(taken("[\"SELECT 1\"]\0[\"SELECT 2\"]"s), "not JSON at line 1, character 13"));
 }
 
-TEST_CASE("an error of SQL names letters that look like others") {
+TEST_CASE("an SQL error points out look-alike characters") {
     const auto said = [](const std::string& error) {
         return with_cause("{\"error\":\"" + error + "\",\"statement\":3}");
     };
@@ -80,10 +82,10 @@ TEST_CASE("an error of SQL names letters that look like others") {
     CHECK(with_cause("{\"results\":[\"near \u00a0\"]}") == "{\"results\":[\"near \u00a0\"]}");
 }
 
-TEST_CASE("what is loaded in place of a database is called by its name") {
+TEST_CASE("an upload that is not a database is identified by its format") {
     using namespace std::string_literals;
     CHECK(why_no_database("SQLite format 3\0\x10"s).empty());
-    CHECK(why_no_database("\x01\x02\x03"s).empty());  // SQLite's own words
+    CHECK(why_no_database("\x01\x02\x03"s).empty());  // SQLite reports this error itself
     CHECK(says(why_no_database("PRAGMA foreign_keys=OFF;\r\nBEGIN"), "the body is text"));
     CHECK(says(why_no_database("\ufeffa;b\n1;2\n"), "the body is text"));
     CHECK(says(why_no_database("\x1f\x8b\x08\0"s), "gunzip"));

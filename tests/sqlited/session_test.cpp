@@ -1,4 +1,4 @@
-// The last line of defense of a request's handler. No known request throws, so the test does.
+// Tests the catch-all exception handler of a request. No known request throws, so the test throws.
 
 #include <sqlited/session.hpp>
 
@@ -11,7 +11,7 @@
 using namespace sqlited;
 using namespace sqlited::testing;
 
-TEST_CASE("an exception on a reader thread fails its request once, and not the node") {
+TEST_CASE("an exception on a reader thread fails its request once and leaves the node running") {
     const folder place("exception");
     std::vector<std::string> arguments{
         "sqlited",  "--id",        "1",        "--cluster",       "1=127.0.0.1:1",

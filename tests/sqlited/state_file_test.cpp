@@ -1,4 +1,5 @@
-// Which of a directory's files is the state, also after people copied the directory.
+// Tests of which file in a directory is the current state, including after the directory was
+// copied.
 
 #include <iterator>
 
@@ -13,7 +14,7 @@ auto files_of(const folder& place) {
     return std::distance(fs::directory_iterator(place.path), fs::directory_iterator());
 }
 
-// A member that wrote something and ended.
+// Runs a member that writes one row and shuts down.
 void leave_state(const folder& place) {
     member here(place.path);
     here.execute("CREATE TABLE t(a)", "INSERT INTO t VALUES(5)");
@@ -21,7 +22,7 @@ void leave_state(const folder& place) {
 
 }  // namespace
 
-TEST_CASE("a state whose link a copying tool left out goes on where it was") {
+TEST_CASE("the state is recovered if a copying tool omitted its symbolic link") {
     folder place("link-lost");
     leave_state(place);
     fs::remove(place.path + "/state.sqlite");
@@ -31,7 +32,7 @@ TEST_CASE("a state whose link a copying tool left out goes on where it was") {
     CHECK(fs::read_symlink(place.path + "/state.sqlite") == "state-1.sqlite");
 }
 
-TEST_CASE("a state that can't be told from another is not removed, and the error says what to do") {
+TEST_CASE("ambiguous state files are kept, and the error says what to do") {
     folder two("link-two"), copied("link-copied");
     leave_state(two);
     fs::remove(two.path + "/state.sqlite");

@@ -1,4 +1,4 @@
-// What the safety checker says to repairs of damaged logs.
+// Tests of how the safety checker validates repairs of corrupted logs.
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 
 using namespace safety_play;
 
-TEST_CASE("a repair may lose entries, never a vote, and nobody repairs what is whole") {
+TEST_CASE("a repair may lose entries but not a vote, and requires a corrupted disk") {
     const hard_state hard{{1}, {1}, {}};
     play whole, damaged, other_vote, longer;
     for (play* each : {&whole, &damaged, &other_vote, &longer}) {
@@ -24,7 +24,7 @@ TEST_CASE("a repair may lose entries, never a vote, and nobody repairs what is w
     longer.check.repaired({2}, hard, {}, {{2}, {1}});
     CHECK(longer.says("last 2/1"));
 
-    // It stands for what it acknowledged, until its fence falls.
+    // The node's lost acknowledgements count until its fence is lifted.
     damaged.check.repaired({2}, hard, {}, {});
     damaged.commit(1, 1);
     REQUIRE(damaged.check.ok());
@@ -39,8 +39,8 @@ TEST_CASE("a repair may lose entries, never a vote, and nobody repairs what is w
     CHECK(damaged.says("commits without a durable majority"));
 }
 
-TEST_CASE("a repair may leave the log as it once was, but not as an earlier repair gave it up") {
-    // Node 2 had a1 and b1 of term 1; c1 of term 2 took their place
+TEST_CASE("a repair may restore an earlier log, but not one that a previous repair discarded") {
+    // Node 2 had entries a and b of term 1, which entry c of term 2 overwrote.
     const hard_state hard{{2}, {}, {}};
     const auto superseded = [] {
         play now;

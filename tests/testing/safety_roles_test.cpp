@@ -1,4 +1,4 @@
-// The rules of the safety checker about elections and roles, each broken in a few steps.
+// Violates each of the safety checker's rules about elections and roles in a few steps.
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 
 using namespace safety_play;
 
-TEST_CASE("I-1: who leads without being elected, and roles that no step leads to, are seen") {
+TEST_CASE("I-1: the checker detects unelected leaders and illegal role changes") {
     check_each({
         {"is the leader immediately after starting",
          [](play& now) {

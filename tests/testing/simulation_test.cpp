@@ -1,5 +1,6 @@
-// simulation() passes right machines, and names the mistake of each wrong one. Mistakes are values,
-// not types, and all runs share one type of node: that keeps this file cheap to compile.
+// Checks that simulation() passes correct state machines and names the bug in each incorrect one.
+// The bugs are selected at run time, so all runs share one node type and this file compiles
+// quickly.
 
 #include <raftkit/testing/simulation.hpp>
 
@@ -164,7 +165,8 @@ void says(const simulation_report& report, bool ok, std::initializer_list<const 
         CHECK_MESSAGE(report.text.find(each) != std::string::npos, each);
 }
 
-// Counts in a file of the simulated disk, which it syncs now and then. Takes ranges.
+// A durable state machine that applies batches. It keeps a counter in a file on the simulated disk
+// and syncs it periodically.
 class stored_count {
 public:
     struct state {
@@ -293,7 +295,7 @@ struct with_union {
 
 }  // namespace
 
-TEST_CASE("a right machine passes although its snapshots are in the order of a hash table") {
+TEST_CASE("a correct state machine passes although its snapshots use hash table order") {
     for (const u32 nodes : {3U, 4U, 5U}) {
         simulation_options options = quiet(12);
         options.nodes = nodes;
@@ -309,14 +311,14 @@ TEST_CASE("even the shortest run has every kind of fault") {
                     report.installs}) > 0);
 }
 
-TEST_CASE("a run depends on its seed") {
+TEST_CASE("the seed determines the run") {
     const u64 fingerprint = of_table(flaw::none, 7).fingerprint;
     CHECK(of_table(flaw::none, 7).fingerprint == fingerprint);
     CHECK(of_table(flaw::none, 8).fingerprint != fingerprint);
     CHECK(of_table(flaw::merges, 7).text == of_table(flaw::merges, 7).text);
 }
 
-TEST_CASE("an apply that depends on more than its command is named") {
+TEST_CASE("a nondeterministic apply() is detected") {
     simulation_options options = quiet();
     options.wait_for_clock = true;
     for (const flaw each : {flaw::clock, flaw::global, flaw::address}) {
@@ -326,7 +328,7 @@ TEST_CASE("an apply that depends on more than its command is named") {
     }
 }
 
-TEST_CASE("mistakes in snapshot and restore are told apart") {
+TEST_CASE("bugs in snapshot() and restore() get distinct hints") {
     says(of_table(flaw::omits_counter), false, {"The replies to", "Hint: The snapshot must"});
     says(of_table(flaw::omits_item), false,
          {"into a new state machine", "Hint: The snapshot must"});
@@ -335,25 +337,25 @@ TEST_CASE("mistakes in snapshot and restore are told apart") {
     says(of_table(flaw::unwritable), false, {"to save a snapshot", "table is stuck"});
 }
 
-TEST_CASE("parts that do not sync lose what they acknowledged") {
+TEST_CASE("components that lose acknowledged data are detected") {
     says(of_table(flaw::forgets_log), false, {"Acknowledged writes were lost", "command \"key"});
     says(of_table(flaw::forgets_vote), false, {"A vote was lost"});
     says(of_table(flaw::log_unsynced), false, {"loses power", "must sync"});
     says(of_table(flaw::store_unsynced), false, {"loses power", "must sync"});
 }
 
-TEST_CASE("a broken invariant is named with its command") {
+TEST_CASE("a violated invariant is reported with the command that violated it") {
     says(of_table(flaw::overfull), false, {"invariant \"small\"", "after command \"key"});
 }
 
-TEST_CASE("a run without progress or without effect is no pass") {
+TEST_CASE("a run without progress or without any effect fails") {
     says(of_table(flaw::deaf), false, {"No progress", "no leader"});
     says(of_table(flaw::no_chunks), false, {"No progress", "to install a snapshot"});
     says(of_table(flaw::restless), false, {"Busy loop"});
     says(of_table(flaw::inert), false, {"The workload had no effect"});
 }
 
-TEST_CASE("wrong options are reported") {
+TEST_CASE("invalid options are reported") {
     simulation_options options = quiet();
     options.node.command_bytes_max = 2;
     says(of_table(flaw::none, 1, options), false, {"too large"});
@@ -363,14 +365,14 @@ TEST_CASE("wrong options are reported") {
     says(of_table(flaw::none, 1, options), false, {"3 to 7"});
 }
 
-TEST_CASE("a full machine is compared by its digest") {
+TEST_CASE("a state machine with digest() is compared by its digest") {
     const simulation_report report =
         simulate<testing::register_map>(1, flaw::none, some_addition, quiet());
     says(report, true, {});
     CHECK(report.text.find("Not checked") == std::string::npos);
 }
 
-TEST_CASE("a full machine gets the time only if it or the options ask for it") {
+TEST_CASE("commands carry a timestamp only if the state machine or the options request it") {
     says(of_dated<dated<true>>(), true, {});
     says(of_dated<dated<false>>(), false, {"\"dated\" does not hold"});
     simulation_options stamping = quiet(0);
@@ -378,7 +380,7 @@ TEST_CASE("a full machine gets the time only if it or the options ask for it") {
     says(of_dated<dated<false>>(stamping), true, {});
 }
 
-TEST_CASE("a durable machine must store its index together with its state") {
+TEST_CASE("a durable state machine must store its index atomically with its state") {
     says(of_stored_count(flaw::none), true, {});
     says(of_stored_count(flaw::index_ahead), false, {"own files", "Hint: durable_index()"});
 }
@@ -394,7 +396,7 @@ TEST_CASE("the padding of a reply is not compared") {
     CHECK(!reply_comparison<replying<with_union>>::possible);
 }
 
-TEST_CASE("a state machine in exactly_once gets retries, or the report says why it does not") {
+TEST_CASE("a state machine in exactly_once is tested with retries, or the report says why not") {
     using tickets = exactly_once<dirty_tickets<incomparable>>;
     const simulation_report report = simulation<tickets>(1, some_key, quiet());
     says(report, true, {", retries "});
@@ -407,7 +409,7 @@ TEST_CASE("a state machine in exactly_once gets retries, or the report says why 
          {"Not checked: retries, because the reply type may have padding"});
 }
 
-TEST_CASE("a retry that gets another reply fails the simulation") {
+TEST_CASE("a retry that gets a different reply fails the simulation") {
     testing::simulated::shared in(1, quiet(),
                                   [](std::string_view, std::string_view) { return false; });
     testing::simulated::retrying_client client("a");
@@ -416,7 +418,7 @@ TEST_CASE("a retry that gets another reply fails the simulation") {
     says(in.log.report(), false, {"A retry of the command \"pay\" got the reply \"2\""});
 }
 
-TEST_CASE("an entry that was applied must be the same everywhere") {
+TEST_CASE("an applied entry must be the same on every node") {
     testing::simulated::shared in(1, quiet(), nullptr);
     in.past.entry({{1}}, {{{5}, {1}}, entry_kind::command, as_bytes("pay")});
     SUBCASE("changed") { in.past.entry({{2}}, {{{5}, {1}}, entry_kind::command, as_bytes("pax")}); }

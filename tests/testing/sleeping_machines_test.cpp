@@ -1,5 +1,5 @@
-// Clusters whose machines are suspended now and then: clocks stand still, connections are gone, and
-// whoever led may have been replaced. Reads by lease must not notice.
+// Simulates clusters whose hosts are occasionally suspended: the clock stops, connections drop, and
+// a suspended leader may be replaced. Lease reads must stay linearizable.
 
 #include <doctest/doctest.h>
 
@@ -20,7 +20,8 @@ constexpr u64 seeds_default = 500;
 constexpr u64 seeds_default = 30;
 #endif
 
-// Many reads by lease. Other faults would end most leases before a sleep can.
+// Returns a plan with many lease reads and few other faults, which would end most leases before a
+// suspension could.
 swarm sleepy(u64 seed) {
     swarm drawn = draw_swarm(seed);
     drawn.sleeps = true;
@@ -38,7 +39,7 @@ swarm sleepy(u64 seed) {
 
 }  // namespace
 
-TEST_CASE("who led, slept and was replaced serves nothing from its old lease when it wakes") {
+TEST_CASE("a leader that was replaced while suspended serves no read from its old lease") {
     for (u64 seed = 1; seed <= 5; ++seed) {
         swarm three = sleepy(seed);
         three.voters = 3;
@@ -56,7 +57,7 @@ TEST_CASE("who led, slept and was replaced serves nothing from its old lease whe
     }
 }
 
-TEST_CASE("a cluster whose machines sleep now and then keeps its promises, also by lease") {
+TEST_CASE("a cluster with suspended hosts keeps its invariants, including for lease reads") {
     const seed_range seeds = seeds_from(5'000'001, seeds_default);
     const auto total = run_seeds(seeds, sleepy);
     if (!total) return;

@@ -1,5 +1,5 @@
 #pragma once
-// What is asked of the TCP transport over any stream.
+// Checks that the TCP transport must pass over any stream type.
 
 #include <raftkit/testing/conform/transport.hpp>
 
@@ -11,7 +11,7 @@ namespace stream_support {
 
 using namespace tcp_support;
 
-// `setup_of(id)`: for its stream.
+// Runs the transport conformance suite. `setup_of(id)` returns the stream setup of node `id`.
 template <class Transport, class SetupOf>
 void check_conforms(SetupOf setup_of) {
     struct places {
@@ -36,7 +36,7 @@ void check_conforms(SetupOf setup_of) {
         }
         u64 wakes(node_id) const { return woken; }
         u32 command_bytes_max() const { return 4u << 20; }
-        u64 lane_bytes_max() const { return 48u << 20; }  // with two sockets' buffers
+        u64 lane_bytes_max() const { return 48u << 20; }  // includes the buffers of both sockets
 
         SetupOf* of;
         poller loop{};
@@ -62,7 +62,8 @@ void send_entry(Node& from, u64 to, const std::string& text) {
     from.transport.send(envelope{{to}, 0, append_request{{1}, {}, {}, {}, 0, one}});
 }
 
-// Nothing else is sent meanwhile: a frame that lies where the poller can't see it stays there.
+// Sends entries of the given sizes and nothing else, so a frame that is stuck in a buffer that the
+// poller cannot see fails the check.
 template <class Network, class Node>
 void check_arrives(Network& net, Node& from, u64 to, Node& at, const std::vector<u64>& sizes) {
     at.mail.clear();

@@ -1,4 +1,5 @@
-// The TCP transport over a stream that does all that transport/stream.hpp allows.
+// Tests of the TCP transport over a stream that uses every freedom that transport/stream.hpp
+// allows.
 #include <raftkit/transport/stream.hpp>
 
 #include <doctest/doctest.h>
@@ -24,12 +25,12 @@ struct odd_pair : basic_network<odd_transport> {
 
 }  // namespace
 
-TEST_CASE("the transport conforms over a stream") {
+TEST_CASE("the transport conforms over a custom stream") {
     check_conforms<odd_transport>(
         [](u64 id) { return odd_setup{.seed = id, .record_max = 16384}; });
 }
 
-TEST_CASE("frames of any size arrive through records of any size, and none waits for the next") {
+TEST_CASE("frames of any size arrive through records of any size without waiting for later ones") {
     for (u64 seed = 1; seed <= 24; ++seed) {
         CAPTURE(seed);
         prng dice(seed);
@@ -46,13 +47,13 @@ TEST_CASE("frames of any size arrive through records of any size, and none waits
     }
 }
 
-TEST_CASE("a read that ends with a frame is not the last while the stream holds more") {
+TEST_CASE("reading continues after a frame boundary while the stream has buffered data") {
     odd_pair net({.record_max = 16384, .trickles = true});
     REQUIRE(net.until([&] { return net.a.states == "2+" && net.b.states == "1+"; }));
     check_arrives(net, net.a, 2, net.b, std::vector<u64>(20, 10));
 }
 
-TEST_CASE("a stream that ends at any byte costs its connection, and changes no frame") {
+TEST_CASE("a stream that ends at any byte drops the connection but corrupts no frame") {
     odd_pair net({.ends_within = 1500});
     const std::string text = text_of_size(200, 1);
     REQUIRE(net.until([&] {
@@ -63,7 +64,7 @@ TEST_CASE("a stream that ends at any byte costs its connection, and changes no f
     CHECK(net.b.transport.counters().garbage == 0);
 }
 
-TEST_CASE("handshakes that never end are strangers: 64 at most, and not for long") {
+TEST_CASE("unfinished handshakes are limited to 64 connections and time out") {
     basic_network<odd_transport> net;
     tcp_options quick;
     quick.greeting_max = milliseconds(300);
@@ -79,7 +80,7 @@ TEST_CASE("handshakes that never end are strangers: 64 at most, and not for long
     CHECK(net.until([&] { return open() == 0; }));
 }
 
-TEST_CASE("handshakes of strangers get their share of time and no more, and all get their turn") {
+TEST_CASE("unauthenticated handshakes use a bounded share of time, and all of them make progress") {
     basic_network<odd_transport> net;
     tcp_options patient;
     patient.greeting_max = minutes(1);
@@ -94,12 +95,13 @@ TEST_CASE("handshakes of strangers get their share of time and no more, and all 
         return std::all_of(callers.begin(), callers.end(),
                            [](raw_peer& each) { return each.listen() && !each.received.empty(); });
     }));
-    // A tenth, with a margin; the last step is not paid for yet.
+    // Handshakes may use a tenth of the time. The bound allows a margin and omits the last step,
+    // whose pause has not elapsed yet.
     CHECK(monotonic_now() - begun >= (step * (count - 1) - milliseconds(5)) * 10);
-    CHECK(net.calls < 10 * count);  // who waits does not wake the loop
+    CHECK(net.calls < 10 * count);  // waiting handshakes do not wake the event loop
 }
 
-TEST_CASE("callers wait in the system's queue while strangers have no time") {
+TEST_CASE("new connections wait in the listen queue while the handshake budget is used up") {
     basic_network<odd_transport> net;
     tcp_options patient;
     patient.greeting_max = minutes(1);
@@ -114,7 +116,7 @@ TEST_CASE("callers wait in the system's queue while strangers have no time") {
     CHECK(monotonic_now() - begun >= step * 9);
 }
 
-TEST_CASE("strangers that never stop sending keep no other caller from its turn") {
+TEST_CASE("unauthenticated peers that keep sending do not starve other handshakes") {
     basic_network<odd_transport> net;
     tcp_options patient;
     patient.greeting_max = minutes(10);
@@ -131,7 +133,7 @@ TEST_CASE("strangers that never stop sending keep no other caller from its turn"
     }
 }
 
-TEST_CASE("a share of time is a burst after a rest, and then its part") {
+TEST_CASE("time_share allows a burst after an idle period and then its fixed fraction") {
     detail::time_share tenth(10, milliseconds(5));
     duration worked{};
     const instant begin = instant{} + minutes(1);
@@ -142,6 +144,6 @@ TEST_CASE("a share of time is a burst after a rest, and then its part") {
         if (worked == milliseconds(5)) CHECK(now == begin + milliseconds(4));
     }
     CHECK(worked == milliseconds(105));
-    tenth.spend(begin + seconds(2), milliseconds(200));  // a dear step is paid for in full
+    tenth.spend(begin + seconds(2), milliseconds(200));  // an expensive step is charged in full
     CHECK(tenth.again() == begin + seconds(4) - milliseconds(50));
 }

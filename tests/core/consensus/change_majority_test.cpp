@@ -32,7 +32,7 @@ struct five : lone {
 }  // namespace
 
 TEST_CASE(
-    "a change that leaves no responsive quorum is rejected with the number of missing voters") {
+    "a change without a responsive quorum is rejected with the number of missing voters") {
     five leader;
     leader.heard({2, 3, 4, 5}, {});
     leader.heard({2, 3}, seconds(2));  // nodes 4 and 5 have stopped responding

@@ -1,4 +1,4 @@
-// A replicated list of words. Its argument is the directory where it is kept.
+// A replicated list of words. The program's argument is the data directory.
 #include <raftkit/open.hpp>
 
 #include <cstdio>
@@ -10,7 +10,7 @@ int main(int, char** arguments) {
     options.node.who.self = {1};
     options.directory = arguments[1];
     options.addresses = {{{1}, "127.0.0.1:0"}};
-    options.log = false;  // all that it says is compared
+    options.log = false;  // the test compares the program's entire output
     auto node = raftkit::open<words>(std::move(options));
     if (!node) return std::fputs(node.why().where, stderr), 1;
     const auto reply = node->call("word", raftkit::seconds(20));

@@ -1,5 +1,6 @@
-// A node with parts that the compiled part lacks, a chain of deltas among them: one sentence has to
-// say what its unit needs, and with that it saves deltas and starts from them.
+// A node with components that precompiled mode does not provide, including a delta chain. Without
+// FIXED, the build must fail with one message that says what this translation unit needs. With
+// FIXED, the node saves deltas and restarts from them.
 #include <cstdlib>
 #include <iostream>
 
@@ -40,12 +41,12 @@ struct polled : Request {
     bool succeeded = false;
 };
 
-// Starts in `directory`, adds `more` keys with a snapshot after each, and prints what it has.
+// Starts a node in `directory`, adds `more` keys with a snapshot after each, and prints the counts.
 void live(const std::string& directory, int more) {
     node_options options;
     options.who.self = {1};
     options.bootstrap.emplace().members = {{.id = {1}, .address = ""}};
-    options.snapshot_fallback = false;  // else the second snapshot is a whole one, too
+    options.snapshot_fallback = false;  // otherwise the second snapshot is also a full one
     options.snapshot_free_min = 0;
     inproc_hub hub;
     chain_node here(options, wal({.directory = directory, .segment_bytes = 1u << 18}),
@@ -68,7 +69,7 @@ void live(const std::string& directory, int more) {
         here.propose(as_bytes(key), write);
         until([&] { return write.succeeded; });
         polled<snapshot_ticket> save;
-        save.trailing = 0;  // the next start has the chain alone
+        save.trailing = 0;  // force the next start to restore from the chain
         here.snapshot_now(save);
         until([&] { return save.succeeded; });
     }

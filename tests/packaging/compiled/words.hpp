@@ -9,5 +9,5 @@ struct words {
     void restore(std::string&& copy) { all = std::move(copy); }
 };
 
-// In another unit: both see the same types, or the program does not link.
+// Defined in another translation unit. The program links only if both see the same types.
 std::size_t count_of(raftkit::replicated<words>& node);

@@ -14,7 +14,7 @@ namespace {
 const std::string one = "0123456789abcdef" + std::string(48, 'c');
 const std::string two = "fedcba9876543210" + std::string(48, 'c');
 
-// The keys, written plainly, or the refusal.
+// Returns the keys in canonical form, or the error message.
 std::string read(const std::string& text) {
     const auto keys = codec::key_file::parse(text, "my.keys");
     if (!keys) return to_string(keys.why());
@@ -26,7 +26,7 @@ std::string read(const std::string& text) {
 
 }  // namespace
 
-TEST_CASE("a key file gives the same keys, in its order, however an editor saved it") {
+TEST_CASE("a key file yields the same keys in the same order despite editor variations") {
     const std::string first = "9:" + one, second = "2:" + two, mark = "\xef\xbb\xbf";
     const std::string clean = first + "\n" + second + "\n";
     for (const std::string& text : {
@@ -43,7 +43,7 @@ TEST_CASE("a key file gives the same keys, in its order, however an editor saved
     }
 }
 
-TEST_CASE("a key file that is wrong is refused with its name, the line, the cause and no digits") {
+TEST_CASE("an invalid key file is rejected with file, line and cause, but no key digits") {
     const std::string good = "# keys\r\n1:" + one + "\r\n";
     std::string utf16 = "\xff\xfe";
     for (const char each : good) utf16 += {each, '\0'};

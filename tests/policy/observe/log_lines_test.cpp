@@ -1,4 +1,4 @@
-// The lines of a node's log, read through a pipe in the place of the standard error output.
+// Tests of a node's log output, captured through a pipe that replaces standard error.
 
 #include <doctest/doctest.h>
 
@@ -25,7 +25,7 @@ log_lines of_node(u64 id, log_lines::level shows = log_lines::level::all) {
 
 }  // namespace
 
-TEST_CASE("each line has its time, the program and the node, and names cause and remedy") {
+TEST_CASE("each line has a time, the application and the node id, and names cause and remedy") {
     const errors_read errors;
     log_lines log = of_node(7);
     tell(log, role_changed{role_kind::leader, {3}, {7}, {}});
@@ -43,8 +43,7 @@ TEST_CASE("each line has its time, the program and the node, and names cause and
 }
 
 TEST_CASE(
-    "a healthy node says nothing where problems alone are wanted, and the first line says how "
-    "to turn them off") {
+    "level::problems is silent on a healthy node, and its first line says how to disable it") {
     const errors_read errors;
     log_lines log = of_node(1, log_lines::level::problems);
     log.turned_off = "log = false turns these lines off";
@@ -65,8 +64,7 @@ TEST_CASE(
     CHECK(said(errors) == "");
 }
 
-TEST_CASE(
-    "a snapshot on its way is told once it is long, and why it does not arrive, on both sides") {
+TEST_CASE("a slow or failed snapshot transfer is logged by both the sender and the receiver") {
     const errors_read errors;
     log_lines log = of_node(1);
     const snapshot_id id{{{51}, {2}}, 7};
@@ -92,7 +90,7 @@ TEST_CASE(
           "disk\nwords[1] snapshot sent index=51 to=4\n");
 }
 
-TEST_CASE("damage has an offset only where there is one") {
+TEST_CASE("a corruption line shows an offset only if one is known") {
     const errors_read errors;
     log_lines log = of_node(1);
     const damage missing{.first = {}, .last = {}, .where = "wal: the log is missing", .file = "a"};
@@ -106,7 +104,7 @@ TEST_CASE("damage has an offset only where there is one") {
           "offset=4096: a damaged frame\n");
 }
 
-TEST_CASE("what comes again and again is written once, then says how often") {
+TEST_CASE("a repeated line is written once and later summarized with its count") {
     const manual_clock clock;
     const errors_read errors;
     log_lines log = of_node(1);
@@ -120,7 +118,7 @@ TEST_CASE("what comes again and again is written once, then says how often") {
     CHECK(said(errors) == "");
 }
 
-TEST_CASE("a line that comes again more than a second later backs off, too") {
+TEST_CASE("a line that repeats after more than a second is also rate-limited") {
     const manual_clock clock;
     const errors_read errors;
     log_lines log = of_node(1);
@@ -133,7 +131,7 @@ TEST_CASE("a line that comes again more than a second later backs off, too") {
     CHECK(said(errors) == "");
 }
 
-TEST_CASE("pauses double up to ten minutes, and begin anew after as long a quiet time") {
+TEST_CASE("the back-off doubles up to ten minutes and resets after ten quiet minutes") {
     using presets::log_text::next_pause;
     CHECK(next_pause({}, {}) == seconds(1));
     CHECK(next_pause(seconds(4), minutes(9)) == seconds(8));
@@ -141,7 +139,7 @@ TEST_CASE("pauses double up to ten minutes, and begin anew after as long a quiet
     CHECK(next_pause(minutes(10), minutes(10)) == seconds(1));
 }
 
-TEST_CASE("a program gets the lines of problems although the log is off, without how to do that") {
+TEST_CASE("the keep callback gets problem lines, without the hint, even if logging is off") {
     const errors_read errors;
     log_lines log = of_node(1, log_lines::level::nothing);
     std::string kept;
@@ -159,7 +157,7 @@ TEST_CASE("a program gets the lines of problems although the log is off, without
     CHECK(said(errors) == "");
 }
 
-TEST_CASE("a program gets the lines of problems as well, as they are written") {
+TEST_CASE("the keep callback gets problem lines as they are written to the log") {
     const manual_clock clock;
     const errors_read errors;
     log_lines log = of_node(1);
@@ -181,7 +179,7 @@ TEST_CASE("a program gets the lines of problems as well, as they are written") {
     CHECK(said(errors).find("phase=") != std::string::npos);
 }
 
-TEST_CASE("a log that nobody reads stops nobody, and says what it left out") {
+TEST_CASE("a full pipe does not block the node, and the log reports the dropped lines") {
     const errors_read errors;
     log_lines log = of_node(1);
     for (u64 k = 1; k <= 10'000; ++k) tell(log, compacted{{k}});
@@ -191,10 +189,10 @@ TEST_CASE("a log that nobody reads stops nobody, and says what it left out") {
     const std::string next = said(errors);
     CHECK(next.starts_with("words[1] log compacted first=1 (dropped log lines="));
     errors.close();
-    tell(log, compacted{{2}});  // a pipe without a reader, too
+    tell(log, compacted{{2}});  // a closed pipe must be harmless too
 }
 
-TEST_CASE("a snapshot that has waited long for its turn is a problem, and the line says why") {
+TEST_CASE("a snapshot transfer that stays queued is logged as a problem with the reason") {
     const errors_read errors;
     log_lines log = of_node(1, log_lines::level::problems);
     const error why{errc::busy, 0, "sender: snapshot_sends_max", 4};

@@ -1,5 +1,5 @@
-// A bucket whose answers are not always true: an index that lost names, a cache, a proxy. Whatever
-// one answer says, recover() erases nothing that is needed.
+// Tests with a bucket that sometimes answers wrongly, as a broken index, a cache or a proxy might.
+// No single wrong answer may make recover() erase an object that is still needed.
 #include <doctest/doctest.h>
 
 #include <snapshot/object_support.hpp>
@@ -14,13 +14,13 @@ enum class lie { empty_listing, short_listing, not_found, other_bytes, no_bytes 
 
 struct liar {
     lie how;
-    u64 at = 0;            // the nth answer
-    std::string always{};  // or all listings of names with this
+    u64 at = 0;            // falsify the nth answer
+    std::string always{};  // also falsify every listing whose prefix contains this
     u64 answers = 0;
     bool lied = false;
 };
 
-// Each copy tells the same lies.
+// A bucket client that falsifies answers. Its copies share one `liar`.
 class lying_objects {
 public:
     lying_objects(sim_bucket& of, liar& by) : inner_(of), by_(&by) {}
@@ -52,7 +52,7 @@ private:
     liar* by_;
 };
 
-// Two snapshots, one that was set aside, and an install that waits to be gone on with.
+// Stores two snapshots, a quarantined snapshot and a suspended install.
 void fill(sim_bucket& bucket) {
     store made = opened(bucket);
     for (const u64 index : {5u, 6u, 7u}) REQUIRE(conform::save(made, captured_at(index), all, 200));
@@ -64,7 +64,7 @@ void fill(sim_bucket& bucket) {
     REQUIRE(begun->suspend());
 }
 
-// What a process makes of it that is told such lies, and then is used for a while.
+// Recovers and uses a store whose bucket answers wrongly. Returns the snapshots that read intact.
 result<names> live(sim_bucket& bucket, liar& by) {
     object_snapshots<lying_objects> made(lying_objects(bucket, by), {.object_bytes = 500},
                                          quick_clock::clock);
@@ -81,7 +81,7 @@ result<names> live(sim_bucket& bucket, liar& by) {
 
 }  // namespace
 
-TEST_CASE("no single answer makes a store erase what is needed, whatever it says") {
+TEST_CASE("no single wrong answer makes the store erase a needed object") {
     u64 told = 0;
     for (const lie how : {lie::empty_listing, lie::short_listing, lie::not_found, lie::other_bytes,
                           lie::no_bytes}) {
@@ -104,7 +104,7 @@ TEST_CASE("no single answer makes a store erase what is needed, whatever it says
     CHECK(told > 20);
 }
 
-TEST_CASE("snapshots that the bucket never lists are found by the names of their objects") {
+TEST_CASE("snapshots whose manifests are never listed are found through their other objects") {
     sim_bucket bucket;
     fill(bucket);
     const names before = bucket.names();

@@ -1,4 +1,4 @@
-// What a batch leaves on disk, and what it gives back.
+// Tests of the files that a batch leaves on disk and the space that it frees.
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 
 using namespace wal_test;
 
-TEST_CASE("a log that begins anew gives back the segments of the old one at once") {
+TEST_CASE("a reset frees the segments of the old log immediately") {
     sim_disk disk(1);
     process node(disk);
     REQUIRE(node.open());

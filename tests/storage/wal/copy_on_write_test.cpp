@@ -1,5 +1,5 @@
-// A full disk where what is written again takes new blocks (btrfs, ZFS): files that were filled
-// ahead promise nothing there, so what is free decides.
+// Tests of a full copy-on-write disk (btrfs, ZFS), where an overwrite needs new blocks.
+// Preallocated files guarantee nothing there, so the log must watch the free space.
 
 #include <doctest/doctest.h>
 
@@ -7,7 +7,7 @@
 
 using namespace wal_test;
 
-TEST_CASE("a log refuses entries before a disk that copies is full, and votes and cuts still fit") {
+TEST_CASE("the log rejects entries while votes and compactions still fit on a copy-on-write disk") {
     for (u64 segments = 2; segments < 12; ++segments) {
         CAPTURE(segments);
         sim_disk disk(segments);
@@ -24,7 +24,7 @@ TEST_CASE("a log refuses entries before a disk that copies is full, and votes an
                 node.settle();
                 REQUIRE(index < 1000);
             }
-            CHECK(*disk.files().free_bytes("/data") > segment / 2);  // a snapshot has room, too
+            CHECK(*disk.files().free_bytes("/data") > segment / 2);  // a snapshot also fits
             for (u64 term = 0; term < 10; ++term)
                 REQUIRE(node.run(vote(node.model.hard.term.value + 1, 1)).upto.value ==
                         node.next_ticket);
@@ -35,7 +35,7 @@ TEST_CASE("a log refuses entries before a disk that copies is full, and votes an
     }
 }
 
-TEST_CASE("a log whose disk is filled by somebody else waits, loses nothing, and goes on") {
+TEST_CASE("the log waits without losing data while another process fills the disk") {
     for (u64 room = 0; room < 12'000; room += 512) {
         CAPTURE(room);
         sim_disk disk(room);
@@ -46,7 +46,7 @@ TEST_CASE("a log whose disk is filled by somebody else waits, loses nothing, and
         REQUIRE_FALSE(node.run(append(1, 1, 1, 3000)).status);
         disk.set_capacity(disk.used_bytes() + room);
         CHECK_FALSE(node.wal().ready_for(1));
-        // Taken before that was known.
+        // These entries were accepted before the node learned that the disk is full.
         for (u64 index = 2; index < 8; ++index)
             REQUIRE_FALSE(node.run(append(index, 1, 1, 3000)).status);
         CHECK(node.commit().upto.value < node.next_ticket);

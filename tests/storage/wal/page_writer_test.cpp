@@ -1,4 +1,4 @@
-// Writes past the page cache: the same log, in whole pages, where the disk takes them.
+// Tests of direct writes, which bypass the page cache and write the same log in whole pages.
 
 #include <raftkit/storage/wal/page_writer.hpp>
 
@@ -14,7 +14,7 @@ namespace {
 
 using write_mode = wal_options::write_mode;
 
-// Frames of all sizes, over several lives and segments.
+// Writes frames of random sizes across several restarts and segments.
 log_model write_drawn(sim_disk& disk, const wal_options& options, u64 seed) {
     prng dice(seed);
     log_model written;
@@ -42,7 +42,7 @@ void check_holds(sim_disk& disk, const wal_options& options, const log_model& wr
     CHECK((seen && seen->same(written)));
 }
 
-// A log whose current segment was a spare.
+// Opens a log and writes until its current segment is a former spare.
 void enter_spare(process& node) {
     REQUIRE(node.open());
     node.settle();
@@ -51,7 +51,7 @@ void enter_spare(process& node) {
 
 }  // namespace
 
-TEST_CASE("a log that was written directly holds what it was given, and no write is refused") {
+TEST_CASE("a log written with direct writes reads back intact, and the disk rejects no write") {
     for (u64 seed = 1; seed <= 10; ++seed) {
         CAPTURE(seed);
         sim_disk disk(seed);
@@ -66,7 +66,7 @@ TEST_CASE("a log that was written directly holds what it was given, and no write
     }
 }
 
-TEST_CASE("where direct writes are refused the log goes on through the page cache") {
+TEST_CASE("the log falls back to the page cache if the disk rejects direct writes") {
     sim_disk disk(1);
     disk.direct_writes(1u << 16);
     log_model written;
@@ -74,7 +74,7 @@ TEST_CASE("where direct writes are refused the log goes on through the page cach
     check_holds(disk, busy_options(), written);
 }
 
-TEST_CASE("the file system chooses how the log is written, unless the option does") {
+TEST_CASE("the write mode depends on the file system unless the option overrides it") {
     struct row {
         write_mode mode;
         wal_sync sync;
@@ -121,7 +121,7 @@ TEST_CASE("a frame that is larger than the buffer is written in parts") {
     CHECK(found->last == written.last());
 }
 
-TEST_CASE("the time of a direct write counts as the sync's, by which a runner chooses its thread") {
+TEST_CASE("the duration of a direct write counts as sync time, which the adaptive runner uses") {
     // Each call to the disk takes 10 ms.
     struct disk_clock {
         const sim_disk* disk;
@@ -145,7 +145,7 @@ TEST_CASE("the time of a direct write counts as the sync's, by which a runner ch
     CHECK(engine.commit_group().sync == milliseconds(20));
 }
 
-TEST_CASE("a direct mark waits for a pause of 2 ms, and no longer") {
+TEST_CASE("with direct writes, a mark is written after 2 ms of idleness") {
     sim_disk disk(1);
     disk.direct_writes(4096);
     process node(disk);

@@ -1,4 +1,4 @@
-// What an open must not take for a new directory.
+// Tests of states that open() must not mistake for a new directory.
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 
 using namespace wal_test;
 
-TEST_CASE("a damaged identity is told, and nothing begins anew, though the log is still empty") {
+TEST_CASE("a corrupt identity file is reported and not reinitialized, even if the log is empty") {
     sim_disk disk(1);
     {
         process node(disk);

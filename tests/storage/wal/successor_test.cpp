@@ -1,4 +1,5 @@
-// A busy log: rotation and retirement in the background, and row 7 of the recovery table.
+// Tests of a busy log: segment rotation and retirement in the background, and row 7 of the recovery
+// table.
 
 #include <raftkit/storage/wal/successor.hpp>
 
@@ -21,14 +22,14 @@ bool has_placeholder(const sim_disk& disk) {
     return false;
 }
 
-// A log with its spares, whose clock stands still: it is as busy as a log can be.
+// A log that has its spare segments. Its clock stands still, so it always counts as busy.
 struct busy_log {
     explicit busy_log(sim_disk& on, wal_options options = busy_options())
         : disk(on), node(on, std::move(options)) {
         REQUIRE(node.open());
         node.settle();
     }
-    // One frame of three sectors, without a mark.
+    // Commits one frame of three sectors, without a mark.
     persisted commit() {
         node.ask(append(node.model.last().index.value + 1, 1, 1, 1100));
         return node.commit();
@@ -53,7 +54,7 @@ struct busy_log {
 
     sim_disk& disk;
     process node;
-    std::vector<std::byte> placeholder;  // the first sector that segment 2 had
+    std::vector<std::byte> placeholder;  // the first sector of segment 2 before the rotation
 };
 
 template <class Runner>
@@ -92,7 +93,7 @@ void run_with_threads() {
 
 }  // namespace
 
-TEST_CASE("no commit of a busy log waits for more than its own sync, or for a name") {
+TEST_CASE("each commit of a busy log makes exactly one sync and no rename or directory sync") {
     for (const u64 alignment : {0U, 4096U}) {
         sim_disk disk(1);
         disk.direct_writes(alignment);
@@ -115,7 +116,7 @@ TEST_CASE("no commit of a busy log waits for more than its own sync, or for a na
     }
 }
 
-TEST_CASE("a busy log fills and shrinks no file while compactions give its segments back") {
+TEST_CASE("a busy log reuses compacted segments instead of truncating or removing files") {
     sim_disk disk(1);
     busy_log log(disk);
     const auto cycles = [&](int count) {
@@ -137,8 +138,8 @@ TEST_CASE("a busy log fills and shrinks no file while compactions give its segme
         });
     };
     CHECK(spares() > busy_options().spare_segments);
-    SUBCASE("and gives the room back when it is idle") { log.node.settle(); }
-    SUBCASE("or when the disk is nearly full") {
+    SUBCASE("it frees the extra spares when it is idle") { log.node.settle(); }
+    SUBCASE("it frees the extra spares when the disk is nearly full") {
         disk.set_capacity(disk.used_bytes() + 4096);
         for (int frame = 0; frame < 14; ++frame) log.write();
         for (int step = 0; step < 20; ++step) {
@@ -149,7 +150,7 @@ TEST_CASE("a busy log fills and shrinks no file while compactions give its segme
     CHECK(spares() <= busy_options().spare_segments);
 }
 
-TEST_CASE("a log that is idle or closed has no placeholder, and so is of disk format 1") {
+TEST_CASE("an idle or closed log has no placeholder, so it has disk format 1") {
     sim_disk disk(1);
     busy_log log(disk);
     log.write_until_sealed();
@@ -160,7 +161,7 @@ TEST_CASE("a log that is idle or closed has no placeholder, and so is of disk fo
     check_last(disk, log.last());
 }
 
-TEST_CASE("nothing is named ahead for a slow log, against the option, or of the last spare") {
+TEST_CASE("no placeholder is created when background rotation is unneeded or unavailable") {
     sim_disk disk(1);
     wal_options options = busy_options();
     duration between;
@@ -177,7 +178,7 @@ TEST_CASE("nothing is named ahead for a slow log, against the option, or of the 
     }
 }
 
-TEST_CASE("a placeholder is these bytes") {
+TEST_CASE("the encoding of a placeholder is stable") {
     wal_disk::segment_header before;
     before.owner = who;
     before.seq = 4;
@@ -190,7 +191,7 @@ TEST_CASE("a placeholder is these bytes") {
     CHECK(load_le<u32>(bytes.data() + 8) == 814793565);
 }
 
-TEST_CASE("row 7: a placeholder is no part of the log, and goes with its early seal") {
+TEST_CASE("row 7: recovery removes a placeholder and the early seal of its predecessor") {
     sim_disk disk(1);
     busy_log log(disk);
     log.write_until_sealed();
@@ -207,33 +208,35 @@ TEST_CASE("row 7: a first frame without its header was never acknowledged") {
     log.write_until_rotated();
     disk.process_crash();
     write_at(disk, wal_path(2), 0, log.placeholder);
-    SUBCASE("it is cut") { EXPECT_MARK(wal_row_7_placeholder, check_last(disk, log.last() - 1)); }
-    SUBCASE("also after a header that is garbage") {
+    SUBCASE("the frame is discarded") {
+        EXPECT_MARK(wal_row_7_placeholder, check_last(disk, log.last() - 1));
+    }
+    SUBCASE("the frame is discarded if the header is garbage") {
         REQUIRE(disk.garble_sector(wal_path(2), 0));
         EXPECT_MARK(wal_row_7_placeholder, check_last(disk, log.last() - 1));
     }
-    SUBCASE("but proves the frame before it") {
+    SUBCASE("the frame proves that the previous frame was durable") {
         const std::vector<frame_place> frames = frames_of(disk, 1);
         zero_sector(disk, wal_path(1), frames[frames.size() - 2].offset);
         EXPECT_MARK(wal_row_6_proven, check_damage(disk, damaged_part::log, wal_path(1)));
     }
 }
 
-TEST_CASE("row 2: a header that was durable and reads as a placeholder, or torn, is damage") {
+TEST_CASE("row 2: a durable header that reads as a placeholder or as torn is corruption") {
     sim_disk disk(1);
     busy_log log(disk);
     log.write_until_rotated();
-    SUBCASE("a second frame proves it") {
+    SUBCASE("a second frame proves that the header was durable") {
         log.write();
         disk.process_crash();
         write_at(disk, wal_path(2), 0, log.placeholder);
     }
-    SUBCASE("all that was written is gone, and so is the copy") {
+    SUBCASE("the header, its copy and all frames are zeroed") {
         log.write();
         disk.process_crash();
         write_at(disk, wal_path(2), 0, std::vector<std::byte>(16u << 10));
     }
-    SUBCASE("a start has sealed its predecessor") {
+    SUBCASE("a restart has sealed the previous segment") {
         disk.process_crash();
         check_last(disk, log.last());
         write_at(disk, wal_path(2), 0, log.placeholder);
@@ -251,7 +254,7 @@ TEST_CASE("row 4: an early seal shows that the next segment is missing") {
     EXPECT_MARK(wal_row_4_sealed, check_damage(disk, damaged_part::hard_state, wal_path(2)));
 }
 
-TEST_CASE("a damaged log is repaired although its next name is a placeholder's") {
+TEST_CASE("a corrupt log can be repaired while its next segment is a placeholder") {
     for (const bool keeps_front : {true, false}) {
         sim_disk disk(1);
         busy_log log(disk);
@@ -270,7 +273,7 @@ TEST_CASE("a damaged log is repaired although its next name is a placeholder's")
     }
 }
 
-TEST_CASE("the scrub leaves a segment alone whose successor is a placeholder") {
+TEST_CASE("the scrub reports no corruption in a segment whose successor is a placeholder") {
     sim_disk disk(1);
     busy_log log(disk);
     log.write_until_sealed();
@@ -281,12 +284,12 @@ TEST_CASE("the scrub leaves a segment alone whose successor is a placeholder") {
     }
 }
 
-TEST_CASE("a change of names that fails in the background ends the log") {
+TEST_CASE("a failed background rename or directory sync fails the log") {
     sim_disk disk(1);
     busy_log log(disk);
-    SUBCASE("of the successor") { disk.fail(disk_call::rename, 1, EIO); }
-    SUBCASE("of the directory") { disk.fail(disk_call::sync_directory, 1, EIO); }
-    SUBCASE("of a retired segment") {
+    SUBCASE("the rename of the successor fails") { disk.fail(disk_call::rename, 1, EIO); }
+    SUBCASE("the directory sync fails") { disk.fail(disk_call::sync_directory, 1, EIO); }
+    SUBCASE("the rename of a retired segment fails") {
         log.write_until_rotated();
         disk.fail(disk_call::rename, 1, EIO, 1, "wal-");
         REQUIRE_FALSE(log.node.run(compact(log.last(), 1)).status);
@@ -303,7 +306,7 @@ TEST_CASE("a change of names that fails in the background ends the log") {
     check_last(disk, acknowledged);
 }
 
-TEST_CASE("the segment with the record of the base stays, however late the others are retired") {
+TEST_CASE("the segment with the base record is kept even if retirement is delayed") {
     sim_disk disk(1);
     busy_log log(disk);
     log.write_until_rotated();
@@ -311,7 +314,7 @@ TEST_CASE("the segment with the record of the base stays, however late the other
     while (has_placeholder(disk)) {
         const step all = compact(log.last(), 1);
         REQUIRE_FALSE(log.node.run(all).status);
-        // A vote is no live entry, and may begin a segment.
+        // A vote can start a new segment without adding a live entry.
         for (u64 term = 2; has_placeholder(disk); ++term)
             REQUIRE_FALSE(log.node.run(vote(term, 1)).status);
         REQUIRE(disk.exists(wal_path(1)));
@@ -322,7 +325,7 @@ TEST_CASE("the segment with the record of the base stays, however late the other
     check_last(disk, log.last());
 }
 
-TEST_CASE("a log without a descriptor for its successor has its mark, and enters it later") {
+TEST_CASE("without a descriptor for the next segment, the log writes its mark and rotates later") {
     sim_disk disk(1);
     busy_log log(disk);
     log.write_until_sealed();
@@ -339,7 +342,7 @@ TEST_CASE("a log without a descriptor for its successor has its mark, and enters
     }
 }
 
-TEST_CASE("what is flushed when a wait is over is committed with what had waited") {
+TEST_CASE("a batch flushed after a wait is committed together with the waiting batches") {
     sim_disk disk(1);
     busy_log log(disk);
     log.write_until_sealed();
@@ -351,20 +354,22 @@ TEST_CASE("what is flushed when a wait is over is committed with what had waited
     CHECK(done.upto.value == log.node.next_ticket);
 }
 
-TEST_CASE("what only delays a placeholder leaves the rotation to the commit") {
+TEST_CASE("if a placeholder cannot be prepared, a commit performs the rotation") {
     sim_disk disk(1);
     busy_log log(disk);
     while (!log.node.wal().runner().work().wants_preparing()) REQUIRE_FALSE(log.commit().status);
-    SUBCASE("its write fails") { disk.fail(disk_call::write, 1, EIO); }
-    SUBCASE("no descriptor for it") { disk.fail(disk_call::open, 1, EMFILE); }
-    SUBCASE("none for the directory") { disk.fail(disk_call::sync_directory, 1, EMFILE); }
+    SUBCASE("writing the placeholder fails") { disk.fail(disk_call::write, 1, EIO); }
+    SUBCASE("no descriptor is free for the placeholder") { disk.fail(disk_call::open, 1, EMFILE); }
+    SUBCASE("no descriptor is free for the directory") {
+        disk.fail(disk_call::sync_directory, 1, EMFILE);
+    }
     log.node.work_in_background(2);
     while (!disk.exists(wal_path(3))) log.write();
     disk.power_cut({0, 0});
     check_last(disk, log.last());
 }
 
-TEST_CASE("a busy log rotates in the background of each runner that has a thread") {
+TEST_CASE("a busy log rotates in the background with every threaded runner") {
     run_with_threads<thread_runner>();
     run_with_threads<adaptive_runner>();
 }

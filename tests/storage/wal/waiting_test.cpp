@@ -1,5 +1,5 @@
-// What no descriptor or no block is free for waits, and is written when there is one: nothing is
-// acknowledged before, lost afterwards, or written twice.
+// A write that finds no free descriptor or disk block waits and is retried. It must not be
+// acknowledged early, lost or written twice.
 
 #include <doctest/doctest.h>
 
@@ -9,7 +9,7 @@ using namespace wal_test;
 
 namespace {
 
-// Every kind of work that opens files, writes, or gives files back.
+// Covers every kind of operation that opens, writes or releases files.
 const std::vector<step> days_work = {append(1, 1, 4, 2000),
                                      vote(2, 3),
                                      append(5, 2, 4, 2000),
@@ -27,7 +27,8 @@ const std::vector<step> days_work = {append(1, 1, 4, 2000),
                                      append(46, 6, 5, 3000),
                                      compact(48, 6)};
 
-// The call fails so often from the nth on, and the log has to live with it.
+// For every n, makes the disk call fail `times` times from its nth use, and checks that the log
+// loses nothing.
 void survive(disk_call kind, int os, const char* of, u64 times, u32 together) {
     for (u64 nth = 1;; ++nth) {
         CAPTURE(nth);
@@ -69,13 +70,13 @@ void survive(disk_call kind, int os, const char* of, u64 times, u32 together) {
 
 }  // namespace
 
-TEST_CASE("a log that finds no descriptor waits for one") {
+TEST_CASE("the log waits for a free descriptor") {
     EXPECT_MARK(wal_waits, survive(disk_call::open, EMFILE, "", 3, 1));
     survive(disk_call::open, ENFILE, "", 20, 3);
     survive(disk_call::sync_directory, EMFILE, "", 3, 1);
 }
 
-TEST_CASE("a log that waits is asked again a moment later, whatever time its caller counts") {
+TEST_CASE("a waiting log asks to be polled again soon, relative to the caller's clock") {
     sim_disk disk(1);
     process node(disk);
     REQUIRE(node.open());
@@ -88,7 +89,7 @@ TEST_CASE("a log that waits is asked again a moment later, whatever time its cal
     }
 }
 
-TEST_CASE("a compaction that goes first is not written behind what the next segment says") {
+TEST_CASE("a compaction submitted while a rotation is waiting leaves a recoverable log") {
     sim_disk disk(1);
     process node(disk);
     REQUIRE(node.open());
@@ -109,13 +110,13 @@ TEST_CASE("a compaction that goes first is not written behind what the next segm
     CHECK(found->last.index == index_t{4});
 }
 
-TEST_CASE("a log whose prepared blocks turn out not to be there waits for others") {
-    // as where every write takes new ones, and somebody else was first
+TEST_CASE("the log waits for free space if a write to preallocated blocks fails with ENOSPC") {
+    // This happens on a copy-on-write file system when another process takes the free blocks.
     survive(disk_call::write, ENOSPC, "", 3, 1);
     survive(disk_call::write, ENOSPC, "", 20, 3);
 }
 
-TEST_CASE("after a sync that failed for want of room nothing is tried again") {
+TEST_CASE("a sync that fails with ENOSPC is never retried") {
     sim_disk disk(1);
     process node(disk);
     REQUIRE(node.open());
@@ -125,13 +126,13 @@ TEST_CASE("after a sync that failed for want of room nothing is tried again") {
     CHECK(node.run(append(2, 1)).status.code == errc::no_space);
 }
 
-TEST_CASE("entries whose file can't be opened now are read later, and writes go on meanwhile") {
+TEST_CASE("a load that finds no descriptor completes later, and writes continue meanwhile") {
     sim_disk disk(1);
     process node(disk);
     REQUIRE(node.open());
     REQUIRE_FALSE(node.run(append(1, 1, 4)).status);
     disk.fail(disk_call::open, 1, EMFILE, 3, "wal-");
-    CHECK(node.load(1, 4).status.code == errc::timed_out);  // no answer yet
+    CHECK(node.load(1, 4).status.code == errc::timed_out);  // the load has not completed yet
     CHECK(node.run(append(5, 1)).upto.value == node.next_ticket);
     std::vector<event> answers;
     for (u32 tenth = 0; tenth < 10; ++tenth) {
@@ -146,7 +147,7 @@ TEST_CASE("entries whose file can't be opened now are read later, and writes go 
     CHECK(read->entries.size() == 1);
 }
 
-TEST_CASE("a log that waits can be closed, and keeps what it acknowledged") {
+TEST_CASE("a waiting log can be closed and keeps its acknowledged entries") {
     sim_disk disk(1);
     {
         process node(disk);

@@ -1,5 +1,5 @@
-// The suite opens durable machines again: each of those checks can fail, and none is skipped in
-// silence.
+// Tests of the checks that reopen a durable state machine. Each check must be able to fail, and
+// none may be skipped silently.
 
 #include <doctest/doctest.h>
 
@@ -94,7 +94,7 @@ constexpr conform_support::defect_case<defect> cases[] = {
 
 }  // namespace
 
-TEST_CASE("what is wrong about the restart of a durable machine is caught by name") {
+TEST_CASE("the suite names each restart defect of a durable state machine") {
     conform_support::check_each_is_caught(cases, [](defect how, conform_support::findings& report) {
         restarting_places places{{how}};
         conform::detail::restart_checks<ledger, restarting_places, conform_support::findings>(
@@ -103,7 +103,7 @@ TEST_CASE("what is wrong about the restart of a durable machine is caught by nam
     });
 }
 
-TEST_CASE("the suite says when it can't open a durable machine again") {
+TEST_CASE("the suite reports that it cannot reopen a durable state machine") {
     conform_support::findings seen;
     conform::check_state_machine(plain_places{}, seen);
     CHECK(seen.broken.empty());

@@ -19,7 +19,7 @@ std::vector<std::string> hosts(const std::string& name) {
         (void)testing_support::eventually([] { return slow_lookup_released.load(); });
         slow_lookup_returned = true;
     }
-    if (name == "db2") return {"127.0.0.2", "::1", "127.0.0.1"};  // one of them listens
+    if (name == "db2") return {"127.0.0.2", "::1", "127.0.0.1"};  // only one of them listens
     if (name == "pod2") return {moving_host.load()};
     return {};
 }
@@ -35,7 +35,7 @@ std::string port_of(const tcp_node& node) {
 
 }  // namespace
 
-TEST_CASE("all addresses of a name are tried in turn, for both lanes") {
+TEST_CASE("all addresses of a host name are tried in turn, for both lanes") {
     network net;
     tcp_node& a = net.add(who(1), with_names());
     tcp_node& b = net.add(who(2));
@@ -47,7 +47,7 @@ TEST_CASE("all addresses of a name are tried in turn, for both lanes") {
     REQUIRE(net.until([&] { return b.bulk_bytes == 1000; }));
 }
 
-TEST_CASE("a name is looked up at each attempt: its node may have a new address") {
+TEST_CASE("a host name is resolved at each attempt, so a node may change its address") {
     network net;
     tcp_node& a = net.add(who(1), with_names());
     tcp_node& b = net.add(who(2));
@@ -59,7 +59,7 @@ TEST_CASE("a name is looked up at each attempt: its node may have a new address"
     REQUIRE(net.until([&] { return a.states == "2+"; }));
 }
 
-TEST_CASE("a slow resolver delays nobody else, and an unknown name is told") {
+TEST_CASE("a slow lookup does not delay other peers, and an unknown host name is reported") {
     network net;
     tcp_node& a = net.add(who(1), with_names());
     tcp_node& b = net.add(who(2));
@@ -74,7 +74,7 @@ TEST_CASE("a slow resolver delays nobody else, and an unknown name is told") {
     CHECK(net.until([] { return slow_lookup_returned.load(); }));
 }
 
-TEST_CASE("an own address that is a name, or a port alone, takes connections of both families") {
+TEST_CASE("listening on a host name or on a bare port accepts both IPv4 and IPv6") {
     network net;
     tcp_options options;
     options.addresses = {{{1}, "this-machine:0"}};

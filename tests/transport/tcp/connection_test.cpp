@@ -11,7 +11,7 @@ using namespace tcp_support;
 
 namespace {
 
-// A connection whose socket takes little at a time, and the raw end of it.
+// A connection with small socket buffers, and the raw socket at its other end.
 struct narrow_pair {
     narrow_pair() {
         REQUIRE(loop.open());
@@ -38,7 +38,7 @@ struct narrow_pair {
 
 }  // namespace
 
-TEST_CASE("a frame that leaves in many parts arrives as it was, and holds its run until then") {
+TEST_CASE("a frame sent in many writes arrives intact and keeps its entries alive until then") {
     narrow_pair both;
     block_pool pool;
     run_builder builder(pool);
@@ -54,7 +54,7 @@ TEST_CASE("a frame that leaves in many parts arrives as it was, and holds its ru
         REQUIRE(both.near->send(made, false));
     }
     CHECK(both.near->queued_bytes() > 400'000);
-    CHECK(one.owner->refs.load() == 1 + 3);  // the builder, and one a frame
+    CHECK(one.owner->refs.load() == 1 + 3);  // one for the builder and one for each frame
     int parts = 0;
     while (both.far.received.size() < expected.size() && parts < 100'000) {
         REQUIRE(both.far.listen());
@@ -67,8 +67,8 @@ TEST_CASE("a frame that leaves in many parts arrives as it was, and holds its ru
     CHECK(one.owner->refs.load() == 1);
 }
 
-// A length is only said: memory follows what arrives.
-TEST_CASE("a large frame gets room as it arrives, not when it is announced") {
+// A peer can claim any length, so memory must grow only with the bytes received.
+TEST_CASE("the buffer for a large frame grows as data arrives, not when its length is announced") {
     narrow_pair both;
     block_pool pool;
     run_builder builder(pool);
@@ -95,10 +95,10 @@ TEST_CASE("a large frame gets room as it arrives, not when it is announced") {
         REQUIRE(both.near->take_frames(body_max, [&](const wire_frame&) { ++frames; }));
     }
     CHECK(arrived == whole.size());
-    CHECK(most <= 2'000);  // in thousandths: twice what came
+    CHECK(most <= 2'000);  // in thousandths: at most twice the bytes received
 }
 
-TEST_CASE("the frames of a turn wait for its end, but not beyond a limit, nor to be copied") {
+TEST_CASE("frames are buffered until a flush, unless they exceed the limit or would need a copy") {
     narrow_pair both;
     block_pool pool;
     run_builder builder(pool);
@@ -117,7 +117,7 @@ TEST_CASE("the frames of a turn wait for its end, but not beyond a limit, nor to
     CHECK(send(true) == 0);
 }
 
-TEST_CASE("a frame of the usual size is never torn by the end of a block") {
+TEST_CASE("a frame of typical size is never split across blocks") {
     narrow_pair both;
     block_pool pool;
     run_builder builder(pool);
@@ -138,7 +138,8 @@ TEST_CASE("a frame of the usual size is never torn by the end of a block") {
             }));
             CHECK(both.near->read_all() == (kept.size() != before));
         }
-        // The third would begin here, and be copied once its length is known.
+        // The third frame must start in a new block. In this one it would have to be copied once
+        // its length is known.
         if (kept.size() == 2) {
             CHECK(kept[1].view().owner == kept[0].view().owner);
             (void)both.near->read(1u << 20);

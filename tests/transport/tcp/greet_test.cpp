@@ -17,8 +17,7 @@ std::string said(const peer_refused& seen) { return to_string(seen.why); }
 
 }  // namespace
 
-TEST_CASE(
-    "each reason of a refusal has its own text on both sides, with the node and its address") {
+TEST_CASE("each rejection reason has its own message on both sides, with node id and address") {
     std::vector<std::string> all;
     const auto check = [&all](identity caller, identity called, u64 called_for, const char* here,
                               const char* there) {
@@ -36,7 +35,7 @@ TEST_CASE(
         CHECK(has(mine, here));
         CHECK(has(its, there));
         for (const std::string& each : {mine, its}) {
-            CHECK(has(each, ". "));  // what to do
+            CHECK(has(each, ". "));  // a second sentence gives the remedy
             all.push_back(each);
         }
     };
@@ -50,13 +49,12 @@ TEST_CASE(
           "a different node answered");
     check({1, 1, {2}, 0xbad0000}, {1, 1, {1}, 1}, 1, "a different data directory than before",
           "has lost its data");
-    // Nobody is sent to repair a node that heals by itself.
+    // The message must not send the operator to repair a node that recovers by itself.
     for (const std::string& each : {all.end()[-2], all.end()[-1]})
         CHECK(has(each, "logs \"asks to be taken back\""));
 }
 
-TEST_CASE(
-    "a node that runs twice is told at once, and the one in the member list stays connected") {
+TEST_CASE("a duplicate node id is reported at once, and the configured node stays connected") {
     network net;
     tcp_node& a = net.add(who(1));
     tcp_node& original = net.add(who(2));
@@ -75,7 +73,7 @@ TEST_CASE(
         return runs_twice(a, "node 2 at 127.0.0.1") && (runs_twice(copy, "rejected this node") ||
                                                         runs_twice(original, "rejected this node"));
     }));
-    // From then on nobody takes anybody's place: who is refused only tries again.
+    // From now on neither process displaces the other. The rejected one only retries.
     const std::string before = copy.states + original.states;
     for (int turn = 0; turn < 60; ++turn) net.turn();
     CHECK(copy.states + original.states == before);
@@ -85,7 +83,7 @@ TEST_CASE(
     REQUIRE(net.until([&] { return original.has("term 5") && a.has("term 6"); }));
 }
 
-TEST_CASE("a node that restarts takes its own place at once") {
+TEST_CASE("a restarted node replaces its previous connection immediately") {
     network net;
     tcp_node& a = net.add(who(1));
     for (int life = 0; life < 6; ++life) {
@@ -97,7 +95,7 @@ TEST_CASE("a node that restarts takes its own place at once") {
     CHECK(a.refusals.empty());
 }
 
-TEST_CASE("who hangs up after each hello is dialled more and more seldom") {
+TEST_CASE("a peer that disconnects after each hello is redialled with increasing back-off") {
     network net;
     tcp_options options;
     options.reconnect_min = milliseconds(10);
@@ -123,7 +121,7 @@ TEST_CASE("who hangs up after each hello is dialled more and more seldom") {
     CHECK(monotonic_now() - begun >= milliseconds(10 + 20 + 40 + 80 + 160 + 320));
 }
 
-TEST_CASE("a peer that stays out of reach is told once, with its address and why") {
+TEST_CASE("an unreachable peer is reported once, with its address and the cause") {
     network net;
     tcp_options options;
     options.greeting_max = testing_support::expiring_timeout;
@@ -132,11 +130,13 @@ TEST_CASE("a peer that stays out of reach is told once, with its address and why
     auto listener = listen_tcp(*parse_address(address));
     REQUIRE(listener);
     std::string expected;
-    SUBCASE("nobody listens") {
+    SUBCASE("no process listens on the port") {
         listener->close();
         expected = "can't connect to " + address + ": ";
     }
-    SUBCASE("something else does") { expected = "no answer from node 2 at " + address; }
+    SUBCASE("another service listens on the port") {
+        expected = "no answer from node 2 at " + address;
+    }
     a.transport.pin_address({2}, address);
     REQUIRE(net.until([&] { return !a.unreached.empty(); }));
     const u64 dials = a.transport.counters().dials;

@@ -1,4 +1,5 @@
-// Wire 2 over TCP: who speaks it, what programs say of themselves, and a process that ends.
+// Tests of protocol version 2 over TCP: version negotiation, announcements, and detection of a
+// process that has exited.
 #include <raftkit/transport/detail/tcp/notes.hpp>
 
 #include <map>
@@ -14,7 +15,7 @@ namespace {
 
 core::about program_of(u64 process) { return {.speaks_max = 2, .process = process}; }
 
-// Node 1 speaks wire 2; node 2 as well if it has a process.
+// Node 1 supports protocol version 2. Node 2 supports it if `process` is not 0.
 struct pair_of_nodes : network {
     explicit pair_of_nodes(u64 process) : a(add(who(1))) {
         a.transport.announce_program(program_of(100));
@@ -53,7 +54,7 @@ void put_note(raw_peer& from, const core::note& body) {
     REQUIRE(detail::encode_note(body, made));
     from.put(made.head_span());
 }
-// Version and kind of each frame that it got.
+// Returns the version and kind of each frame that `peer` received.
 std::string frames_to(raw_peer& peer) {
     std::string all;
     for (std::size_t at = 0; at < peer.received.size();
@@ -65,7 +66,7 @@ std::string frames_to(raw_peer& peer) {
 
 }  // namespace
 
-TEST_CASE("two that speak wire 2 hear each other's program and notes, and never the marker") {
+TEST_CASE("version 2 peers exchange announcements and extension messages, and hide the marker") {
     pair_of_nodes net(200);
     CHECK(net.b->programs[1] == program_of(100));
     net.a.transport.send_note({{2}, 0, core::read_ask{5}});
@@ -82,7 +83,7 @@ TEST_CASE("two that speak wire 2 hear each other's program and notes, and never 
     CHECK(net.until([&] { return net.a.programs[2] == changed; }));
 }
 
-TEST_CASE("who speaks wire 1 gets the marker and no note, and is known by its first frame") {
+TEST_CASE("a version 1 peer is recognized by its first frame and gets no extension messages") {
     network net;
     tcp_node& a = net.add(who(1));
     a.transport.announce_program(program_of(100));
@@ -98,13 +99,13 @@ TEST_CASE("who speaks wire 1 gets the marker and no note, and is known by its fi
     CHECK(net.until([&] { return old.listen() && frames_to(old).size() >= 8; }));
     CHECK(frames_to(old) == "1.1 1.8 ");
     CHECK(a.transport.counters().frames_dropped == 2);
-    // Nor does it get to send one.
+    // A version 1 peer must not send an extension message either.
     put_note(old, core::read_ask{3});
     CHECK(net.until([&] { return !old.listen(); }));
     CHECK(a.notes.empty());
 }
 
-TEST_CASE("a peer that was exchanged for another program is known at once") {
+TEST_CASE("a peer that restarts with another software version is recognized immediately") {
     pair_of_nodes net(200);
     net.begin(300, net.end());
     const std::string address = net.end();
@@ -117,7 +118,7 @@ TEST_CASE("a peer that was exchanged for another program is known at once") {
     CHECK(old.mail.empty());
 }
 
-TEST_CASE("a later release gets wire 2, unless it has given that up: then both are told why") {
+TEST_CASE("a newer peer gets version 2, or both sides learn that they have no common version") {
     for (const u8 least : {u8{2}, u8{3}}) {
         network net;
         tcp_node& a = net.add(who(1));
@@ -132,7 +133,7 @@ TEST_CASE("a later release gets wire 2, unless it has given that up: then both a
     }
 }
 
-TEST_CASE("a hello of an unknown version is refused with a reason, and any reason is understood") {
+TEST_CASE("a hello of an unknown version is rejected, and unknown rejection reasons are reported") {
     network net;
     tcp_node& a = net.add(who(1));
     raw_peer later(a);
@@ -159,7 +160,7 @@ TEST_CASE("a hello of an unknown version is refused with a reason, and any reaso
     }
 }
 
-TEST_CASE("a process has ended when its connections have, and a new one is refused") {
+TEST_CASE("a process counts as exited once its connections close and a new one is refused") {
     pair_of_nodes net(200);
     net.end();
     REQUIRE(net.until([&] { return !net.a.ended.empty(); }));
@@ -168,7 +169,7 @@ TEST_CASE("a process has ended when its connections have, and a new one is refus
     CHECK(net.a.ended == "2:200 ");
 }
 
-TEST_CASE("no process has ended while it is connected, or while its port takes connections") {
+TEST_CASE("a process does not count as exited while it is connected or its port is open") {
     network net;
     tcp_node& a = net.add(who(1));
     a.transport.announce_program(program_of(100));
@@ -190,7 +191,7 @@ TEST_CASE("no process has ended while it is connected, or while its port takes c
     CHECK(a.ended == "");
 }
 
-TEST_CASE("an append is answered over the connection that brought it") {
+TEST_CASE("an AppendEntries reply uses the connection that delivered the request") {
     network net;
     tcp_node& a = net.add(who(1));
     tcp_node& listed = net.add(who(2));

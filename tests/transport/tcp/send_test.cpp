@@ -8,8 +8,7 @@
 
 using namespace tcp_support;
 
-TEST_CASE(
-    "what one node lets its clients write is taken by those that allow less, and sent by them") {
+TEST_CASE("nodes send and receive entries larger than their own command_bytes_max") {
     network net;
     tcp_options small;
     small.message_bytes_max = 4096;
@@ -31,7 +30,7 @@ TEST_CASE(
     CHECK(a.states == "2+");
 }
 
-TEST_CASE("frames that wait for the end of a turn take no room from a large one after them") {
+TEST_CASE("frames that wait for a flush do not take buffer space from a later large frame") {
     network net;
     tcp_options small;
     small.message_bytes_max = small.command_bytes_max = 256u << 10;
@@ -52,8 +51,8 @@ TEST_CASE("frames that wait for the end of a turn take no room from a large one 
     CHECK(net.until([&] { return b.mail.size() == 2; }));
 }
 
-// Members of earlier versions take a frame that is larger than their own limit for garbage.
-TEST_CASE("a member that hangs up on large entries is named, and goes on to hear the rest") {
+// Earlier versions treat a frame above their own size limit as garbage and disconnect.
+TEST_CASE("a peer that disconnects on large entries is reported and still gets other messages") {
     network net;
     tcp_node& a = net.add(who(1));
     block_pool pool;

@@ -35,7 +35,7 @@ result<core::note> read(const bytes& frame) {
     if (head->frame_bytes() != frame.size()) return error{errc::corrupt};
     return detail::decode_note(*head, frame.data());
 }
-// As a later version might write it.
+// Extends a frame the way a later version might.
 bytes with_more(bytes frame, std::size_t fixed_more, const bytes& records_before = {}) {
     const std::size_t fixed = load_le<u16>(frame.data() + 10) + fixed_more;
     const auto tail_at = [&] { return frame.begin() + std::ptrdiff_t(frame_header_bytes + fixed); };
@@ -62,7 +62,7 @@ const core::note all_kinds[] = {
 
 }  // namespace
 
-TEST_CASE("the marker is these bytes, and a question to who speaks wire 1") {
+TEST_CASE("the marker's encoding is stable, and version 1 decodes it as an introduction") {
     encoded_frame made;
     detail::encode_marker({}, made);
     const bytes marker = bytes_in(made);
@@ -81,7 +81,7 @@ TEST_CASE("the marker is these bytes, and a question to who speaks wire 1") {
     CHECK_FALSE(detail::marker_in({{1}, 0, introduce{{}, true, detail::marker_magic}}));
 }
 
-TEST_CASE("notes are these bytes, and nothing to who speaks wire 1") {
+TEST_CASE("the encoding of extension messages is stable, and version 1 rejects them") {
     const bytes about = frame_of(program);
     CHECK(hex(about, 4).starts_with("20000000 020d1800"));
     CHECK(hex(about, 16) == "0201030002000500 0700000006000000 2211000000000000 0400010001000000");
@@ -102,19 +102,19 @@ TEST_CASE("notes are these bytes, and nothing to who speaks wire 1") {
     }
 }
 
-TEST_CASE("what a later version adds to a note is skipped") {
+TEST_CASE("fields that a later version adds to an extension message are skipped") {
     for (const core::note& each : all_kinds) CHECK(*read(with_more(frame_of(each), 16)) == each);
     bytes unknown(16, std::byte{0x55});
     store_le(unknown.data(), u16{999});
     store_le(unknown.data() + 2, u16{7});
     CHECK(*read(with_more(frame_of(program), 0, unknown)) == core::note(program));
-    store_le(unknown.data() + 2, u16{21});  // it would end behind the frame
+    store_le(unknown.data() + 2, u16{21});  // the record would extend past the frame
     CHECK_FALSE(read(with_more(frame_of(program), 0, unknown)));
     const auto later = read(frame_of(core::read_tell{1, {}, {}, errc{200}}));
     CHECK(std::get<core::read_tell>(*later).status == errc::busy);
 }
 
-TEST_CASE("a note with any bit flipped, or with numbers that can't be, is refused") {
+TEST_CASE("an extension message with a flipped bit or with invalid values is rejected") {
     for (const core::note& each : all_kinds) {
         const bytes whole = frame_of(each);
         for (std::size_t bit = 0; bit < whole.size() * 8; ++bit) {
@@ -129,7 +129,7 @@ TEST_CASE("a note with any bit flipped, or with numbers that can't be, is refuse
     CHECK_FALSE(read(frame_of(core::read_tell{1, index_max, {}})));
 }
 
-TEST_CASE("what is passed on has 64 KiB, and a head that claims much more is refused at once") {
+TEST_CASE("a forwarded command may have 64 KiB, and a header that claims far more is rejected") {
     const std::string most(core::passed_bytes_max, 'p');
     bytes frame = frame_of(core::pass_ask{1, 0, passed(most)});
     CHECK(read(frame));

@@ -1,5 +1,5 @@
-// Linux tells an error of write-back to those who have the file open. So nobody closes a file that
-// he has written and not synced, whatever is stored how.
+// Linux reports a write-back error only to those who still have the file open. No store may
+// therefore close a file that it has written but not synced.
 #include <doctest/doctest.h>
 
 #include <raftkit/snapshot/store/deduplicating.hpp>
@@ -16,7 +16,7 @@ using testing::sim_disk, testing::sim_files;
 
 namespace {
 
-std::set<std::string> closed_too_early;  // and not removed since
+std::set<std::string> closed_too_early;  // closed unsynced and not removed since
 u64 open_at_once = 0, open_at_most = 0;
 
 struct watched_file {
@@ -42,7 +42,7 @@ struct watched_file {
     }
 };
 
-// A simulated disk that sees how its files are closed.
+// A simulated file system that records files that are closed before they are synced.
 struct watched_files : sim_files {
     using handle = watched_file;
     explicit watched_files(sim_disk& disk) : sim_files(disk) {}
@@ -84,7 +84,8 @@ const conform::contents all =
     conform::some_contents(std::array<u64, 6>{900, 0, 1200, 700, 1000, 300}, 1);
 snapshot_manifest offered() { return conform::described_manifest(9, 2, 27, 100, all); }
 
-// Pieces of all sections in turn; at most so many, then it waits for another writer.
+// Writes chunks round-robin across the sections. After `most` chunks it suspends the install.
+// Returns the number of chunks written.
 template <class Store>
 result<u64> install(Store& to, u64 most) {
     auto writer = to.create(offered());
@@ -123,16 +124,16 @@ void saves_and_installs(Store&& made) {
 
 }  // namespace
 
-TEST_CASE("nothing that was written is closed before it was synced") {
+TEST_CASE("no written file is closed before it is synced") {
     sim_disk disk(1);
     saves_and_installs(basic_file_snapshots<watched_files>("snap", watched_files(disk)));
     CHECK(open_at_most <=
-          2 + snapshot_disk::open_sections<watched_files>::files_max);  // a lock, a small file
+          2 + snapshot_disk::open_sections<watched_files>::files_max);  // the lock and a small file
     saves_and_installs(
         deduplicating<watched_files>("pool", cut_options{64, 128, 512}, watched_files(disk)));
 }
 
-TEST_CASE("an error that comes when a section is closed is the install's, or of what waits") {
+TEST_CASE("a sync error on closing a section fails the install and never corrupts the snapshot") {
     for (u64 nth = 1; nth <= 30; ++nth) {
         CAPTURE(nth);
         sim_disk disk(nth);
