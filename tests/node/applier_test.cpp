@@ -158,7 +158,7 @@ TEST_CASE("a capture and a commit stand between two ranges, refusals come after 
     CHECK(story == "a capture b restore commit R=leader_changed ");
     CHECK(b.queue.progress().captured_at == index_t{1});
     CHECK(b.queue.progress().captured_image.has_value());
-    CHECK(b.queue.progress().replacement.has_value());
+    CHECK(b.queue.progress().new_writer.has_value());
     CHECK(b.queue.progress().committed);
     CHECK(b.queue.applied() == index_t{9});
     b.queue.clear_progress();

@@ -303,7 +303,7 @@ TEST_CASE("all peers that need a snapshot share one save, with each other and wi
     at.captured(50);
     at.out.clear();
     at.save_done();
-    CHECK(at.out.next.look_again);
+    CHECK(at.out.next.resume_transfers);
     CHECK(at.answers() == std::vector<told>{{&asked, errc::ok, 50, false}});
     CHECK(at.it.quiet());
 }
@@ -311,7 +311,7 @@ TEST_CASE("all peers that need a snapshot share one save, with each other and wi
 TEST_CASE("a peer that can have a stored snapshot after all is told at once") {
     applied_part at(50, {}, {40});
     at.it.wanted_by_peers({40}, at.now, at.out);
-    CHECK(at.out.next.look_again);
+    CHECK(at.out.next.resume_transfers);
     CHECK(count<order::capture>(at.out) == 0);
 }
 
@@ -321,11 +321,11 @@ TEST_CASE("a failed save for peers is told, and the next one waits for the back-
     at.captured(50);
     at.out.clear();
     at.save_fails();
-    CHECK(at.out.next.look_again);
+    CHECK(at.out.next.resume_transfers);
     at.out.clear();
     at.it.wanted_by_peers({40}, at.now, at.out);
     CHECK(count<order::capture>(at.out) == 0);
-    CHECK(at.out.next.look_again);
+    CHECK(at.out.next.resume_transfers);
     at.now = at.now + seconds(1);
     at.it.wanted_by_peers({40}, at.now, at.out);
     CHECK(count<order::capture>(at.out) == 1);

@@ -173,8 +173,8 @@ TEST_CASE("if what was put together is wrong the next attempt takes every byte f
     REQUIRE(mine->digests(0, 0, told));
     buffer lies = buffer::allocate(static_cast<u32>(told.size() * 16));
     for (std::size_t at = 0; at < told.size(); ++at) store_digest(lies.data() + at * 16, told[at]);
-    of.it.piece({1}, {want.term, want.id, 0, 0, bytes_view::of(lies), errc::ok, true}, of.now,
-                of.out);
+    of.it.handle_chunk({1}, {want.term, want.id, 0, 0, bytes_view::of(lies), errc::ok, true},
+                       of.now, of.out);
     (void)fetch(of);
     CHECK(of.failures() == failed{install_status::corrupt});
     of.offer();

@@ -62,10 +62,10 @@ std::string install(sim_disk& disk, promise& told) {
             buffer bytes = buffer::allocate(static_cast<u32>(found.size() * 16));
             for (std::size_t at = 0; at < found.size(); ++at)
                 store_digest(bytes.data() + at * 16, found[at]);
-            one.it.piece({1},
-                         {want.term, want.id, want.section, want.offset, bytes_view::of(bytes),
-                          errc::ok, true},
-                         one.now, one.out);
+            one.it.handle_chunk({1},
+                                {want.term, want.id, want.section, want.offset,
+                                 bytes_view::of(bytes), errc::ok, true},
+                                one.now, one.out);
         }
         one.work_off();
     }

@@ -1,4 +1,4 @@
-#include <raftkit/snapshot/detail/install_phase.hpp>
+#include <raftkit/snapshot/install_rules.hpp>
 
 #include <doctest/doctest.h>
 

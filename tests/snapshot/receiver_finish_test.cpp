@@ -337,7 +337,7 @@ TEST_CASE("hostile offers are answered corrupt and reserve nothing") {
         std::vector<std::byte> bytes;
         encode(spoilt, bytes);
         effect.manifest = buffer::copy_of(bytes);
-        of.it.accept(effect, of.commit, of.kept, of.now, of.out);
+        of.it.handle_offer(effect, of.commit, of.kept, of.now, of.out);
         of.work_off();
         CHECK(of.failures() == failed{install_status::corrupt});
         of.check_no_trace();
@@ -345,7 +345,7 @@ TEST_CASE("hostile offers are answered corrupt and reserve nothing") {
     follower of;
     of.leader_has(20, {text_of(300)});
     accept_snapshot noise{{1}, {3}, of.offered.meta, buffer::copy_of(as_bytes(text_of(500)))};
-    of.it.accept(noise, of.commit, of.kept, of.now, of.out);
+    of.it.handle_offer(noise, of.commit, of.kept, of.now, of.out);
     of.obey();
     CHECK(of.failures() == failed{install_status::corrupt});
 }

@@ -21,7 +21,7 @@ TEST_CASE(
     CHECK(stored.meta.origin == snapshot_origin::installed);
     CHECK(stored.meta.digest == of.offered.meta.digest);
     CHECK(of.published == 1);
-    CHECK(of.told<order::start_restore>() == 1);
+    CHECK(of.restores == 1);
     CHECK(of.told<order::report_filled>() == 0);
     CHECK(of.pins.pinned(id_of(20)));  // known bug 64
 
@@ -30,9 +30,8 @@ TEST_CASE(
     CHECK(of.told<order::report_filled>() == 1);
     of.it.committed(id_of(20));
     of.it.log_reached({19}, of.out);
-    of.it.answered(id_of(20), install_status::installed, of.out);
-    of.it.log_reached({19}, of.out);
     of.obey();
+    CHECK(of.ended == 0);
     CHECK(of.told<order::settle_snapshot>() == 0);  // a crash here finds a log that ends before it
     of.it.log_reached({20}, of.out);
     of.it.log_reached({21}, of.out);

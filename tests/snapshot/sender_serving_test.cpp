@@ -12,7 +12,8 @@ TEST_CASE("digests of chunks are told instead of their bytes") {
     of.ship(2);
     of.work_off();
     const auto digests = [&](u64 offset, u64 bytes) {
-        of.it.want({2}, {{3}, id_of(20), 0, offset, bytes, true}, of.kept, of.now, of.out);
+        of.it.handle_request({2}, {{3}, id_of(20), 0, offset, bytes, true}, of.kept, of.now,
+                             of.out);
         of.work_off();
         return of.pieces();
     };
@@ -38,7 +39,8 @@ TEST_CASE("a peer that does not lead serves what it holds, and offers nothing") 
     const std::string text = text_of(100);
     of.stores(20, text);
     const auto serve = [&](u64 index, u64 term) {
-        of.it.serve({2}, {{term}, id_of(index), 0, 64, 36}, of.kept, of.now, of.out);
+        of.it.handle_request_as_follower({2}, {{term}, id_of(index), 0, 64, 36}, of.kept, of.now,
+                                         of.out);
         of.work_off();
         return of.pieces();
     };
@@ -63,9 +65,9 @@ TEST_CASE("a peer that does not lead serves what it holds, and offers nothing") 
 TEST_CASE("an offer names the peers that installed the same snapshot") {
     leader of;
     of.stores(20, text_of(100));
-    of.it.holds({3}, id_of(20));
-    of.it.holds({4}, id_of(19));
-    of.it.holds({2}, id_of(20));
+    of.it.note_installed({3}, id_of(20));
+    of.it.note_installed({4}, id_of(19));
+    of.it.note_installed({2}, id_of(20));
     of.ship(2);
     of.work_off();
     REQUIRE(of.out.offers.size() == 1);

@@ -78,7 +78,7 @@ TEST_CASE("a want beyond the snapshot's bounds reads nothing") {
     of.want(2, id_of(20), 0, 65);
     of.want(2, id_of(20), 0, u64{1} << 40);
     of.want(2, id_of(20), 128, 64);
-    of.it.want({2}, {{3}, id_of(20), 7, 0, 64}, of.kept, of.now, of.out);
+    of.it.handle_request({2}, {{3}, id_of(20), 7, 0, 64}, of.kept, of.now, of.out);
     of.work_off();
     CHECK(of.store.todo->reads == 0);
     CHECK(of.pieces().empty());
@@ -155,7 +155,7 @@ TEST_CASE("without a stored snapshot that is new enough one capture is wanted fo
     CHECK(of.wants_save == 2);  // the coordinator makes one of them
     CHECK(of.out.offers.empty());
     of.stores(50, "new");
-    of.it.look_again(of.kept, of.now, of.out);
+    of.it.resume_transfers(of.kept, of.now, of.out);
     of.work_off();
     CHECK(of.offers() == std::vector<u64>{2, 3});
 }
@@ -164,7 +164,7 @@ TEST_CASE("a capture that did not come ends the transfer with no_snapshot") {
     leader of;
     of.ship(2, 30);
     of.out.clear();
-    of.it.look_again(of.kept, of.now, of.out);
+    of.it.resume_transfers(of.kept, of.now, of.out);
     CHECK(of.ended() == ends{{2, errc::no_snapshot}});
     CHECK(of.it.idle());
 }
@@ -248,12 +248,12 @@ TEST_CASE("a transfer without progress loses its lease and its reader") {
     of.work_off();
     of.advance(seconds(29));
     CHECK(of.ended().empty());
-    of.it.heard({2}, 7, of.now);  // it says that it is restoring, and
-    of.it.heard({2}, 8, of.now);  // that it gets on with it
+    of.it.note_installing({2}, 7, of.now);  // it says that it is restoring, and
+    of.it.note_installing({2}, 8, of.now);  // that it gets on with it
     of.advance(seconds(29));
     CHECK(of.ended().empty());
     CHECK(of.it.deadline() <= of.now + seconds(1));
-    of.it.heard({2}, 8, of.now);  // it hangs: being there is not enough
+    of.it.note_installing({2}, 8, of.now);  // it hangs: being there is not enough
     of.advance(seconds(1));
     CHECK(of.ended() == ends{{2, errc::timed_out}});
     of.work_off();

@@ -57,7 +57,7 @@ struct pair_of_nodes {
                                    log_first,
                                    offer.credit};
             if (to->it.phase() < install_phase::deciding) {
-                to->it.accept(effect, to->commit, to->kept, to->now, to->out);
+                to->it.handle_offer(effect, to->commit, to->kept, to->now, to->out);
             }
         }
         from.out.offers.clear();
@@ -75,7 +75,7 @@ struct pair_of_nodes {
         if (!to_leader.empty()) {
             const auto want = std::get<snapshot_want>(to_leader.front().body);
             to_leader.pop_front();
-            from.it.want({2}, want, from.kept, from.now, from.out);
+            from.it.handle_request({2}, want, from.kept, from.now, from.out);
         }
         if (!to_follower.empty()) {
             mail arrived = std::move(to_follower.front());
@@ -83,7 +83,7 @@ struct pair_of_nodes {
             auto piece = std::get<snapshot_piece>(arrived.body);
             const buffer held = buffer::copy_of(as_bytes(arrived.bytes));
             piece.bytes = bytes_view::of(held);
-            to->it.piece({1}, piece, to->now, to->out);
+            to->it.handle_chunk({1}, piece, to->now, to->out);
         }
     }
     void turn() {

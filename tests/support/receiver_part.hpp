@@ -38,7 +38,7 @@ struct follower_on {
     instant now{seconds(100).ns};
     std::vector<work_job*> asked;
     bool lets_install = true, lets_restore = true;
-    u32 published = 0, ended = 0;  // installs
+    u32 published = 0, restores = 0, ended = 0;  // installs
     index_t commit{5};
     memory_snapshots leader;
     snapshot_manifest offered;
@@ -76,7 +76,7 @@ struct follower_on {
         effect.manifest = buffer::copy_of(bytes);
         effect.leader_first = {first};
         effect.credit = options.snapshot_initial_credit;
-        it.accept(effect, commit, kept, now, out);
+        it.handle_offer(effect, commit, kept, now, out);
         obey();
     }
     // The driver: what can be answered at once is; jobs are collected, and what the tests look at
@@ -90,7 +90,7 @@ struct follower_on {
                 if (stored->published) kept.insert(stored->manifest, now);
                 published += stored->published ? 1 : 0;
                 seen.push_back(std::move(each));
-                it.received(lets_restore, out);
+                restores += it.core_decided(lets_restore, out) ? 1 : 0;
                 obey();
             } else {
                 seen.push_back(std::move(each));
@@ -98,8 +98,8 @@ struct follower_on {
         }
         ended += std::exchange(out.next.install_ended, false) ? 1 : 0;
         if (it.phase() != install_phase::asking) return;
-        if (lets_install) it.go(now, out);
-        if (!lets_install) it.refuse(out);
+        if (lets_install) it.start_transfer(now, out);
+        if (!lets_install) it.reject_offer(out);
         obey();
     }
     void work_off(u32 most = 100000) {
@@ -133,7 +133,7 @@ struct follower_on {
     void give_of(snapshot_id id, u32 section, u64 offset, const std::string& bytes, u64 from = 1,
                  errc status = errc::ok) {
         const buffer held = buffer::copy_of(as_bytes(bytes));
-        it.piece({from}, {{3}, id, section, offset, bytes_view::of(held), status}, now, out);
+        it.handle_chunk({from}, {{3}, id, section, offset, bytes_view::of(held), status}, now, out);
         obey();
     }
     // The leader's answer to a want.
@@ -224,7 +224,7 @@ shipped fetch(Follower& of, bool knows = true) {
             }
             const bytes_view view = held.valid() ? bytes_view::of(held) : bytes_view{};
             all.bytes += view.size;
-            of.it.piece(
+            of.it.handle_chunk(
                 each.mail.peer,
                 {want.term, want.id, want.section, want.offset, view, errc::ok, want.digests},
                 of.now, of.out);

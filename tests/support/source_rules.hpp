@@ -101,16 +101,10 @@ inline findings layer_arrows(const std::string& path, std::string_view text) {
 }
 
 // Classes that are too big for one page, each with a folder of its own name.
-inline constexpr std::array<std::string_view, 9> classes_with_folders = {
-    "node/driver",
-    "node/detail/snapshots",
-    "snapshot/coordinator",
-    "snapshot/receiver",
-    "snapshot/sender",
-    "snapshot/store/coded",
-    "snapshot/store/deduplicating",
-    "snapshot/store/file",
-    "snapshot/store/object"};
+inline constexpr std::array<std::string_view, 6> classes_with_folders = {
+    "node/driver",          "node/detail/snapshots",
+    "snapshot/store/coded", "snapshot/store/deduplicating",
+    "snapshot/store/file",  "snapshot/store/object"};
 
 // Only the class includes from its folder, and headers that keep an earlier path.
 inline findings class_folders(const std::string& path, std::string_view text) {

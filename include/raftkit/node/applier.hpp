@@ -45,9 +45,9 @@ public:
         error capture_failed;
         std::optional<image> captured_image;
         index_t captured_at;
-        std::optional<image> state;                 // the same once more, or what was committed
-        std::optional<restore_writer> replacement;  // what machine.restore() gave
-        std::vector<state_digest> digests;          // met by the state that the machine has now
+        std::optional<image> state;                // the same once more, or what was committed
+        std::optional<restore_writer> new_writer;  // what machine.restore() gave
+        std::vector<state_digest> digests;         // met by the state that the machine has now
         bool restoring = false;
         error restore_failed;
         // Of a state that comes through the log: whether one is on its way, which entry brought the
@@ -131,7 +131,7 @@ public:
         progress_.captured = progress_.restoring = progress_.committed = false;
         progress_.captured_image.reset();
         progress_.state.reset();
-        progress_.replacement.reset();
+        progress_.new_writer.reset();
         progress_.digests.clear();
         progress_.gone.clear();
         progress_.capture_failed = progress_.restore_failed = {};
@@ -386,7 +386,7 @@ void applier<Machine>::begin_restore_now(const snapshot_meta& of) noexcept {
         [&] { return detail::call_at(of.id.at.index, "restore", detail::advice::restore); });
     half_restored_ = detail::restores_in_place(*machine_);  // an error tells not how far it came
     if (made) {
-        progress_.replacement.emplace(std::move(*made));
+        progress_.new_writer.emplace(std::move(*made));
     } else {
         progress_.restore_failed = made.why();
     }

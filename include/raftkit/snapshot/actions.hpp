@@ -1,10 +1,15 @@
 #pragma once
-// What the snapshot state machines want done. Coordinator, sender and receiver never act: they
-// append to one snapshot_actions, and the node empties it once a turn. Orders are effects: jobs,
-// the store, the machine, the core, clients. They are carried out first to last. Offers and bulk
-// are free to leave at any time, and own the bytes that their messages point to. What one of the
-// three wants of another, or of a policy, is a call on the same thread: it is noted in `next`, and
-// made after the orders, when none of them is in the middle of a change.
+// The output of the snapshot controllers: the coordinator, the sender, the receiver and the
+// scrubber.
+//
+// Calling convention: a controller performs no I/O and calls no other controller. Each of its input
+// functions appends to a snapshot_actions, which the node's snapshot manager executes later in the
+// same event-loop iteration. No controller is therefore re-entered during a state change. The
+// manager also calls advance() no later than deadline(), and stepped() after each step of a job for
+// which owns() is true.
+//
+// An order is an effect on a job, the store, the state machine, the core or a client.
+// snapshot_manager::execute_order() names the function that handles each one.
 
 #include <algorithm>
 #include <optional>
@@ -17,94 +22,118 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-struct outgoing_offer {  // control lane; the driver adds the log's first index when it leaves
+/// An offer for the control lane, with the buffers that own its bytes.
+struct outgoing_offer {
     envelope mail;
     buffer meta, manifest;
 };
-struct outgoing_bulk {  // bulk lane
+/// A chunk or a chunk request for the bulk lane, with the buffer that owns its bytes.
+struct outgoing_bulk {
     bulk_envelope mail;
     buffer keep;
 };
 
 namespace order {
 
-struct run_job {  // ask throttle.admit(job->use, job->bytes) if bytes != 0, then work_on.run(*job)
+// ---- Jobs and the state machine ----
+
+/// Runs the next step of a job, once the throttle has admitted `job->bytes`.
+struct run_job {
     work_job* job;
 };
-struct expedite_job {  // cancelled: if it waits for the throttle, it waits no longer
+/// Ends a cancelled job's wait for the throttle.
+struct expedite_job {
     work_job* job;
 };
-// To the apply context: capture() at the next batch boundary, then coordinator.captured().
+/// Captures the state machine between two batches. coordinator::captured() receives the result.
 struct capture {};
-struct drop_image {};  // what was captured is not needed; it dies on the work executor
-struct start_save {    // a save_job with the captured image
+/// Destroys the captured image on the work executor.
+struct drop_image {};
+/// Starts a save_job for the captured image.
+struct start_save {
     snapshot_manifest manifest;
     const char* cause;
 };
-struct cancel_save {};  // nothing to do once its capture is ordered, until it is there
-struct finish_ticket {  // id and nothing_new stand in the ticket already; a reader is opened first
-    snapshot_ticket* ticket;
-    error status;
-};
-struct save_failed {  // for the observer
-    error why;
-    const char* cause;
-    u32 failures;
-};
+/// Cancels the save_job or the wait for the quota. A capture that is already queued still runs.
+struct cancel_save {};
+/// Cancels the restore_job, which destroys its writer on the work executor.
+struct cancel_restore {};
+
+// ---- The store ----
+
 struct remove_snapshot {
     snapshot_id id;
 };
+/// Removes the `installing` marker from a snapshot.
 struct settle_snapshot {
     snapshot_id id;
 };
-struct quarantine_snapshot {  // and tell of it, and save the state anew, which is sound
+/// Sets a corrupt snapshot aside.
+struct quarantine_snapshot {
     snapshot_id id;
-    std::optional<damage> found{};  // none: it was told already
+    std::optional<damage> found{};  ///< Empty if the corruption has already been reported.
 };
-struct forget_staged {};  // nobody went on with an install that ended early
-struct start_restore {    // machine.restore(meta) in the apply context, then a restore_job
-    snapshot_meta meta;
-};
-struct cancel_restore {};  // the job's writer dies on the work executor
+/// Deletes the staged data of an install that was not resumed.
+struct forget_staged {};
 
-// Inputs of the core, as data.
+// ---- The core ----
+
+/// This node has published a snapshot of its own.
 struct report_published {
     snapshot_meta meta;
 };
-struct report_received {  // its answer goes to receiver.received()
+/// The leader's snapshot is in the store. receiver::core_decided() receives the core's answer.
+struct report_received {
     snapshot_manifest manifest;
-    bool published;  // by this install; else it was here before
+    bool published;  ///< False if the store had the snapshot before this install.
 };
+/// The restore writer has received the whole snapshot.
 struct report_filled {
     snapshot_id id;
 };
+/// An offer gets a response other than `installed`.
 struct report_accept_failed {
     snapshot_id id;
     install_status status;
-    error why{};  // if there is more to say than the status does
+    error why{};  ///< The local cause, if there is one.
 };
+/// A transfer to a peer has failed.
 struct report_ship_ended {
     node_id to;
     snapshot_id id;
     errc why;
 };
 
+// ---- Clients and the observer ----
+
+/// Completes a snapshot request. The ticket already holds its result.
+struct finish_ticket {
+    snapshot_ticket* ticket;
+    error status;
+};
+/// Reports a failed save to the observer.
+struct save_failed {
+    error why;
+    const char* cause;
+};
+
 }  // namespace order
 
 using snapshot_order =
     detail::one_of<order::run_job, order::expedite_job, order::capture, order::drop_image,
-                   order::start_save, order::cancel_save, order::finish_ticket, order::save_failed,
+                   order::start_save, order::cancel_save, order::cancel_restore,
                    order::remove_snapshot, order::settle_snapshot, order::quarantine_snapshot,
-                   order::forget_staged, order::start_restore, order::cancel_restore,
-                   order::report_published, order::report_received, order::report_filled,
-                   order::report_accept_failed, order::report_ship_ended>;
+                   order::forget_staged, order::report_published, order::report_received,
+                   order::report_filled, order::report_accept_failed, order::report_ship_ended,
+                   order::finish_ticket, order::save_failed>;
 
+/// The work that the controllers have requested. The manager executes `orders` in sequence, then
+/// makes the calls in `next`, and finally sends the messages.
 struct snapshot_actions {
-    // Where the log is to begin: the policy's keep_from, clamped by bounds.hpp. What requests said
-    // is heard beside it.
+    /// A request to compact the log. If several are merged, the most aggressive one wins.
     struct compaction {
-        bool policy = false;
-        u64 trailing = snapshot_ticket::by_policy;
+        bool policy = false;                        ///< Whether the compaction policy is consulted.
+        u64 trailing = snapshot_ticket::by_policy;  ///< The entries that a client wants to keep.
 
         void ask(u64 entries = snapshot_ticket::by_policy) noexcept {
             policy |= entries == snapshot_ticket::by_policy;
@@ -112,18 +141,18 @@ struct snapshot_actions {
         }
         bool asked() const noexcept { return policy || trailing != snapshot_ticket::by_policy; }
     };
-    // In the order in which they are made.
+    /// Deferred calls to another controller or a policy, in the order in which they are made.
     struct calls {
-        bool install_ended = false, installed = false;  // coordinator.install_ended(installed)
+        bool install_ended = false, installed = false;  ///< Calls coordinator::install_ended().
         compaction compact;
-        bool retention = false;    // coordinator.retain()
-        compaction compact_again;  // for requests that found nothing new to save
-        bool look_again = false;   // sender.look_again(): a save for its peers ended, well or not
-        bool trigger = false;      // trigger.due(), if coordinator.asks_trigger(now)
+        bool retention = false;         ///< Runs the retention policy.
+        compaction compact_again;       ///< Comes from requests that found nothing new to save.
+        bool resume_transfers = false;  ///< Calls sender::resume_transfers().
+        bool trigger = false;           ///< Runs the trigger policy.
 
         bool any() const noexcept {
             return install_ended || compact.asked() || retention || compact_again.asked() ||
-                   look_again || trigger;
+                   resume_transfers || trigger;
         }
     };
 
@@ -135,7 +164,7 @@ struct snapshot_actions {
     bool empty() const noexcept {
         return offers.empty() && bulk.empty() && orders.empty() && !next.any();
     }
-    // Keeps every capacity.
+    /// Removes all actions but keeps the allocated memory.
     void clear() noexcept {
         offers.clear();
         bulk.clear();

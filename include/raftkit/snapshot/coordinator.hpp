@@ -1,163 +1,468 @@
 #pragma once
-// The coordinator decides when a snapshot of our own is made, by whom it was wanted and what comes
-// of it. A pure state machine of the raft context: it acts by appending orders, and hears of
-// everything as calls. Raft §7.
+// The coordinator decides when this node saves a snapshot (Raft §7), completes the requests that
+// wait for one, and tracks the snapshots in the store.
 //
 //        request, due, wanted_by_peers         captured           may_publish
 //   idle -----------------------------> capturing ------> saving -----------> publishing
-//    ^    nothing new: the old id           |                |  cancelled,        |
-//    |                                      | error          |  overtaken         |
+//    ^                                      | error,         | error,             |
+//    |                                      | nothing new    | cancelled          |
 //    +--------------------------------------+----------------+-- saved() ---------+
 //
-// Calling convention: every input takes `now` and a snapshot_actions to append to; the driver
-// executes the orders afterwards, first to last, and calls advance() no later than deadline(). What
-// it must call:
-//   listed       once, with the listing of open()
-//   serving      when the node begins to serve
-//   applied      after each apply batch
-//   request      snapshot_now; the ticket ends by an order
-//   due          with a trigger's cause, if asks_trigger()
-//   captured     the answer to order::capture, whenever its turn comes; to order::cancel_save if it
-//                has not come
-//   may_publish  before the job's step that publishes
-//   saved        when the save job is done
-//   install_*    when the receiver comes to that; the conflict policy's verdict is handed in
-//   replacing    whether a state is on its way through the log
-//   removed      after a removal; relisted: after any other change of the store
+// Invariants:
+// - A ticket is either in `waiting_` (for the next capture) or in `sharing_` (the running save),
+//   and leaves them with exactly one order::finish_ticket.
+// - A new snapshot has a higher index than every listed one. Otherwise the save is abandoned.
 //
-// A ticket is in exactly one of two lists: `waiting_` (for the next capture) or `sharing_` (in the
-// running save), and leaves them by one order::finish_ticket. No two snapshots have the same index,
-// and none is older than what is listed: an attempt that would be is
-// dropped.
+// The coordinator follows the calling convention in actions.hpp.
 
+#include <algorithm>
+#include <utility>
 #include <vector>
 
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/snapshot/actions.hpp>
 #include <raftkit/snapshot/bounds.hpp>
-#include <raftkit/snapshot/detail/install_phase.hpp>
+#include <raftkit/snapshot/install_rules.hpp>
 #include <raftkit/snapshot/options.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 enum class save_phase : u8 { idle, capturing, saving, publishing };
 
+/// The outcomes of saves and installs since the node started.
 struct save_counts {
     u64 saved = 0, failed = 0, cancelled = 0, installed = 0;
-    u32 failures = 0;  // in a row
+    u32 failures = 0;  ///< The number of consecutive failed saves.
 };
 
+/// Coordinates the saves of one node. Only the event loop may call it.
 class coordinator {
 public:
     coordinator(const detail::install& install, const snapshot_options& options,
-                const identity& who) noexcept;
+                const identity& who) noexcept
+        : install_(&install), options_(options), who_(who) {}
 
-    void listed(const std::vector<snapshot_manifest>& listing, instant now);
+    /// Takes the store's listing at startup.
+    void listed(const std::vector<snapshot_manifest>& listing, instant now) {
+        kept_.adopt(listing, now);
+        for (const snapshot_manifest& each : listing)
+            sequence_ = std::max(sequence_, each.meta.id.nonce >> 32);
+    }
     void serving(bool on) noexcept { serving_ = on; }
     void applied(index_t upto) noexcept { applied_ = std::max(applied_, upto); }
     void reconfigure(const snapshot_options& options) noexcept { options_ = options; }
 
-    void request(snapshot_ticket& waiter, instant now, snapshot_actions& out);
-    // The sender: some peers need a snapshot at or above `at_least`; one save serves all of them.
-    void wanted_by_peers(index_t at_least, instant now, snapshot_actions& out);
-    bool asks_trigger(instant now) const noexcept;
-    void due(const char* cause, instant now, snapshot_actions& out);
+    // ---- Reasons to save ----
 
-    // basis: consensus::basis_at(the image's index). Orders start_save or drop_image.
-    [[gnu::cold]] void captured(result<snapshot_basis> basis, i64 unix_ms, instant now,
-                                snapshot_actions& out);
-    // False: the save was cancelled or overtaken; the driver cancels the job and runs it once more.
-    bool may_publish() noexcept;
-    // `published` is null if `status` is an error; `listing` may be null (unknown).
-    void saved(error status, const snapshot_manifest* published,
-               const std::vector<snapshot_manifest>* listing, instant now, snapshot_actions& out);
-
-    // An install meets what runs here. False: it has to wait; answer it with install_status::busy.
-    bool install_began(clash_verdict verdict, snapshot_actions& out);
-    void install_stored(const snapshot_manifest& stored, instant now, snapshot_actions& out);
-    // The machine has it. From here on it counts, whatever the disk still has to do: who sees its
-    // index applied must not see that nothing was installed.
-    void install_committed() noexcept { ++counts_.installed; }
-    void install_ended(bool installed, instant now, snapshot_actions& out);
-    // Saves wait meanwhile: a restart has to find the whole of it in the log.
-    void replacing(bool on, instant now, snapshot_actions& out);
-    bool replacing() const noexcept { return replacing_; }
-
-    void relisted(const std::vector<snapshot_manifest>& listing, instant now,
-                  snapshot_actions& out);
-    void leaves(snapshot_id id) noexcept { kept_.leaves(id); }  // its removal was ordered
-    void removed(snapshot_id id, error status, snapshot_actions& out);
-    template <class Retention, class Pinned>
-    void retain(const Retention& policy, instant now, Pinned&& pinned, snapshot_actions& out,
-                bool held_alone = false) {
-        kept_.retain(
-            policy, now, pinned, [&](snapshot_id id) { out.add(order::remove_snapshot{id}); },
-            held_alone);
+    /// Handles a client's request for a snapshot. An order::finish_ticket completes it.
+    void request(snapshot_ticket& waiter, instant now, snapshot_actions& out) {
+        const auto refuse = [&](errc why, const char* where) {
+            out.add(order::finish_ticket{&waiter, error{why, 0, where}});
+        };
+        waiter.id = {};
+        waiter.nothing_new = false;
+        if (closing_) return out.add(order::finish_ticket{&waiter, node_closes()});
+        if (!serving_)
+            return refuse(errc::not_started, "snapshot_now: the node does not serve yet");
+        // The install is about to replace the state that a save would capture.
+        if (install_->past_return()) return refuse(errc::busy, "snapshot_now: installing");
+        if (phase_ != save_phase::idle && options_.snapshot_on_busy == on_busy::refuse)
+            return refuse(errc::busy, "snapshot_now: saving");
+        waiting_.push_back(&waiter);
+        serve_waiting(now, out);
     }
 
-    void cancel(snapshot_ticket& waiter, snapshot_actions& out);
-    // What waits for a capture that will never come.
+    /// Requests a snapshot at or above `at_least` for lagging peers. They all share one save.
+    void wanted_by_peers(index_t at_least, instant now, snapshot_actions& out) {
+        // Unlike a client, a peer is subject to the back-off, because it retries indefinitely.
+        if (closing_ || newest() >= at_least || now < retry_at_)
+            return void(out.next.resume_transfers = true);
+        peers_wait_ = true;
+        serve_waiting(now, out);
+    }
+
+    /// Whether the trigger policy may start a save now.
+    bool asks_trigger(instant now) const noexcept {
+        if (!serving_ || phase_ != save_phase::idle || blocked()) return false;
+        if (closing_) return !final_save_begun_ && now < close_at_;  // The back-off is ignored.
+        const u32 most = options_.snapshot_failures_max;
+        return now >= retry_at_ && (most == 0 || counts_.failures < most);
+    }
+
+    /// Starts a save for a trigger, if asks_trigger() holds and there is new state to save.
+    void due(const char* cause, instant now, snapshot_actions& out) {
+        if (!asks_trigger(now) || applied_ <= newest()) return;
+        // An image may lag behind the applied index, for example after a barrier. The trigger then
+        // stays due, and without this check the node would capture in a loop.
+        if (applied_ == nothing_new_at_ && !closing_) return;
+        final_save_begun_ = closing_;
+        begin_save(cause, out);
+    }
+
+    // ---- The steps of a save ----
+
+    /// Takes the result of order::capture, and orders start_save or drop_image. `basis` is the
+    /// core's basis_at() for the index of the image, or the reason why there is no image.
+    [[gnu::cold]] void captured(result<snapshot_basis> basis, i64 unix_ms, instant now,
+                                snapshot_actions& out) {
+        RAFTKIT_ASSERT(phase_ == save_phase::capturing);
+        // Only the requests that are waiting now can share this capture. A later request may have
+        // seen writes that the image lacks.
+        if (options_.snapshot_on_busy == on_busy::queue && !waiting_.empty()) {
+            sharing_.clear();
+            sharing_.push_back(waiting_.front());
+            waiting_.erase(waiting_.begin());
+        } else {
+            sharing_.swap(waiting_);
+        }
+        peers_share_ = std::exchange(peers_wait_, false);
+        if (!basis) return end_save(basis.why(), now, out);
+
+        const auto drop = [&](error why) {
+            out.add(order::drop_image{});
+            end_save(why, now, out);
+        };
+        if (cancelled_) return drop({errc::cancelled, 0, "coordinator.captured"});
+        if (basis->at.index > applied_)
+            return drop({errc::not_applied, 0, "image.at", basis->at.index.value});
+        if (basis->at.index <= newest()) {  // A stored snapshot already covers the image.
+            nothing_new_at_ = begun_at_;
+            answer_nothing_new(sharing_, out);
+            return drop({});
+        }
+
+        saving_ = next_id(basis->at, now);
+        phase_ = save_phase::saving;
+        snapshot_manifest wanted;
+        wanted.meta.id = saving_;
+        wanted.meta.members = std::move(basis->members);
+        wanted.chunk_bytes = options_.snapshot_chunk_bytes;
+        wanted.created_at_unix_ms = unix_ms;
+        out.add(order::start_save{std::move(wanted), cause_});
+    }
+
+    /// Must be called before the job step that publishes. Returns false if the save was cancelled
+    /// or an install has overtaken it. The caller must then cancel the job and run it once more.
+    bool may_publish() noexcept {
+        RAFTKIT_ASSERT(phase_ == save_phase::saving || phase_ == save_phase::publishing);
+        if (cancelled_ || saving_.at.index <= newest()) return false;
+        phase_ = save_phase::publishing;
+        return true;
+    }
+
+    /// Takes the result of the save job. `published` is null if and only if `status` is an error.
+    /// `listing` is null if the store could not be listed afterwards.
+    void saved(error status, const snapshot_manifest* published,
+               const std::vector<snapshot_manifest>* listing, instant now, snapshot_actions& out) {
+        RAFTKIT_ASSERT(phase_ == save_phase::saving || phase_ == save_phase::publishing);
+        RAFTKIT_ASSERT(bool(status) == (published == nullptr));
+        if (status) return end_save(status, now, out);
+
+        if (listing != nullptr) kept_.adopt(*listing, now);
+        kept_.insert(*published, now);
+        ++counts_.saved;
+        counts_.failures = 0;
+        retry_at_ = {};
+        backing_off_ = false;
+        out.add(order::report_published{published->meta});
+        const u64 trailing = trailing_of(sharing_);
+        for (snapshot_ticket* each : sharing_) each->id = published->meta.id;
+        finish_all(sharing_, {}, out);
+        // Compaction and retention rely only on a listing that was read after the publish.
+        if (listing != nullptr) {
+            out.next.compact.ask(trailing);
+            out.next.retention = true;
+        }
+        end_save({}, now, out);
+    }
+
+    // ---- Installs and state replacements, which block saves ----
+
+    /// Applies the conflict policy's verdict on a new install. Returns false if the install must
+    /// wait for the running save.
+    bool install_began(clash_verdict verdict, snapshot_actions& out) {
+        if (phase_ != save_phase::idle && verdict == clash_verdict::finish_save_first) return false;
+        blocked_by_install_ = verdict == clash_verdict::cancel_save;
+        if (blocked_by_install_) cancel_save(out);
+        return true;
+    }
+    /// Adds a received snapshot to the list, and cancels a running save that is not newer.
+    void install_stored(const snapshot_manifest& stored, instant now, snapshot_actions& out) {
+        kept_.insert(stored, now);
+        if (phase_ == save_phase::saving && saving_.at.index <= newest()) cancel_save(out);
+    }
+    /// Counts an install as soon as the state is replaced, so that a status which shows the
+    /// snapshot's index as applied also shows the install.
+    void install_committed() noexcept { ++counts_.installed; }
+    /// Unblocks saves after an install has completed (`installed`) or was aborted.
+    void install_ended(bool installed, instant now, snapshot_actions& out) {
+        blocked_by_install_ = false;
+        if (installed) {
+            out.next.compact.ask();
+            out.next.retention = true;
+        }
+        out.next.trigger = true;
+        serve_waiting(now, out);
+    }
+    /// Reports whether a state replacement (replacement.hpp) is partly applied. Saves wait during
+    /// that time, because a restart must find all entries of the replacement in the log.
+    void replacing(bool on, instant now, snapshot_actions& out) {
+        if (std::exchange(replacing_, on) == on || on) return;
+        out.next.trigger = true;
+        serve_waiting(now, out);
+    }
+    bool replacing() const noexcept { return replacing_; }
+
+    // ---- The list of stored snapshots ----
+
+    /// Takes a new listing after a change of the store other than a save or a removal.
+    void relisted(const std::vector<snapshot_manifest>& listing, instant now,
+                  snapshot_actions& out) {
+        nothing_new_at_ = {};  // The snapshot that covered that image may have been quarantined.
+        kept_.adopt(listing, now);
+        out.next.compact.ask();
+    }
+    /// Marks a snapshot whose removal has been ordered.
+    void leaves(snapshot_id id) noexcept { kept_.leaves(id); }
+    /// Takes the result of a removal. The next retention run retries a failed one.
+    void removed(snapshot_id id, error status, snapshot_actions& out) {
+        if (!status || status.code == errc::not_found) {
+            kept_.erase(id);
+            return out.next.compact.ask();
+        }
+        if (kept_snapshots::entry* stays = kept_.find(id)) stays->leaving = false;
+    }
+    /// Orders the removal of the snapshots that `policy` does not keep and that are not `pinned`.
+    /// With `only_held`, it considers only snapshots that an earlier run found pinned.
+    template <class Retention, class Pinned>
+    void retain(const Retention& policy, instant now, Pinned&& pinned, snapshot_actions& out,
+                bool only_held = false) {
+        kept_.retain(
+            policy, now, pinned, [&](snapshot_id id) { out.add(order::remove_snapshot{id}); },
+            only_held);
+    }
+
+    // ---- Cancellation and timers ----
+
+    /// Fails one request with `cancelled`. The save continues.
+    void cancel(snapshot_ticket& waiter, snapshot_actions& out) {
+        const auto same = [&](const snapshot_ticket* each) { return each == &waiter; };
+        const std::size_t known = waiting_.erase_if(same) + sharing_.erase_if(same);
+        if (known == 0) return;
+        out.add(order::finish_ticket{&waiter, error{errc::cancelled, 0, "snapshot_now"}});
+    }
+    /// Fails the requests that wait for a capture, when no capture will be possible any more.
     void give_up(error why, snapshot_actions& out) { finish_all(waiting_, why, out); }
-    // Intake stops. A running save goes on, and one may still be begun by due(), until `deadline`.
-    void close(instant deadline, snapshot_actions& out);
-    void advance(instant now, snapshot_actions& out);
-    instant deadline() const noexcept;
+
+    /// Rejects further requests. Until `deadline`, a running save continues and due() may start one
+    /// final save.
+    void close(instant deadline, snapshot_actions& out) {
+        closing_ = true;
+        close_at_ = deadline;
+        peers_wait_ = false;
+        // If a capture is in progress, the waiting requests still share it.
+        if (phase_ != save_phase::capturing) finish_all(waiting_, node_closes(), out);
+    }
+
+    /// Fails cancelled and expired requests, ends the back-off, and enforces the close deadline.
+    void advance(instant now, snapshot_actions& out) {
+        finish_expired(waiting_, now, out);
+        finish_expired(sharing_, now, out);
+        if (backing_off_ && now >= retry_at_) {
+            backing_off_ = false;
+            out.next.trigger = true;
+        }
+        if (closing_ && now >= close_at_) {
+            finish_all(waiting_, node_closes(), out);
+            if (phase_ != save_phase::publishing) finish_all(sharing_, node_closes(), out);
+            cancel_save(out);
+        }
+    }
+    instant deadline() const noexcept {
+        instant first = backing_off_ ? retry_at_ : never;
+        if (closing_ && !quiet() && !cancelled_ && phase_ != save_phase::publishing)
+            first = earliest(first, close_at_);
+        for (const snapshot_ticket* each : waiting_) first = earliest(first, each->deadline);
+        for (const snapshot_ticket* each : sharing_) first = earliest(first, each->deadline);
+        return first;
+    }
+
+    // ---- Queries ----
 
     save_phase phase() const noexcept { return phase_; }
+    /// The log position of the snapshot that is being written, or 0.
     log_id saving() const noexcept { return saving_.at; }
+    /// Whether no save is running and no request is waiting.
     bool quiet() const noexcept { return phase_ == save_phase::idle && waiting_.empty(); }
     const kept_snapshots& kept() const noexcept { return kept_; }
     const save_counts& counts() const noexcept { return counts_; }
-    // Fills what a log_shape and the clamps say of snapshots.
-    void describe(log_shape& shape) const noexcept;
-    void describe(log_bounds& bounds) const noexcept;
+    /// The index of the newest stored snapshot, or 0 if there is none.
+    index_t newest() const noexcept { return index_of(kept_.newest()); }
+    /// Fills in the snapshot fields of the compaction policy's input.
+    void describe(log_shape& shape) const noexcept {
+        shape.snapshot = newest();
+        shape.previous_snapshot = index_of(kept_.previous());
+        shape.oldest_kept = index_of(kept_.oldest());
+        if (const auto* last = kept_.newest()) shape.snapshot_at = last->published_at;
+    }
+    /// Fills in the limits that the stored snapshots and the options put on compaction.
+    void describe(log_bounds& bounds) const noexcept {
+        bounds.newest = newest();
+        bounds.oldest_kept = index_of(kept_.oldest());
+        bounds.hold_bytes_max = options_.snapshot_hold_bytes_max;
+        bounds.fallback = options_.snapshot_fallback;
+    }
 
 private:
     using tickets = detail::lean_vector<snapshot_ticket*>;
 
-    index_t newest() const noexcept;
-    bool held() const noexcept;
-    void begin(const char* cause, snapshot_actions& out);
-    void pump(instant now, snapshot_actions& out);
-    static u64 trailing_of(const tickets& list) noexcept;
-    void answer_nothing_new(tickets& list, snapshot_actions& out);
-    void cancel_save(snapshot_actions& out);
-    void note_failure(error why, instant now, snapshot_actions& out);
-    void end_attempt(error status, instant now, snapshot_actions& out);
-    void finish_all(tickets& list, error status, snapshot_actions& out);
-    void sweep(tickets& list, instant now, snapshot_actions& out);
-    snapshot_id next_id(log_id at, instant now) noexcept;
+    static index_t index_of(const kept_snapshots::entry* kept) noexcept {
+        return kept != nullptr ? kept->manifest.meta.id.at.index : index_t{};
+    }
+    static error node_closes() noexcept {
+        return {errc::stopped, 0, "snapshot_now: the node closes"};
+    }
+    bool blocked() const noexcept {
+        return replacing_ || blocked_by_install_ || install_->past_return();
+    }
+
+    // Starts a save for the waiting requests and peers, or answers them if nothing is new.
+    void serve_waiting(instant now, snapshot_actions& out) {
+        maybe(now < retry_at_);  // A client's request does not wait for the back-off.
+        if (phase_ != save_phase::idle || blocked()) return;
+        if (waiting_.empty() && !peers_wait_) return;
+        if (applied_ <= newest()) {
+            answer_nothing_new(waiting_, out);
+            if (std::exchange(peers_wait_, false)) out.next.resume_transfers = true;
+            return;
+        }
+        if (closing_ && now >= close_at_) return;
+        begin_save(waiting_.empty() ? "peer" : "request", out);
+    }
+
+    void begin_save(const char* cause, snapshot_actions& out) {
+        RAFTKIT_ASSERT(phase_ == save_phase::idle);
+        phase_ = save_phase::capturing;
+        cause_ = cause;
+        begun_at_ = applied_;
+        cancelled_ = false;
+        out.add(order::capture{});
+    }
+
+    // The nonce mixes in the node, its incarnation and the time, because two snapshots of the same
+    // log position can differ in their bytes. That happens when two nodes save it, or when one node
+    // saves it again after losing its disk or quarantining the first snapshot.
+    snapshot_id next_id(log_id at, instant now) noexcept {
+        u64 mixed = who_.self.value * 0x9e3779b97f4a7c15ULL ^ who_.incarnation;
+        mixed = (mixed ^ static_cast<u64>(now.ns)) * 0xff51afd7ed558ccdULL;
+        mixed = (mixed ^ (mixed >> 32)) * 0xd6e8feb86659fd93ULL;
+        mixed ^= mixed >> 32;
+        ++sequence_;
+        return {at, sequence_ << 32 | (mixed & 0xffff'ffff)};
+    }
+
+    void cancel_save(snapshot_actions& out) {
+        if (phase_ != save_phase::capturing && phase_ != save_phase::saving) return;
+        if (std::exchange(cancelled_, true)) return;
+        out.add(order::cancel_save{});
+    }
+
+    // Returns to `idle`. After a successful save, the caller must have completed `sharing_`.
+    void end_save(error status, instant now, snapshot_actions& out) {
+        phase_ = save_phase::idle;
+        saving_ = {};
+        cancelled_ = false;
+        RAFTKIT_ASSERT(status || sharing_.empty());
+        if (status.code == errc::cancelled) {
+            // A cancelled save is not a failure. Its requests return to the front of the queue.
+            ++counts_.cancelled;
+            final_save_begun_ = false;
+            sharing_.append(waiting_.begin(), waiting_.end());
+            waiting_.swap(sharing_);
+            sharing_.clear();
+            if (closing_) finish_all(waiting_, node_closes(), out);
+        } else if (status) {
+            back_off(status, now, out);
+            finish_all(sharing_, status, out);
+        }
+        if (std::exchange(peers_share_, false)) out.next.resume_transfers = true;
+        out.next.trigger = true;  // The trigger was not consulted during the save.
+        serve_waiting(now, out);
+    }
+
+    void back_off(error why, instant now, snapshot_actions& out) {
+        ++counts_.failed;
+        ++counts_.failures;
+        const duration longest = options_.snapshot_backoff_max;
+        duration wait = options_.snapshot_backoff_min;
+        for (u32 count = 1; count < counts_.failures && wait < longest; ++count) wait = wait * 2;
+        retry_at_ = now + std::min(wait, longest);
+        backing_off_ = true;
+        out.add(order::save_failed{why, cause_});
+    }
+
+    // Answers with the newest snapshot, which already covers everything that has been applied. The
+    // log may still be longer than the requests want, so it is compacted as after a save.
+    void answer_nothing_new(tickets& list, snapshot_actions& out) {
+        const u64 trailing = trailing_of(list);
+        for (snapshot_ticket* each : list) {
+            each->nothing_new = true;
+            if (const auto* last = kept_.newest()) each->id = last->manifest.meta.id;
+        }
+        finish_all(list, {}, out);
+        out.next.compact_again.ask(trailing);
+    }
+
+    // The largest number of log entries that any request wants to keep. `by_policy` is the maximum.
+    static u64 trailing_of(const tickets& list) noexcept {
+        if (list.empty()) return snapshot_ticket::by_policy;
+        u64 most = 0;
+        for (const snapshot_ticket* each : list) most = std::max(most, each->trailing);
+        return most;
+    }
+
+    static void finish_all(tickets& list, error status, snapshot_actions& out) {
+        for (snapshot_ticket* each : list) out.add(order::finish_ticket{each, status});
+        list.clear();
+    }
+
+    static void finish_expired(tickets& list, instant now, snapshot_actions& out) {
+        list.erase_if([&](snapshot_ticket* each) {
+            const bool cancelled = each->cancel_asked.load(std::memory_order_relaxed);
+            if (!cancelled && each->deadline > now) return false;
+            const errc why = cancelled ? errc::cancelled : errc::timed_out;
+            out.add(order::finish_ticket{each, error{why, 0, "snapshot_now"}});
+            return true;
+        });
+    }
 
     const detail::install* install_;
     snapshot_options options_;
     identity who_;
     kept_snapshots kept_;
     index_t applied_;
-    index_t begun_at_;        // what was applied when the last attempt began
-    index_t nothing_new_at_;  // the same, of the last one whose image had nothing new
+    index_t begun_at_;        // The applied index when the last save began.
+    index_t nothing_new_at_;  // `begun_at_` of the last save whose image contained nothing new.
     bool serving_ = false, closing_ = false;
-    bool last_begun_ = false;  // the last save, one while closing
+    bool final_save_begun_ = false;  // A closing node starts only one save.
     instant close_at_ = never;
 
     save_phase phase_ = save_phase::idle;
     const char* cause_ = "";
     snapshot_id saving_;
     bool cancelled_ = false;
-    bool peers_wait_ = false, peers_share_ = false;
     tickets waiting_, sharing_;
+    bool peers_wait_ = false;   // Peers wait for the next capture.
+    bool peers_share_ = false;  // Peers wait for the running save.
 
-    bool install_holds_ = false;  // saves wait for its end
-    bool replacing_ = false;      // and for the end of this
+    bool blocked_by_install_ = false;
+    bool replacing_ = false;
 
-    u64 sequence_ = 0;  // highest ever listed or given
+    u64 sequence_ = 0;  // The highest sequence number in any listed or assigned id.
     instant retry_at_{};
     bool backing_off_ = false;
     save_counts counts_;
 };
 
 RAFTKIT_NAMESPACE_END
-
-#include <raftkit/snapshot/coordinator/kept.hpp>
-#include <raftkit/snapshot/coordinator/requests.hpp>
-#include <raftkit/snapshot/coordinator/save.hpp>

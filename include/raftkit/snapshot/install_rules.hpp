@@ -1,43 +1,62 @@
 #pragma once
-// Install meets install: what a follower does with an offer while another transfer may be under
-// way. A pure table; the first row that holds decides.
+// The rules of an install on a follower: its phases, and how a new offer affects a running install.
 //
-//   1  of an older term than the running one     stale         the leader of that term is gone
-//   2  at or below what is committed here        already_have  it says nothing new
-//   3  nothing runs                              start
-//   4  the same id, in whatever term             resume        staged counts; a retry takes over
-//   5  older, in the same term                   stale
-//   6  another one while restoring               busy          the swap is not taken back
-//   7  another one in a new term                 replace       its leader may not have the old one
-//   8  newer while fetching, and the leader's    finish        it is enough, and nearly here
-//      log still goes on from the running one
-//   9  newer while fetching, otherwise           replace
+//   none -> asking -> creating -> comparing -> fetching -> publishing -> deciding -> restoring
+//              |         ^                                                  ^         |     |
+//              +-> probing: the snapshot is already in the store -----------+         |     v
+//                                                                                     |   gated
+//        none <-- committed <-- filled <----------------------------------------------+     |
+//                                  ^                                                        v
+//                                  +---------------------------------------------- overwriting
+//
+// The receiver advances the phase until the snapshot is in the store, and the node advances it
+// during the restore. An install can be aborted in every phase except `committed`. The core does
+// not rely on this phase; it makes its own checks in core/snapshot_flow.hpp.
+//
+// decide_install() applies the first row of this table that matches the offer:
+//
+//      The offer                                   Verdict       Reason
+//   1  has an older term than the running install  stale         its leader has been deposed
+//   2  is at or below the commit index             already_have  it contains nothing new
+//   3  arrives while no install is running         start
+//   4  has the id of the running install           resume        the staged data is still valid
+//   5  is older, in the same term                  stale
+//   6  arrives during the restore                  busy          a restore is not undone
+//   7  is from a newer term                        replace       its leader may lack the old one
+//   8  is newer, but the leader's log continues    finish        the running install is enough
+//      from the running install
+//   9  is newer                                    replace
 
+#include <raftkit/base/assert.hpp>
 #include <raftkit/core/types.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
+/// The phase of an install, reduced to the cases that decide_install() distinguishes.
 enum class install_stage : u8 { none, fetching, restoring };
 
+/// The install that is in progress, if any.
 struct running_install {
     install_stage stage = install_stage::none;
     snapshot_id id;
-    term_t term;  // in which it was offered, or resumed, last
+    term_t term;  ///< The term in which the snapshot was last offered.
 };
 
+/// A new offer from a leader.
 struct offered_install {
     snapshot_id id;
     term_t term;
-    index_t leader_first;  // the first index of the leader's log, as far as known; 0: unknown
+    index_t leader_first;  ///< The first index of the leader's log, or 0 if it is unknown.
 };
 
 enum class install_verdict : u8 { start, resume, finish, replace, stale, busy, already_have };
 
 struct install_decision {
     install_verdict verdict{};
-    u8 row = 0;  // of the table above, for tests and traces
+    u8 row = 0;  ///< The matching row of the table above, for tests and traces.
 };
 
+/// Decides how a follower whose commit index is `commit` responds to an offer.
 constexpr install_decision decide_install(const running_install& running,
                                           const offered_install& offered, index_t commit) noexcept {
     const bool runs = running.stage != install_stage::none;
@@ -54,5 +73,71 @@ constexpr install_decision decide_install(const running_install& running,
     if (reaches_back) return {install_verdict::finish, 8};
     return {install_verdict::replace, 9};
 }
+
+namespace detail {
+
+enum class install_phase : u8 {
+    none,
+    asking,       // The quota and the conflict policy decide, within one event-loop iteration.
+    probing,      // The job checks a stored snapshot that has the offered id.
+    creating,     // The job creates the store's writer and checks any staged data.
+    comparing,    // The job copies data that local snapshots already contain.
+    fetching,     // The remaining chunks are requested and written.
+    publishing,   // The job verifies and publishes the snapshot.
+    deciding,     // The core decides whether it still needs the snapshot.
+    restoring,    // The restore job fills a restore writer.
+    gated,        // An in-place restore waits for the core's permission to overwrite the state.
+    overwriting,  // The restore job overwrites the state in place.
+    filled,       // The restore writer has the whole snapshot and waits for its commit().
+    committed     // The state is replaced. The install waits until the log is durable up to it.
+};
+
+constexpr bool may_follow(install_phase next, install_phase now) noexcept {
+    using phase = install_phase;
+    switch (next) {
+        case phase::none: return now != phase::none;
+        case phase::asking: return now == phase::none;
+        case phase::probing: return now == phase::asking;
+        case phase::creating: return now == phase::asking || now == phase::probing;
+        case phase::comparing: return now == phase::creating;
+        case phase::fetching: return now == phase::comparing;
+        case phase::publishing: return now == phase::fetching;
+        case phase::deciding: return now == phase::probing || now == phase::publishing;
+        case phase::restoring: return now == phase::deciding;
+        case phase::gated: return now == phase::restoring;
+        case phase::overwriting: return now == phase::gated;
+        case phase::filled: return now == phase::restoring || now == phase::overwriting;
+        case phase::committed: return now == phase::filled;
+    }
+    return false;
+}
+
+/// The phase of the current install. The receiver, the coordinator and the node share one.
+class install {
+public:
+    install_phase phase() const noexcept { return phase_; }
+    void enter(install_phase next) noexcept {
+        RAFTKIT_ASSERT(may_follow(next, phase_));
+        phase_ = next;
+    }
+
+    bool runs() const noexcept { return phase_ != install_phase::none; }
+    bool transferring() const noexcept {
+        return phase_ >= install_phase::creating && phase_ <= install_phase::fetching;
+    }
+    /// Whether the snapshot is published in the store.
+    bool stored() const noexcept { return phase_ >= install_phase::deciding; }
+    /// Whether the restore job should be running.
+    bool restoring() const noexcept {
+        return phase_ == install_phase::restoring || phase_ == install_phase::overwriting;
+    }
+    /// Whether the install is past the point of no return, so that the old state must not be saved.
+    bool past_return() const noexcept { return phase_ >= install_phase::gated; }
+
+private:
+    install_phase phase_ = install_phase::none;
+};
+
+}  // namespace detail
 
 RAFTKIT_NAMESPACE_END

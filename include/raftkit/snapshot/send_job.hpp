@@ -1,4 +1,4 @@
 #pragma once
-// An earlier name of snapshot/jobs/send_job.hpp.
+// An earlier name: send_job is now declared in snapshot/sender.hpp.
 
-#include <raftkit/snapshot/jobs/send_job.hpp>
+#include <raftkit/snapshot/sender.hpp>

@@ -1,49 +1,115 @@
 #pragma once
-// The leader's side of shipping snapshots: one transfer a peer, one reader a transfer, reads in
-// turn. It offers a stored snapshot if the log still has its successor, else it asks for one
-// capture that all laggards share.
+// The sending side of InstallSnapshot (Raft §7). The sender runs at most one transfer per peer. It
+// offers the newest stored snapshot if the log continues from it. Otherwise it waits for a new
+// snapshot, which all waiting peers share.
 //
-//   ship -> queued ----> opening -----> shipping -------------------> ending -> gone
-//             |    a slot    reader open   offer, credit;    cancel, lease over,
-//             |                            want -> piece     damage
-//             +- waiting for look_again(): no stored snapshot is new enough
+//   ship() -> waiting --------> queued ------> opening ------> shipping --------> ending
+//             for a snapshot    for a slot     the reader      offers, chunks     last job step
 //
-// The reader and a lease in `pins` are all that a transfer holds: no session. The offer is repeated
-// until a want answers it, and slowly afterwards, so that a follower which restarted in the middle
-// finds its way back; it asks for what it lacks. A transfer ends by cancel() (the
-// core saw the answer), by its lease, or by an error; it owns its job until the last step ran,
-// whatever became of peer, term and role meanwhile.
+// The receiver drives a transfer by requesting the chunks that it lacks, so the sender keeps no
+// record of what it has sent. The offer is repeated until a chunk request answers it. After that it
+// is repeated slowly, so that a follower that restarts in mid-transfer can resume. A transfer ends
+// when the core has seen the response (cancel()), when its lease in `pins` expires, or on an error.
 //
-// A peer that is no leader serves as well: whoever the leader's offer told that we have the
-// snapshot too. Nothing is offered then, and nobody is told how it ends.
+// A follower also serves chunks, to peers whose offer named it as a holder of the snapshot. Such a
+// transfer sends no offers, and its outcome is not reported.
 //
-// Calling convention as in coordinator.hpp: inputs append to a snapshot_actions; advance() no later
-// than deadline(); stepped() for every snapshot_step that owns() claims; wants only after
-// core.admits().
+// Invariants:
+// - A transfer holds a lease exactly while it is opening or shipping.
+// - A transfer exists until the last step of its job has run, even if the term or the role changes.
+//
+// The sender follows the calling convention in actions.hpp.
 
 #include <algorithm>
-#include <memory>
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/snapshot/actions.hpp>
 #include <raftkit/snapshot/bounds.hpp>
-#include <raftkit/snapshot/jobs/send_job.hpp>
 #include <raftkit/snapshot/offer.hpp>
 #include <raftkit/snapshot/options.hpp>
 #include <raftkit/snapshot/pins.hpp>
+#include <raftkit/snapshot/read_through.hpp>
 #include <raftkit/snapshot/transfer_chunks.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
+/// The blocking work of one transfer. The first step opens the snapshot, which pins it in the
+/// store. Each later step reads one chunk. A cancelled job runs one more step to close the reader.
+template <class Store>
+class send_job : public work_job {
+public:
+    send_job(Store& store, completion_port to) noexcept
+        : work_job(&run_job_step<send_job>, to, bulk_use::send), store_(&store) {}
+
+    snapshot_id id;         ///< The snapshot to open. Set before the first step.
+    transfer_chunk wanted;  ///< The chunk to read. Set before each later step.
+    u64 digests = 0;        ///< If not 0, the step reads this many chunk digests instead of data.
+    buffer read;            ///< The result of a read step. Empty if the step failed.
+    std::string file;       ///< The corrupt file, if the store can name it.
+    bool opened() const noexcept { return opened_; }
+
+    /// Runs on the work executor.
+    void step() noexcept {
+        RAFTKIT_ASSERT(!done);
+        if (!cancelled()) status = !reader_ ? open() : digests != 0 ? read_digests() : read_chunk();
+        if (!cancelled() && !status) return;
+        if constexpr (locating_store<Store>) {
+            if (status.code == errc::corrupt) file = store_->file_of(id, wanted.section);
+        }
+        reader_.reset();
+        done = true;
+    }
+
+private:
+    error open() noexcept {
+        result<typename Store::reader> made = store_->open(id);
+        if (!made) return made.why();
+        reader_.emplace(std::move(*made));
+        opened_ = true;
+        return {};
+    }
+    // Missing digests are not an error. The peer gets an empty reply and then fetches every chunk.
+    error read_digests() noexcept {
+        read.reset();
+        if constexpr (digesting_reader<typename Store::reader>) {
+            std::vector<digest128> found(static_cast<std::size_t>(digests));
+            const u64 first = wanted.offset / reader_->manifest().chunk_bytes;
+            if (!reader_->digests(wanted.section, first, found)) return {};
+            buffer made = buffer::allocate(static_cast<u32>(digests * 16));
+            if (!made.valid()) return {};
+            for (std::size_t each = 0; each < found.size(); ++each)
+                store_digest(made.data() + each * 16, found[each]);
+            read = std::move(made);
+        }
+        return {};
+    }
+    error read_chunk() noexcept {
+        result<buffer> piece = read_whole(*reader_, wanted.section, wanted.offset, wanted.bytes);
+        if (!piece) return piece.why();
+        read = std::move(*piece);
+        return {};
+    }
+
+    Store* store_;
+    detail::lean_optional<typename Store::reader> reader_;
+    bool opened_ = false;
+};
+
+/// Sends stored snapshots to peers. Only the event loop may call it.
 template <class Store>
 class sender {
 public:
-    // Requires: store and pins outlive it. offer_interval: a heartbeat.
+    /// `store` and `pins` must outlive the sender. `offer_interval` is the initial interval between
+    /// repeated offers.
     sender(Store& store, snapshot_pins& pins, const snapshot_options& options, u64 incarnation,
            duration offer_interval, completion_port to)
         : store_(&store),
@@ -55,35 +121,188 @@ public:
     sender(sender&&) = delete;
 
     void reconfigure(const snapshot_options& options) noexcept { options_ = options; }
-    // False: no stored snapshot is new enough. The coordinator is to save one, and look_again()
-    // tells that it ended.
+
+    /// Starts a transfer, unless a suitable one is already running. Returns false if no stored
+    /// snapshot is new enough. The caller must then save one and call resume_transfers().
     [[nodiscard]] bool ship(const ship_snapshot& shipment, term_t term, const kept_snapshots& kept,
-                            instant now, snapshot_actions& out);
-    void cancel(node_id to, snapshot_actions& out);
-    void cancel_all(snapshot_actions& out);
-    // A save that was wanted here ended, well or not.
-    void look_again(const kept_snapshots& kept, instant now, snapshot_actions& out);
-    void want(node_id from, const snapshot_want& request, const kept_snapshots& kept, instant now,
-              snapshot_actions& out);
-    // Not at the leader.
-    void serve(node_id from, const snapshot_want& request, const kept_snapshots& kept, instant now,
-               snapshot_actions& out);
-    // snapshot_done{installing}: it asks for nothing, but lives. Only steps renew its lease: what
-    // hangs must not hold our disk for ever.
-    void heard(node_id from, u32 steps, instant now) noexcept;
-    // snapshot_done{installed}: others may fetch it there.
-    void holds(node_id peer, snapshot_id id) { holders_.insert_or_assign(peer, id); }
-    void peer_changed(node_id peer, bool reachable, instant now, snapshot_actions& out);
-    // Whether a transfer waits for its snapshot or its slot: no lease holds the log for it yet.
-    bool prepares() const noexcept;
-    bool owns(const operation* job) const noexcept;
-    void stepped(const operation* job, instant now, snapshot_actions& out);
-    void advance(instant now, snapshot_actions& out);
-    instant deadline() const noexcept;
+                            instant now, snapshot_actions& out) {
+        if (transfer* running = find(shipment.to)) {
+            const bool chosen = running->phase != phase_t::waiting;
+            const bool fits = !chosen || running->id().at.index >= shipment.at_least;
+            running->at_least = std::max(running->at_least, shipment.at_least);
+            if (running->term == term && fits) return true;
+            end(*running, out);
+        }
+        transfer& added = add(shipment.to, term);
+        added.at_least = shipment.at_least;
+        const bool stored = queue_newest(added, kept);
+        start_queued(now, out);
+        return stored;
+    }
+
+    /// Continues the transfers that waited for a save. They fail if no snapshot is new enough yet.
+    void resume_transfers(const kept_snapshots& kept, instant now, snapshot_actions& out) {
+        for (auto& each : transfers_) {
+            if (each->phase == phase_t::waiting && !queue_newest(*each, kept))
+                fail(*each, errc::no_snapshot, out);
+        }
+        erase_ended();
+        start_queued(now, out);
+    }
+
+    /// Handles a chunk request on the leader. The core must have admitted the request.
+    void handle_request(node_id from, const snapshot_want& request, const kept_snapshots& kept,
+                        instant now, snapshot_actions& out) {
+        transfer* one = find(from);
+        if (one != nullptr && one->term == request.term && one->id() != request.id)
+            one = switch_snapshot(*one, request.id, kept, now, out);
+        const bool serves = one != nullptr && (one->holds_lease() || one->started_by_peer);
+        if (!serves || one->id() != request.id || one->term != request.term) {
+            // An immediate rejection saves the peer from waiting for its timeout.
+            const snapshot_piece rejection{request.term,   request.id, request.section,
+                                           request.offset, {},         errc::not_found,
+                                           request.digests};
+            out.bulk.push_back({{from, incarnation_, rejection}, {}});
+            return;
+        }
+        const std::optional<pending_read> wanted = validate(*one, request);
+        if (!wanted) return;
+        if (one->phase != phase_t::shipping) {
+            // The request waits for the reader. If ship() started the transfer, the first chunks
+            // will follow the offer anyway.
+            if (one->started_by_peer) queue_read(*one, *wanted);
+            return;
+        }
+        pins_->progressed(from, now);
+        one->offer_gap = offer_interval_ * offer_intervals_max;  // The offer has been answered.
+        if (!one->as_follower) one->offer_at = now + one->offer_gap;
+        queue_read(*one, *wanted);
+        start_reads(out);
+    }
+
+    /// Handles a chunk request on a node that is not the leader.
+    void handle_request_as_follower(node_id from, const snapshot_want& request,
+                                    const kept_snapshots& kept, instant now,
+                                    snapshot_actions& out) {
+        transfer* one = find(from);
+        if (one != nullptr && (one->term != request.term || one->id() != request.id)) {
+            cancel(from, out);
+            one = nullptr;
+        }
+        const kept_snapshots::entry* held = kept.find(request.id);
+        // The leader also names witnesses as holders, although they store only the metadata.
+        const bool has_data =
+            held != nullptr && !held->leaving && !detail::keeps_metadata_only(*store_);
+        if (one == nullptr && has_data) {
+            add_for_request(from, request.term, held->manifest).as_follower = true;
+            start_queued(now, out);
+        }
+        handle_request(from, request, kept, now, out);
+    }
+
+    /// Records that `from` is still installing. Its lease is renewed only if `steps` has changed,
+    /// so that a hung peer cannot pin the snapshot forever.
+    void note_installing(node_id from, u32 steps, instant now) noexcept {
+        transfer* one = find(from);
+        if (one == nullptr) return;
+        if (one->steps && *one->steps != steps) pins_->progressed(from, now);
+        one->steps = steps;
+    }
+    /// Records that `peer` has installed `id`. Later offers of `id` name the peer as a holder.
+    void note_installed(node_id peer, snapshot_id id) { holders_.insert_or_assign(peer, id); }
+
+    /// Ends the transfer to a peer without reporting it to the core.
+    void cancel(node_id to, snapshot_actions& out) {
+        if (transfer* one = find(to)) end(*one, out);
+        erase_ended();
+    }
+    /// Ends all transfers and forgets the holders.
+    void cancel_all(snapshot_actions& out) {
+        for (auto& each : transfers_) {
+            if (each->live()) end(*each, out);
+        }
+        erase_ended();
+        holders_.clear();
+    }
+
+    /// Handles a connection to `peer` that was established or lost.
+    void peer_changed(node_id peer, bool reachable, instant now, snapshot_actions& out) {
+        transfer* one = find(peer);
+        if (one == nullptr || one->reachable == reachable) return;
+        one->reachable = reachable;
+        if (reachable && one->phase == phase_t::shipping && !one->as_follower) {
+            // Messages in flight were lost, and the peer may have restarted. It answers the new
+            // offer by requesting the chunks that it lacks.
+            one->reads.clear();
+            one->offer_gap = offer_interval_;
+            send_offer(*one, 0, now, out);
+        }
+        start_queued(now, out);
+    }
+
+    bool owns(const operation* job) const noexcept {
+        return detail::some_of(transfers_, [&](const auto& each) { return &each->job == job; });
+    }
+    /// Continues a transfer after a step of its job. Requires owns(job).
+    void stepped(const operation* job, instant now, snapshot_actions& out) {
+        const auto at =
+            detail::first_where(transfers_, [&](const auto& each) { return &each->job == job; });
+        RAFTKIT_ASSERT(at != transfers_.end());
+        transfer& one = **at;
+        one.job.running = false;
+        if (one.job.bytes != 0) --reads_running_;
+        one.job.bytes = 0;
+        switch (one.phase) {
+            case phase_t::opening:
+                one.job.status ? fail_unreadable(one, out) : start_shipping(one, now, out);
+                break;
+            case phase_t::shipping: send_chunk(one, out); break;
+            case phase_t::ending:
+                if (!one.job.done) run_job(one, out);
+                break;
+            case phase_t::waiting:
+            case phase_t::queued:
+                RAFTKIT_ASSERT(false && "a transfer without a reader has no job");
+                break;
+        }
+        erase_ended();
+        start_queued(now, out);
+        start_reads(out);
+    }
+
+    /// Expires leases and repeats offers.
+    void advance(instant now, snapshot_actions& out) {
+        pins_->lapse(now, [&](node_id to, snapshot_id) {
+            if (transfer* one = find(to)) fail(*one, errc::timed_out, out);
+        });
+        erase_ended();
+        for (auto& each : transfers_) {
+            if (each->phase == phase_t::shipping && each->offer_at <= now)
+                send_offer(*each, 0, now, out);
+        }
+        start_queued(now, out);
+        start_reads(out);
+    }
+    instant deadline() const noexcept {
+        instant first = pins_->deadline();
+        for (const auto& each : transfers_) first = earliest(first, each->offer_at);
+        return first;
+    }
 
     bool idle() const noexcept { return transfers_.empty(); }
-    u32 sending() const noexcept;  // transfers that hold a slot
-    // visit(node_id, const snapshot_meta&) for each transfer that waits for a slot.
+    /// Whether a transfer waits for a snapshot or a slot, so that no lease protects its log yet.
+    bool has_waiting_transfer() const noexcept {
+        return detail::some_of(
+            transfers_, [](const auto& each) { return each->live() && !each->holds_lease(); });
+    }
+    /// The number of transfers that count against `snapshot_sends_max`. Transfers to unreachable
+    /// peers do not count, so that they cannot block the others.
+    u32 sending() const noexcept {
+        u32 count = 0;
+        for (const auto& each : transfers_) count += each->holds_lease() && each->reachable ? 1 : 0;
+        return count;
+    }
+    /// Calls `visit(node_id, const snapshot_meta&)` for each transfer that waits for a slot.
     template <class Visit>
     void each_queued(Visit visit) const {
         for (const auto& each : transfers_) {
@@ -93,61 +312,226 @@ public:
 
 private:
     enum class phase_t : u8 { waiting, queued, opening, shipping, ending };
-    struct part {
+    struct pending_read {
         transfer_chunk place;
-        u64 digests = 0;  // as in send_job
-        friend bool operator==(const part&, const part&) noexcept = default;
+        u64 digests = 0;  // See send_job::digests.
+        friend bool operator==(const pending_read&, const pending_read&) noexcept = default;
     };
     struct transfer {
         transfer(Store& store, completion_port port) noexcept : job(store, port) {}
-        node_id to;
-        term_t term;
-        index_t at_least;
-        phase_t phase = phase_t::waiting;
-        snapshot_manifest manifest;
-        transfer_chunks chunks;
-        buffer meta_bytes, manifest_bytes;
-        detail::lean_vector<part> asked;  // to read, first come first served; bounded
-        bool reachable = true;
-        bool credit = true;        // the first pieces leave unasked
-        bool serves = false;       // for another leader
-        std::optional<u32> steps;  // of its install, as it said last
-        instant offer_at = never;
-        duration offer_gap;
-        send_job<Store> job;
 
-        void chooses(const snapshot_manifest& stored) {
+        void queue(const snapshot_manifest& stored) {
+            phase = phase_t::queued;
             manifest = stored;
-            // The marker tells of an install here; the receiver sets its own.
+            // The marker describes an install on this node. The receiver sets its own.
             manifest.meta.installing = false;
             chunks = transfer_chunks(manifest.sections, manifest.chunk_bytes);
         }
         snapshot_id id() const noexcept { return manifest.meta.id; }
         bool live() const noexcept { return phase != phase_t::ending; }
-        bool ships() const noexcept {
+        bool holds_lease() const noexcept {
             return phase == phase_t::opening || phase == phase_t::shipping;
         }
-    };
-    static constexpr std::size_t asked_max = 64;  // the largest window there is
-    static constexpr i64 offer_gaps_max = 10;     // offers slow down to one in ten intervals
 
-    transfer* find(node_id to) noexcept;
-    bool choose(transfer& one, const kept_snapshots& kept);
-    transfer* add(node_id to, term_t term, const snapshot_manifest& stored);
-    transfer* turn_to(transfer& one, snapshot_id id, const kept_snapshots& kept, instant now,
-                      snapshot_actions& out);
-    void start_queued(instant now, snapshot_actions& out);
-    [[gnu::cold]] void opened(transfer& one, instant now, snapshot_actions& out);
-    void offer(transfer& one, u32 credit, instant now, snapshot_actions& out);
-    static std::optional<part> part_of(const transfer& one, const snapshot_want& request) noexcept;
-    void ask(transfer& one, part what);
-    void start_reads(snapshot_actions& out);
-    void deliver(transfer& one, snapshot_actions& out);
-    void unreadable(transfer& one, snapshot_actions& out);
-    void fail(transfer& one, errc why, snapshot_actions& out);
-    void end(transfer& one, snapshot_actions& out);
-    void run(transfer& one, snapshot_actions& out);
-    void sweep();
+        node_id to;
+        term_t term;
+        index_t at_least;  // The lowest snapshot index from which the log continues.
+        phase_t phase = phase_t::waiting;
+        snapshot_manifest manifest;
+        transfer_chunks chunks;
+        buffer meta_bytes, manifest_bytes;        // The encoded body of the offer.
+        detail::lean_vector<pending_read> reads;  // In order of arrival.
+        bool reachable = true;
+        bool started_by_peer = false;  // No unrequested chunks follow the offer.
+        bool as_follower = false;      // Another node is the leader and sends the offers.
+        std::optional<u32> steps;      // The step count of the install, as last reported.
+        instant offer_at = never;
+        duration offer_gap;
+        send_job<Store> job;
+    };
+    static constexpr std::size_t pending_reads_max = 64;  // The largest valid window of a receiver.
+    static constexpr i64 offer_intervals_max = 10;        // The longest gap between two offers.
+
+    // ---- Starting a transfer ----
+
+    transfer* find(node_id to) noexcept {
+        for (auto& each : transfers_) {
+            if (each->to == to && each->live()) return each.get();
+        }
+        return nullptr;
+    }
+
+    transfer& add(node_id to, term_t term) {
+        transfers_.push_back(detail::make_owned<transfer>(*store_, port_));
+        transfer& added = *transfers_.back();
+        added.to = to;
+        added.term = term;
+        return added;
+    }
+
+    transfer& add_for_request(node_id to, term_t term, const snapshot_manifest& stored) {
+        transfer& added = add(to, term);
+        added.started_by_peer = true;
+        added.queue(stored);
+        return added;
+    }
+
+    // Returns false if the log does not continue from the newest stored snapshot.
+    static bool queue_newest(transfer& one, const kept_snapshots& kept) {
+        const kept_snapshots::entry* newest = kept.newest();
+        if (newest == nullptr || newest->manifest.meta.id.at.index < one.at_least) return false;
+        one.queue(newest->manifest);
+        return true;
+    }
+
+    // Replaces `one` with a transfer of `id`, which the peer has partly fetched after an earlier
+    // offer. Returns null if that snapshot has been removed or the log no longer continues from it.
+    transfer* switch_snapshot(transfer& one, snapshot_id id, const kept_snapshots& kept,
+                              instant now, snapshot_actions& out) {
+        const kept_snapshots::entry* wanted = kept.find(id);
+        if (wanted == nullptr || wanted->leaving || id.at.index < one.at_least) return nullptr;
+        transfer& added = add_for_request(one.to, one.term, wanted->manifest);
+        added.at_least = one.at_least;
+        added.reachable = one.reachable;
+        end(one, out);
+        erase_ended();
+        start_queued(now, out);
+        return &added;
+    }
+
+    void start_queued(instant now, snapshot_actions& out) {
+        for (auto& each : transfers_) {
+            if (each->phase != phase_t::queued || sending() >= options_.snapshot_sends_max)
+                continue;
+            each->phase = phase_t::opening;
+            each->job.id = each->id();
+            pins_->lease(each->to, each->id(), now);
+            run_job(*each, out);
+        }
+    }
+
+    // The reader is open. Sends the first offer and queues the chunks that follow it unrequested.
+    [[gnu::cold]] void start_shipping(transfer& one, instant now, snapshot_actions& out) {
+        one.phase = phase_t::shipping;
+        if (one.as_follower) return;
+        std::vector<node_id> others;
+        for (const auto& [peer, id] : holders_) {
+            if (id == one.id() && peer != one.to) others.push_back(peer);
+        }
+        std::vector<std::byte> bytes;
+        encode(one.manifest.meta, bytes);
+        one.meta_bytes = buffer::copy_of(bytes);
+        bytes.clear();
+        encode_offer(one.manifest, others, bytes);
+        one.manifest_bytes = buffer::copy_of(bytes);
+        if (!one.meta_bytes.valid() || !one.manifest_bytes.valid())
+            return fail(one, errc::no_space, out);
+
+        one.offer_gap = offer_interval_;
+        const u64 allowed = one.started_by_peer ? 0 : options_.snapshot_initial_credit;
+        const u64 credit = std::min(allowed, one.chunks.count());
+        send_offer(one, static_cast<u32>(credit), now, out);
+        for (u64 number = 0; number < credit; ++number) queue_read(one, {one.chunks.at(number)});
+    }
+
+    void send_offer(transfer& one, u32 credit, instant now, snapshot_actions& out) {
+        outgoing_offer made{{}, one.meta_bytes.share(), one.manifest_bytes.share()};
+        const bytes_view meta = bytes_view::of(made.meta), manifest = bytes_view::of(made.manifest);
+        made.mail = {one.to, incarnation_,
+                     snapshot_offer{one.term, one.id(), meta, manifest, {}, credit}};
+        out.offers.push_back(std::move(made));
+        one.offer_at = now + one.offer_gap;
+        one.offer_gap = std::min(one.offer_gap * 2, offer_interval_ * offer_intervals_max);
+    }
+
+    // ---- Reading and sending chunks ----
+
+    // Returns nothing if the request does not match the chunks of the snapshot.
+    static std::optional<pending_read> validate(const transfer& one,
+                                                const snapshot_want& request) noexcept {
+        const std::optional<transfer_chunk> place =
+            one.chunks.find(request.section, request.offset);
+        if (!place) return std::nullopt;
+        if (!request.digests) {
+            if (request.bytes != place->bytes) return std::nullopt;
+            return pending_read{*place, 0};
+        }
+        const u64 chunk_bytes = one.chunks.chunk_bytes();
+        const u64 chunks = request.bytes / chunk_bytes;
+        const u64 left = one.chunks.count_in(request.section) - request.offset / chunk_bytes;
+        if (chunks == 0 || chunks > digests_at_once || chunks > left) return std::nullopt;
+        return pending_read{*place, chunks};
+    }
+
+    static void queue_read(transfer& one, pending_read read) {
+        if (one.reads.size() >= pending_reads_max || detail::is_among(read, one.reads)) return;
+        one.reads.push_back(read);
+    }
+
+    // Starts reads round-robin: one per transfer, and at most `snapshot_disk_depth` in total.
+    void start_reads(snapshot_actions& out) {
+        for (std::size_t tried = 0;
+             tried < transfers_.size() && reads_running_ < options_.snapshot_disk_depth; ++tried) {
+            if (next_to_read_ >= transfers_.size()) next_to_read_ = 0;
+            transfer& one = *transfers_[next_to_read_++];
+            if (one.phase != phase_t::shipping || one.job.running || one.reads.empty() ||
+                !one.reachable)
+                continue;
+            one.job.wanted = one.reads.front().place;
+            one.job.digests = one.reads.front().digests;
+            one.reads.erase(one.reads.begin());
+            one.job.bytes = one.job.digests != 0 ? one.job.digests * 16 : one.job.wanted.bytes;
+            ++reads_running_;
+            run_job(one, out);
+        }
+    }
+
+    static void run_job(transfer& one, snapshot_actions& out) {
+        RAFTKIT_ASSERT(!one.job.running);
+        one.job.running = true;
+        out.add(order::run_job{&one.job});
+    }
+
+    void send_chunk(transfer& one, snapshot_actions& out) {
+        const transfer_chunk& place = one.job.wanted;
+        const errc status = one.job.status.code;
+        outgoing_bulk made{{}, std::move(one.job.read)};
+        made.mail = {one.to, incarnation_,
+                     snapshot_piece{one.term, one.id(), place.section, place.offset,
+                                    bytes_view::of(made.keep), status, one.job.digests != 0}};
+        out.bulk.push_back(std::move(made));
+        if (status != errc::ok) fail_unreadable(one, out);
+    }
+
+    // ---- Ending a transfer ----
+
+    // A corrupt snapshot is quarantined, so that the next transfer uses a different one.
+    void fail_unreadable(transfer& one, snapshot_actions& out) {
+        const error why = one.job.status;
+        if (why.code == errc::corrupt)
+            out.add(order::quarantine_snapshot{one.id(), damage_in(one.id(), why, one.job.file)});
+        fail(one, why.code, out);
+    }
+
+    void fail(transfer& one, errc why, snapshot_actions& out) {
+        if (!one.as_follower) out.add(order::report_ship_ended{one.to, one.id(), why});
+        end(one, out);
+    }
+
+    // Afterwards find() ignores the transfer, which only waits for the last step of its job.
+    void end(transfer& one, snapshot_actions& out) {
+        if (one.holds_lease()) pins_->released(one.to);
+        one.phase = phase_t::ending;
+        one.reads.clear();
+        one.offer_at = never;
+        one.job.cancel();
+        if (one.job.running) out.add(order::expedite_job{&one.job});
+        if (!one.job.running && one.job.opened() && !one.job.done) run_job(one, out);
+    }
+
+    void erase_ended() {
+        transfers_.erase_if([](const auto& each) { return !each->live() && !each->job.running; });
+    }
 
     Store* store_;
     snapshot_pins* pins_;
@@ -156,13 +540,9 @@ private:
     duration offer_interval_;
     completion_port port_;
     detail::lean_vector<detail::owned<transfer>> transfers_;
-    flat_map<node_id, snapshot_id> holders_;  // what peers installed last
-    std::size_t turn_ = 0;                    // whose read is next
-    u32 reading_ = 0;                         // reads outstanding
+    flat_map<node_id, snapshot_id> holders_;  // The last snapshot that each peer installed.
+    std::size_t next_to_read_ = 0;            // An index into transfers_.
+    u32 reads_running_ = 0;
 };
 
 RAFTKIT_NAMESPACE_END
-
-#include <raftkit/snapshot/sender/finish.hpp>
-#include <raftkit/snapshot/sender/offer.hpp>
-#include <raftkit/snapshot/sender/pieces.hpp>

@@ -1,45 +1,29 @@
 #pragma once
-// The snapshots of a node, as its driver sees them. The manager carries out what the snapshot state
-// machines order, owns their jobs on the work executor, and asks the policies (trigger, compaction,
-// retention, throttle, conflict).
+// The driver's single interface to snapshots. The manager routes the driver's events to the objects
+// in snapshots/, executes the orders of the controllers (snapshot/actions.hpp), and queues the
+// small calls to the store.
 //
-//   core's effects ----> ship, accept, cancel, restore --> coordinator / sender / receiver
-//   snapshot_step -----> stepped -----------------------^        | snapshot_actions
-//   progress of apply -> captured, filled, committed ---^        v
-//                                    orders, first to last: jobs, captures, inputs of the core
-//                                    offers and pieces: the transport
+//   snapshot_manager --+-- snapshot_scheduler   consults the policies
+//                      +-- snapshot_saver       captures and writes snapshots
+//                      +-- snapshot_shipper     sends snapshots; owns the sender
+//                      +-- snapshot_installer   receives and restores snapshots; owns the receiver
 //
-// What happens is told in the files of snapshots/: save, ship, install, compact, durable; turn
-// carries it out. The calling conventions are those of snapshot/{coordinator,sender,receiver}.hpp.
-// Raft context only.
+// These objects share a snapshot_context and never call the manager. Only the event loop may call
+// any of them.
 
-#include <memory>
 #include <optional>
+#include <type_traits>
+#include <utility>
 #include <vector>
 
-#include <raftkit/base/detail/lean_optional.hpp>
-#include <raftkit/base/detail/lean_vector.hpp>
-#include <raftkit/base/detail/owned.hpp>
-#include <raftkit/node/delta_states.hpp>
-#include <raftkit/node/detail/apply/durable_marks.hpp>
+#include <raftkit/base/detail/dispatch.hpp>
+#include <raftkit/node/detail/snapshots/install.hpp>
 #include <raftkit/node/detail/snapshots/none.hpp>
-#include <raftkit/node/parts.hpp>
-#include <raftkit/node/restart_cost.hpp>
-#include <raftkit/node/snapshots/progress.hpp>
+#include <raftkit/node/detail/snapshots/save.hpp>
+#include <raftkit/node/detail/snapshots/scheduler.hpp>
 #include <raftkit/node/status.hpp>
-#include <raftkit/policy/compaction/combine.hpp>
-#include <raftkit/policy/compaction/keep.hpp>
-#include <raftkit/policy/snapshot_quota.hpp>
-#include <raftkit/snapshot/catch_up.hpp>
-#include <raftkit/snapshot/coordinator.hpp>
-#include <raftkit/snapshot/detail/install_phase.hpp>
-#include <raftkit/snapshot/jobs/consolidate_job.hpp>
-#include <raftkit/snapshot/jobs/restore_job.hpp>
-#include <raftkit/snapshot/jobs/save_job.hpp>
 #include <raftkit/snapshot/jobs/store_queue.hpp>
-#include <raftkit/snapshot/receiver.hpp>
 #include <raftkit/snapshot/scrubber.hpp>
-#include <raftkit/snapshot/sender.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -48,288 +32,373 @@ namespace detail {
 template <class Parts>
 class snapshot_manager {
 public:
-    using machine = typename Parts::machine_type;
-    using store = typename Parts::store_type;
-    using image = image_of<machine>;
-    using writer = restore_writer_of<machine>;
+    explicit snapshot_manager(Parts& parts)
+        : parts_(parts),
+          shared_(parts),
+          saver_(parts, shared_),
+          shipper_(parts, shared_),
+          installer_(parts, shared_),
+          scheduler_(parts, shared_, shipper_),
+          store_calls_(parts.snapshots, parts.port()),
+          scrubber_(parts.snapshots, parts.port()) {}
 
-    explicit snapshot_manager(Parts& parts);
-    snapshot_manager(snapshot_manager&&) = delete;
+    // ---- Startup ----
 
-    // ---- life ----
-    void listed(const std::vector<snapshot_manifest>& listing);
-    void starts_at(index_t applied) noexcept;
-    // The start plan's restore: into the machine before anything is applied. Then done() of
-    // opening.
-    void restore_at_open(const snapshot_meta& of);
-    void serving(bool on);
-    void close(instant deadline);
-    // No job is with an executor, nothing waits for one.
-    bool idle() const noexcept;
-    // Cancels whatever may be cancelled, so that idle() comes soon.
-    void cancel_all();
-    // Nothing goes on here any more: what other groups wait for is theirs.
-    void give_back() noexcept;
-
-    // ---- requests and effects ----
-    void request(snapshot_ticket& waiter);
-    void cancel_asked();
-    void give_up(error why) { coordinator_.give_up(why, actions_); }
-    void effect(snapshot_effect& what);
-    void want(node_id from, const snapshot_want& wanted);
-    void piece(node_id from, const snapshot_piece& got);
-    [[gnu::cold]] void heard_done(node_id from, const snapshot_done& done);
-    void peer_changed(node_id peer, bool reachable);
-    void stepped(const snapshot_step& step);
-
-    // ---- progress ----
-    // After a step of the machine queue; before its progress is cleared.
-    void machine_moved(typename applier<machine>::progress_t& moved);
-    void stable_reached(index_t stable);
-    void role_changed(bool leads);
-    // Entries up to there can't be read any more: the log is to begin after them.
-    void leave_behind(index_t corrupt);
-    void log_archived() noexcept { ask_compaction_ = true; }
-    // The log had no room for so much: a snapshot may give it some.
-    void log_refused(u64 bytes) noexcept {
-        refused_bytes_ = std::max(refused_bytes_, bytes);
-        ask_trigger_ = ask_compaction_ = true;
+    /// Takes the store's listing, newest snapshot first.
+    void listed(const std::vector<snapshot_manifest>& listing) {
+        shared_.saves.listed(listing, parts_.now);
+        installer_.listed(listing);
+        if (!listing.empty()) shared_.newest_bytes = listing.front().meta.bytes;
     }
-    // Not called by log_refused(): there the log's next file may just be on its way.
-    void disk_is_full() noexcept { receiver_.space_ran_out(); }
-    void advance();
-    instant deadline() const noexcept;
-    void reconfigure();
+    /// Reports the index that the state machine has applied before the node starts.
+    void starts_at(index_t applied) noexcept { scheduler_.starts_at(applied); }
+    /// Starts the restore that precedes the first apply. It has succeeded when restoring_at_open()
+    /// is false, and has failed when open_failure() is set.
+    void restore_at_open(const snapshot_meta& of) {
+        installer_.restore_at_startup(of);
+        execute_actions();
+    }
+    bool restoring_at_open() const noexcept { return installer_.at_startup(); }
+    error open_failure() const noexcept { return installer_.startup_failure(); }
+    /// The corruption that caused open_failure(), if any.
+    const std::optional<damage>& open_damage() const noexcept {
+        return installer_.startup_corruption();
+    }
+    /// Clears open_failure() and quarantines the corrupt snapshot. A leader must send a new one.
+    void wait_for_install() {
+        installer_.abandon_startup_restore();
+        execute_actions();
+    }
+    /// Enables or disables saves and scrubbing.
+    void serving(bool on) {
+        if (scheduler_.serving() == on) return;
+        scheduler_.set_serving(on);
+        if (on) scrubber_.every(parts_.options.snapshot_scrub_interval, parts_.now);
+    }
 
-    const coordinator& saves() const noexcept { return coordinator_; }
-    bool installing() const noexcept { return install_.runs(); }
-    snapshot_activity activity() const noexcept;
-    bool restoring_at_open() const noexcept { return opening_; }
-    error open_failure() const noexcept { return open_failure_; }
-    // Instead of failing: the core waits for a leader's snapshot, and the damaged one goes.
-    void wait_for_install();
-    // What of the disk was to blame for it, if anything.
-    const std::optional<damage>& open_damage() const noexcept { return open_damage_; }
-    // An in_place_machine that is neither what it was nor what it was to be: until an install.
-    error machine_lost() const noexcept { return machine_lost_; }
-    // Whether stable_reached() has anything to tell; most nodes never install.
-    bool watches_stable() const noexcept { return watches_stable_; }
-    // Requires: a restore is being committed.
-    term_t restoring_term() const noexcept { return restoring_.of.id.at.term; }
+    // ---- Shutdown ----
+
+    /// Stops transfers to peers and scrubbing. A final save may run until `deadline`.
+    void close(instant deadline) {
+        shared_.close_at = deadline;
+        shared_.saves.close(deadline, shared_.actions);
+        shipper_.cancel_all();
+        scrubber_.stop(shared_.actions);
+        shared_.check_trigger = true;
+        execute_actions();
+    }
+    /// Cancels all work that can be cancelled, so that idle() soon becomes true.
+    void cancel_all() {
+        shipper_.cancel_all();
+        saver_.cancel_merge();
+        installer_.suspend_install();
+        saver_.cancel_save();
+        installer_.cancel_restore();
+        execute_actions();
+    }
+    /// Whether no job is running or waiting to run.
+    bool idle() const noexcept {
+        return saver_.idle() && shipper_.idle() && installer_.idle() && store_calls_.idle() &&
+               scrubber_.idle() && shared_.idle();
+    }
+    /// Releases the quota slots, for which other Raft groups may be waiting.
+    void give_back() noexcept {
+        saver_.release_quota();
+        installer_.release_quota();
+    }
+
+    // ---- Client requests ----
+
+    void request(snapshot_ticket& waiter) {
+        shared_.saves.request(waiter, parts_.now, shared_.actions);
+    }
+    /// Completes the requests that their clients have cancelled.
+    void cancel_asked() { shared_.saves.advance(parts_.now, shared_.actions); }
+    /// Fails the requests that wait for a capture.
+    void give_up(error why) { shared_.saves.give_up(why, shared_.actions); }
+    /// Applies changed node options.
+    void reconfigure() {
+        shared_.saves.reconfigure(parts_.options.for_snapshots());
+        shared_.pins.set_idle(parts_.options.snapshot_lease);
+        shipper_.reconfigure();
+        installer_.reconfigure();
+        if (scheduler_.serving())
+            scrubber_.every(parts_.options.snapshot_scrub_interval, parts_.now);
+    }
+
+    // ---- The core and the peers ----
+
+    /// Executes a snapshot effect of the core.
+    void effect(snapshot_effect& what) {
+        dispatch(what,
+                 overloaded{
+                     [this](const ship_snapshot& needed) { shipper_.ship(needed); },
+                     [this](const cancel_ship& ended) { shipper_.cancel_transfer(ended.to); },
+                     [this](const accept_snapshot& offered) { installer_.handle_offer(offered); },
+                     [this](const cancel_accept& ended) { installer_.cancel_install(ended.id); },
+                     [this](const restore_snapshot&) { installer_.core_allows_restore(); },
+                 });
+    }
+    void want(node_id from, const snapshot_want& wanted) {
+        shipper_.handle_chunk_request(from, wanted);
+    }
+    void piece(node_id from, const snapshot_piece& got) { installer_.handle_chunk(from, got); }
+    void heard_done(node_id from, const snapshot_done& done) {
+        shipper_.handle_response(from, done);
+    }
+    void peer_changed(node_id peer, bool reachable) {
+        shipper_.peer_changed(peer, reachable);
+        installer_.peer_changed(peer, reachable);
+    }
+    void role_changed(bool leads) {
+        if (!leads) shipper_.leadership_lost();
+    }
+
+    // ---- Jobs, the applier and the log ----
+
+    /// Passes a completed job step to the owner of the job.
+    void stepped(const snapshot_step& step) {
+        if (saver_.try_continue(step.job) || installer_.try_continue(step.job) ||
+            shipper_.try_continue(step.job))
+            return;
+        if (store_calls_.owns(step.job)) return store_call_finished();
+        if (scrubber_.owns(step.job)) return scrubber_stepped();
+        shared_.destroyed(step.job);
+    }
+    /// Takes the results of a step of the applier, before the driver clears them.
+    void machine_moved(typename snapshot_context<Parts>::apply_progress& moved) {
+        scheduler_.applied(moved);
+        // This precedes captured(), so that a save which a state replacement has cancelled waits
+        // for the end of the replacement before it is retried.
+        shared_.saves.replacing(moved.replacing, parts_.now, shared_.actions);
+        shared_.destroy_later({}, std::move(moved.gone));
+        saver_.keep_delta_base(moved, installer_.restore_position().index);
+        if (moved.captured) saver_.captured(moved);
+        if (moved.restoring) installer_.writer_created(moved);
+        if (moved.committed) installer_.restore_committed(moved.commit_took);
+    }
+    /// Reports that the log is durable up to `stable`.
+    void stable_reached(index_t stable) { installer_.stable_reached(stable); }
+    /// Whether the driver must call stable_reached(). This is false until the first install.
+    bool watches_stable() const noexcept { return installer_.watches_stable(); }
+    /// Has the log compacted past an entry that is corrupt, after a save if necessary.
+    void leave_behind(index_t corrupt) noexcept { scheduler_.log_corrupt_upto(corrupt); }
+    /// Reports that more of the log has been archived, and may therefore be compacted.
+    void log_archived() noexcept { shared_.check_compaction = true; }
+    /// Reports that the log had no space for `bytes`. A snapshot may free some.
+    void log_refused(u64 bytes) noexcept { scheduler_.log_rejected(bytes); }
+    /// Has the staged data of an aborted install deleted. log_refused() does not do this, because
+    /// the log may only be waiting for its next file.
+    void disk_is_full() noexcept { installer_.disk_is_full(); }
+
+    // ---- The event loop ----
+
+    /// Runs the timers and executes all pending actions. The driver calls it in every iteration.
+    void advance() {
+        while (work_job* job = shared_.throttled.take_due(parts_.now)) shared_.run_now(*job);
+        saver_.advance();
+        shared_.saves.advance(parts_.now, shared_.actions);
+        shipper_.advance();
+        installer_.advance();
+        if (shared_.saves.kept().holds_some()) scheduler_.remove_old_snapshots(true);
+        if (measures_disk() && parts_.now >= measure_at_) {
+            measure_at_ = parts_.now + measure_interval;
+            call_store(store_call::measure);
+        }
+        if (scheduler_.serving()) {
+            scrubber_.advance(parts_.now, shared_.saves.kept(), parts_.options.snapshot_chunk_bytes,
+                              shared_.actions);
+        }
+        scheduler_.advance();
+        execute_actions();
+    }
+    /// The time by which advance() must be called again.
+    instant deadline() const noexcept {
+        instant next = earliest(shared_.throttled.deadline(), shared_.saves.deadline());
+        next = earliest(next, earliest(shipper_.deadline(), installer_.deadline()));
+        if (measures_disk()) next = earliest(next, measure_at_);
+        if (!scheduler_.serving()) return next;
+        return earliest(next, earliest(scrubber_.deadline(), scheduler_.deadline()));
+    }
+
+    // ---- Status ----
+
+    const coordinator& saves() const noexcept { return shared_.saves; }
+    bool installing() const noexcept { return shared_.install.runs(); }
+    /// Why an in-place restore left the state machine unusable. A successful install clears it.
+    error machine_lost() const noexcept { return installer_.machine_lost(); }
+    /// The term of the snapshot whose restore is being committed.
+    term_t restoring_term() const noexcept { return installer_.restore_position().term; }
+    /// Describes the most important work in progress: a restore, else a transfer, else a save.
+    snapshot_activity activity() const noexcept {
+        snapshot_activity seen;
+        const snapshot_move* one = shared_.progress.find(bulk_use::restore);
+        if (one != nullptr || shared_.install.stored()) {
+            seen.phase = snapshot_phase::restoring;
+        } else if (installing()) {
+            seen.phase = snapshot_phase::receiving;
+            one = shared_.progress.find(bulk_use::receive);
+        } else if (shared_.saves.phase() != save_phase::idle) {
+            seen.phase =
+                saver_.waits_for_quota() ? snapshot_phase::waiting : snapshot_phase::saving;
+            one = shared_.progress.find(bulk_use::save);
+        }
+        if (one != nullptr) {
+            seen.id = one->id;
+            seen.bytes = one->bytes;
+            seen.bytes_total = one->bytes_total;
+        }
+        if (installing()) seen.source = installer_.leader();
+        return seen;
+    }
 
 private:
-    static constexpr bool incremental = incremental_machine<machine> && chaining_store<store>;
-    static constexpr duration measure_every = seconds(60);
-    static constexpr u64 free_for_votes_bytes = u64{4} << 20;
-    using progress_t = typename applier<machine>::progress_t;
-    using save_t = save_job<image, store>;
-    using restore_t = restore_job<writer, store>;
-    // Lets images, and writers with old states in them, die on the work executor.
-    struct drop_job : work_job {
-        drop_job(std::optional<image> state, std::vector<writer> more, completion_port to)
-            : work_job(&run_job_step<drop_job>, to, bulk_use::save),
-              held(std::move(state)),
-              writers(std::move(more)) {}
-        void step() noexcept {
-            held.reset();
-            writers.clear();
-            done = true;
+    using store = typename Parts::store_type;
+    using store_call = store_request::kind;
+    static constexpr duration measure_interval = seconds(60);
+
+    // ---- Executing the actions of the controllers ----
+
+    void execute_actions() {
+        snapshot_actions& actions = shared_.actions;
+        std::size_t at = 0;
+        do {
+            // A handler may append orders, so the current one is moved out of the vector first.
+            for (; at < actions.orders.size(); ++at) execute_order(std::move(actions.orders[at]));
+        } while (make_deferred_calls());
+        shipper_.send_messages();
+        actions.clear();
+    }
+
+    // An order type without a handler is a compile error.
+    void execute_order(snapshot_order next) {
+        next.visit(overloaded{
+            [this](order::run_job& it) { shared_.run_throttled(*it.job); },
+            [this](order::expedite_job& it) { shared_.throttled.expedite(it.job); },
+            [this](order::capture&) { saver_.capture(); },
+            [this](order::drop_image&) { saver_.drop_image(); },
+            [this](order::start_save& it) { saver_.start_save(it.manifest, it.cause); },
+            [this](order::cancel_save&) { saver_.cancel_save(); },
+            [this](order::cancel_restore&) { installer_.cancel_restore(); },
+            [this](order::remove_snapshot& it) { remove_snapshot(it.id); },
+            [this](order::settle_snapshot& it) { call_store(store_call::settle, it.id); },
+            [this](order::quarantine_snapshot& it) { quarantine_snapshot(it); },
+            [this](order::forget_staged&) { call_store(store_call::forget); },
+            [this](order::report_published& it) { parts_.core->snapshot_published(it.meta); },
+            [this](order::report_received& it) { installer_.snapshot_stored(it); },
+            [this](order::report_filled& it) { parts_.core->snapshot_filled(it.id); },
+            [this](order::report_accept_failed& it) { installer_.answer_offer(it); },
+            [this](order::report_ship_ended& it) {
+                shipper_.transfer_failed(it.to, it.id, it.why);
+            },
+            [this](order::finish_ticket& it) { finish_request(*it.ticket, it.status); },
+            [this](order::save_failed& it) { report_failed_save(it.why, it.cause); },
+        });
+    }
+
+    // Returns false if no call was pending.
+    bool make_deferred_calls() {
+        const bool offered = shared_.install.phase() == install_phase::asking;
+        if (!shared_.actions.next.any() && !offered) return false;
+        const snapshot_actions::calls due = std::exchange(shared_.actions.next, {});
+        if (due.install_ended) installer_.install_ended(due.installed);
+        if (offered) installer_.admit_offer(saver_.waits_for_quota());
+        if (due.compact.asked()) scheduler_.compact_log(due.compact);
+        if (due.retention) scheduler_.remove_old_snapshots(false);
+        if (due.compact_again.asked()) scheduler_.compact_log(due.compact_again);
+        if (due.resume_transfers) shipper_.resume_transfers();
+        if (due.trigger) scheduler_.save_if_due();
+        return true;
+    }
+
+    void finish_request(snapshot_ticket& waiter, error status) {
+        const bool opens = waiter.what == operation::kind::open_snapshot && waiter.id.at.index;
+        if (status || !opens) return parts_.end(waiter, status);
+        // Store calls run in order, so the reader is open before retention can remove the snapshot.
+        store_calls_.add({store_call::open, waiter.id, {}, &waiter});
+        start_store_call();
+    }
+
+    void report_failed_save(error why, const char* cause) {
+        if (why.code == errc::no_space) disk_is_full();
+        saver_.report_failure(why, cause);
+    }
+
+    // ---- The store ----
+
+    void remove_snapshot(snapshot_id id) {
+        shared_.saves.leaves(id);
+        call_store(store_call::remove, id);
+    }
+    void quarantine_snapshot(order::quarantine_snapshot& what) {
+        store_calls_.add({store_call::quarantine, what.id, {}, nullptr, std::move(what.found)});
+        start_store_call();
+    }
+    void call_store(store_call what, snapshot_id id = {}) {
+        store_calls_.add({what, id, {}});
+        start_store_call();
+    }
+    void start_store_call() {
+        if (work_job* next = store_calls_.start()) shared_.run_throttled(*next);
+    }
+
+    void store_call_finished() {
+        store_outcome& seen = store_calls_.finished();
+        if (seen.asked.found) report_corruption(seen);
+        if (seen.asked.what == store_call::measure) {
+            if (!seen.status) parts_.notify(disk_measured{seen.free_bytes});
+        } else if (seen.asked.what == store_call::open) {
+            parts_.end(*seen.asked.ticket, seen.status);
+        } else if (seen.asked.what == store_call::remove) {
+            parts_.notify(snapshot_removed{seen.asked.id, seen.status});
+            shared_.saves.removed(seen.asked.id, seen.status, shared_.actions);
+        } else if (seen.listing) {
+            shared_.saves.relisted(*seen.listing, parts_.now, shared_.actions);
+            shared_.actions.next.trigger |= shared_.needs_repair_save;
         }
-        std::optional<image> held;
-        std::vector<writer> writers;
-    };
-
-    // ---- snapshots/turn.hpp ----
-    void execute();
-    void carry_out(snapshot_order& what) {
-        what.visit([this](auto& order) { this->on(order); });
-    }
-    bool make_calls();
-    void note_leaving();
-    void run(work_job& job);
-    void start(work_job& job);
-    void on(order::run_job& what);
-    void on(order::expedite_job& what);
-    void let_go(std::optional<image> gone, std::vector<writer> writers = {});
-    // Nothing begins any more but the last save.
-    bool closing() const noexcept { return close_at_ != never; }
-
-    // ---- snapshots/save.hpp ----
-    void ask_trigger();
-    growth facts() const noexcept;
-    index_t slowest_match() const noexcept;
-    bool log_takes(u64 bytes) const noexcept;
-    bool log_is_full() noexcept;
-    bool save_gives_room(const kept_snapshots::entry* newest) const noexcept;
-    void note_replacement(progress_t& moved);
-    void on(order::capture&);
-    void capture();
-    void captured(progress_t& moved);
-    void on(order::start_save& what);
-    void on(order::cancel_save&) { cancel_save(); }
-    void cancel_save();
-    void on(order::drop_image&) { drop_image(); }
-    void drop_image();
-    void save_stepped();
-    void on(order::report_published& what);
-    void on(order::finish_ticket& what);
-    void on(order::save_failed& what);
-    [[gnu::cold]] void report_save_failed(error why);
-    const image* since() noexcept;
-    void keep_state(progress_t& moved);
-    void state_saved(bool well);
-    void consolidate();
-    bool consolidated(const operation* job);
-    void stop_consolidating();
-    i64 unix_ms() const noexcept {  // 0 without such a clock
-        return parts_.clocks.unix_ns != nullptr ? parts_.clocks.unix_ns() / 1'000'000 : 0;
-    }
-    u64 stored_bytes(const snapshot_manifest& of) const noexcept {
-        if constexpr (sized_store<store>) return parts_.snapshots.stored_bytes(of);
-        return 0;
+        start_store_call();
     }
 
-    // ---- snapshots/ship.hpp ----
-    void ship(const ship_snapshot& what);
-    void send(const ship_snapshot& what);
-    void stop_shipping(node_id to);
-    void watch_followers();
-    void on(order::report_ship_ended& what);
-
-    // ---- snapshots/install.hpp ----
-    [[gnu::cold]] void accept(const accept_snapshot& offered);
-    void ask_conflict();
-    [[gnu::cold]] void install_stored(const snapshot_manifest& stored);
-    void on(order::report_received& what);
-    void on(order::report_accept_failed& what);
-    void install_ended(bool installed);
-    void on(order::start_restore& what);
-    void past_gate();
-    void begin_restore(const snapshot_meta& of);
-    [[gnu::cold]] void restore_begun(progress_t& moved);
-    void restore_stepped();
-    void on(order::report_filled& what);
-    void commit_restore();
-    [[gnu::cold]] void restored(duration pause);
-    void on(order::cancel_restore&) { cancel_restore(); }
-    void cancel_restore();
-    void restore_gone();
-    [[gnu::cold]] void restore_failed(error how, std::string file = {});
-    [[gnu::cold]] void open_restore_failed(const snapshot_meta& of, error why,
-                                           const std::string& file);
-    [[gnu::cold]] bool fall_back(snapshot_id from);
-    bool in_place() const noexcept { return restores_in_place(parts_.machine); }
-
-    // ---- snapshots/compact.hpp ----
-    void ask_compaction(snapshot_actions::compaction by);
-    log_shape shape() const noexcept;
-    void wake_policies();
-    instant policies_wake_at() const noexcept;
-    void ask_retention(bool held_alone);
-    void on(order::remove_snapshot& what);
-    void on(order::settle_snapshot& what);
-    void on(order::quarantine_snapshot& what);
-    void on(order::forget_staged&);
-    void store_called();
-    void note_damage(const store_outcome& seen);
-    void scrubbed();
-    void measure();
-    bool measures() const noexcept {
-        return measured_store<store> && is_heard<disk_measured>(parts_.policies.observer);
-    }
-    // Whether the policy is asked, and woken. Past its time a closing node gives up nothing more:
-    // its last save may have ended before it was read back.
-    bool compacts() const noexcept {
-        const bool has_state = !coordinator_.kept().empty() || cuts_at_machine();
-        return parts_.core && has_state && parts_.now < close_at_;
+    // The state machine still holds the state, so a new save replaces a quarantined snapshot. If
+    // the snapshot belonged to an unfinished install, the leader offers it again instead.
+    void report_corruption(const store_outcome& seen) {
+        if (seen.status.code == errc::not_found) return;  // Another reader found it first.
+        parts_.notify(damage_found{*seen.asked.found, damage_verdict::repair});
+        const kept_snapshots::entry* gone = shared_.saves.kept().find(seen.asked.id);
+        shared_.needs_repair_save |= gone == nullptr || !gone->manifest.meta.installing;
     }
 
-    // ---- snapshots/durable.hpp ----
-    // An archive needs snapshots, so a node that has one saves and cuts like any other.
-    bool cuts_at_machine() const noexcept { return cuts_log(parts_.machine) && !parts_.archived; }
-    void ask_trigger_for_mark();
-    void set_mark();
-    void cut_at_machine(index_t wanted, log_bounds bounds);
-    bool state_is_only_in_machine() const noexcept;
+    // A read error is reported, and the next scrub cycle reads the snapshot again.
+    void scrubber_stepped() {
+        scrubber_.stepped(shared_.actions);
+        const error why = scrubber_.ended_by();
+        if (why && why.code != errc::corrupt && why.code != errc::not_found &&
+            why.code != errc::cancelled)
+            parts_.notify(snapshot_failed{bulk_use::scrub, scrubber_.looked_at().at, why});
+    }
+
+    // Free space is measured only if the observer handles the event.
+    bool measures_disk() const noexcept {
+        return measured_store<store> && is_heard<disk_measured>(parts_.policies.observer) &&
+               !shared_.closing();
+    }
 
     Parts& parts_;
-    snapshot_actions actions_;
-    install install_;
-    coordinator coordinator_;
-    snapshot_pins pins_;
-    sender<store> sender_;
-    receiver<store> receiver_;
-    catch_up followers_;
-    store_queue<store> calls_;
+    snapshot_context<Parts> shared_;
+    snapshot_saver<Parts> saver_;
+    snapshot_shipper<Parts> shipper_;
+    snapshot_installer<Parts> installer_;
+    snapshot_scheduler<Parts> scheduler_;
+    store_queue<store> store_calls_;
     scrubber<store> scrubber_;
-    paced_jobs paced_;
-    snapshots_on_their_way<Parts> progress_{parts_};
-    detail::lean_vector<owned<drop_job>> drops_;
-    bool serving_ = false;
-    instant serving_since_{};
-    instant close_at_ = never;
-    bool ask_trigger_ = false, ask_compaction_ = false;  // in the next turn
-
-    // Of what the groups of a process share; without a quota there is always one.
-    using slot =
-        typename bare<decltype(quota_of(std::declval<typename Parts::policies_type&>()))>::slot;
-    slot save_slot_, install_slot_;
-
-    // A save.
-    std::optional<image> image_;  // captured, not yet with a job
-    lean_optional<save_t> save_;
-    const char* save_cause_ = "";
-    instant save_began_{};  // when its capture was ordered
-    duration capture_took_;
-    snapshot_id made_from_;  // what is captured is a delta of that one
-    struct no_states {};
-    [[no_unique_address]] std::conditional_t<incremental, delta_states<image>, no_states> states_;
-    using merge_t = std::conditional_t<merging_store<store>, consolidate_job<store>, no_states>;
-    lean_optional<merge_t> merge_;  // a chain becomes one snapshot
-
-    // Why the next one may be due.
-    restart_cost cost_;
-    u64 snapshot_bytes_ = 0;  // of the newest
-    bool save_anew_ = false;  // what is stored was damaged, and the live state is sound
-    u64 refused_bytes_ = 0;   // what the log had no room for; 0: nothing since it had
-    index_t replaced_;        // where a state came through the log; 0: never
-
-    // A full disk takes none for a while, instead of the same megabytes again and again.
-    instant install_again_{};
-    duration install_pause_{};
-
-    // The machine is filled, by an install or at a start.
-    machine_restore restoring_;
-    lean_optional<restore_t> restore_job_;
-    error machine_lost_;
-    bool watches_stable_ = false;
-    bool opening_ = false;
-    error open_failure_;
-    std::optional<damage> open_damage_;
-    snapshot_id unreadable_;                   // where it is
-    std::optional<snapshot_id> settle_first_;  // an install that a crash interrupted is finished
-    // The corruption that made this start fall back to an older snapshot.
-    std::optional<damage> skipped_corruption_;
-
-    // Of a durable machine.
-    index_t last_command_;
-    durable_marks marks_;
-
-    index_t corrupt_upto_;  // of the log, up to there; 0: nothing
     instant measure_at_{};
 };
 
+/// The snapshot manager for a node with these components.
 template <class Parts>
 using snapshots_of = std::conditional_t<keeping_store<typename Parts::store_type>,
-                                        snapshot_manager<Parts>, no_snapshots<Parts>>;
+                                        snapshot_manager<Parts>, null_snapshot_manager<Parts>>;
 
 }  // namespace detail
 
 RAFTKIT_NAMESPACE_END
-
-#include <raftkit/node/detail/snapshots/compact.hpp>
-#include <raftkit/node/detail/snapshots/durable.hpp>
-#include <raftkit/node/detail/snapshots/install.hpp>
-#include <raftkit/node/detail/snapshots/save.hpp>
-#include <raftkit/node/detail/snapshots/ship.hpp>
-#include <raftkit/node/detail/snapshots/turn.hpp>

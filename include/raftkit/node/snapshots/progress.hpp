@@ -1,6 +1,7 @@
 #pragma once
-// How far each snapshot is that is being saved, sent, received or restored here, and when observers
-// hear of it. Of each use there is one at a time, but of sends one a peer.
+// Tracks the progress of saves, transfers and restores, and reports it to the observer once per
+// `progress_interval`. A node runs one operation of each kind at a time, except that it can send
+// to several peers.
 
 #include <algorithm>
 #include <optional>
@@ -12,34 +13,37 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+/// The progress of one save, transfer or restore.
 struct snapshot_move {
     bulk_use use{};
-    node_id peer;  // send and receive: the other side
+    node_id peer;  ///< The other node of a transfer.
     snapshot_id id;
-    u64 bytes = 0, bytes_total = 0;  // total 0: not known yet
+    u64 bytes = 0, bytes_total = 0;  ///< `bytes_total` is 0 while the size is unknown.
     instant began{}, report_at{};
 };
 
 namespace detail {
 
 template <class Parts>
-class snapshots_on_their_way {
+class progress_tracker {
 public:
-    explicit snapshots_on_their_way(Parts& parts) noexcept : parts_(parts) {}
+    explicit progress_tracker(Parts& parts) noexcept : parts_(parts) {}
 
-    // Goes on with what moves already, if it is the same snapshot.
+    /// Starts tracking an operation, unless it is already tracked for the same snapshot.
     void begin(snapshot_move what) {
-        snapshot_move* known = moving(what.use, what.peer);
+        snapshot_move* known = find_mutable(what.use, what.peer);
         if (known != nullptr && known->id == what.id) return;
-        if (known == nullptr) known = &moving_.emplace_back();
+        if (known == nullptr) known = &active_.emplace_back();
         what.began = parts_.now;
         what.report_at = parts_.now + parts_.options.progress_interval;
         *known = what;
-        waiting_.erase_if([&](const auto& each) { return same_way(each, what); });
+        waiting_.erase_if([&](const auto& each) { return same_operation(each, what); });
     }
-    // Called again and again while it can't start; a short wait is not reported.
-    void waits(snapshot_move what, error why) {
-        auto known = first_where(waiting_, [&](const auto& each) { return same_way(each, what); });
+    /// Records that an operation cannot start because of `why`. The caller repeats this call while
+    /// it waits. A wait shorter than `progress_interval` is not reported.
+    void waiting(snapshot_move what, error why) {
+        auto known =
+            first_where(waiting_, [&](const auto& each) { return same_operation(each, what); });
         what.began = parts_.now;
         what.report_at = parts_.now + parts_.options.progress_interval;
         if (known == waiting_.end()) {
@@ -51,48 +55,49 @@ public:
             report(*known, why);
         }
     }
-    void note(bulk_use use, u64 bytes, node_id peer = {}) {
-        snapshot_move* one = moving(use, peer);
+    /// Sets the number of bytes that an operation has processed.
+    void update(bulk_use use, u64 bytes, node_id peer = {}) {
+        snapshot_move* one = find_mutable(use, peer);
         if (one == nullptr) return;
-        // What got lost is sent again, and is no more than there is.
+        // Retransmissions must not raise the count above the size of the snapshot.
         one->bytes = one->bytes_total != 0 ? std::min(bytes, one->bytes_total) : bytes;
         if (parts_.now < one->report_at) return;
         one->report_at = parts_.now + parts_.options.progress_interval;
         report(*one);
     }
-    // All of it is there: reported however short the way was. Returns how long it took.
-    duration arrived(bulk_use use, u64 bytes, node_id peer = {}) {
+    /// Ends a successful operation, reports it even if it was short, and returns its duration.
+    duration complete(bulk_use use, u64 bytes, node_id peer = {}) {
         std::optional<snapshot_move> gone = end(use, peer);
-        if (!gone) return {};  // it was here already
+        if (!gone) return {};  // The operation was not tracked.
         gone->bytes = gone->bytes_total = bytes;
         report(*gone);
         return parts_.now - gone->began;
     }
-    // Well or not; nothing if it never began.
+    /// Stops tracking an operation without a report. Returns its last progress, if it was tracked.
     std::optional<snapshot_move> end(bulk_use use, node_id peer = {}) noexcept {
-        snapshot_move* known = moving(use, peer);
+        snapshot_move* known = find_mutable(use, peer);
         if (known == nullptr) return std::nullopt;
         const snapshot_move gone = *known;
-        moving_.erase(moving_.begin() + (known - moving_.data()));
+        active_.erase(active_.begin() + (known - active_.data()));
         return gone;
     }
     void end_all(bulk_use use) noexcept {
-        moving_.erase_if([use](const auto& each) { return each.use == use; });
+        active_.erase_if([use](const auto& each) { return each.use == use; });
         waiting_.erase_if([use](const auto& each) { return each.use == use; });
     }
 
     const snapshot_move* find(bulk_use use, node_id peer = {}) const noexcept {
-        const auto at = first_where(moving_, [&](const auto& each) {
+        const auto at = first_where(active_, [&](const auto& each) {
             return each.use == use && (use != bulk_use::send || each.peer == peer);
         });
-        return at != moving_.end() ? &*at : nullptr;
+        return at != active_.end() ? &*at : nullptr;
     }
 
 private:
-    snapshot_move* moving(bulk_use use, node_id peer) noexcept {
+    snapshot_move* find_mutable(bulk_use use, node_id peer) noexcept {
         return const_cast<snapshot_move*>(std::as_const(*this).find(use, peer));
     }
-    static bool same_way(const snapshot_move& one, const snapshot_move& other) noexcept {
+    static bool same_operation(const snapshot_move& one, const snapshot_move& other) noexcept {
         return one.use == other.use && one.peer == other.peer;
     }
     void report(const snapshot_move& one, error why_it_waits = {}) {
@@ -101,7 +106,7 @@ private:
     }
 
     Parts& parts_;
-    detail::lean_vector<snapshot_move> moving_, waiting_;
+    detail::lean_vector<snapshot_move> active_, waiting_;
 };
 
 }  // namespace detail

@@ -1,328 +1,630 @@
 #pragma once
-// A leader's snapshot becomes the state of the machine. So does one of our own at a start. Included
-// by snapshots.hpp alone.
+// Both ends of InstallSnapshot within a node. snapshot_shipper connects the leader's sender to the
+// core and the observer. snapshot_installer does the same for a follower's receiver, and then
+// restores the state machine. The functions of each class are in the order of an install:
 //
-//   offer -> conflict policy -> receiver: into the store -> core: still wanted?
-//     -> begin_restore -> machine.restore() -> restore_job, step by step -> commit -> restored
-//                                   | failed at a start
-//                                   |   +-> an older snapshot, the log alone, or the end
-//                                   | failed in an install
-//                                   +-> the next install; in place the machine is lost
+//   leader    ship -> sender: offer, chunks ...                                    handle_response
+//                       |                                                                 ^
+//   follower  handle_offer -> admit_offer -> receiver: into the store -> snapshot_stored  |
+//               -> begin_restore -> writer_created -> restore_stepped ...                 |
+//               -> core_allows_restore -> commit_restore -> restore_committed -> core ----+
 
-#include <raftkit/node/detail/snapshots.hpp>
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <raftkit/base/detail/lean_optional.hpp>
+#include <raftkit/node/detail/snapshots/context.hpp>
+#include <raftkit/snapshot/catch_up.hpp>
+#include <raftkit/snapshot/jobs/restore_job.hpp>
+#include <raftkit/snapshot/receiver.hpp>
+#include <raftkit/snapshot/sender.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// ---- into the store ----
-
+/// Sends snapshots to peers that need compacted entries, and tracks each peer after its install
+/// until it has caught up, so that the entries it still needs are not compacted.
 template <class Parts>
-void snapshot_manager<Parts>::accept(const accept_snapshot& offered) {
-    if (closing() && offered.meta.id != receiver_.id())  // the next life gets it
-        return parts_.core->accept_failed(offered.meta.id, install_status::busy);
-    if (parts_.now < install_again_)
-        return parts_.core->accept_failed(offered.meta.id, install_status::busy);
-    watches_stable_ = true;
-    receiver_.accept(offered, parts_.core->install_floor(), coordinator_.kept(), parts_.now,
-                     actions_);
-}
+class snapshot_shipper {
+public:
+    snapshot_shipper(Parts& parts, snapshot_context<Parts>& shared)
+        : parts_(parts),
+          shared_(shared),
+          sender_(parts.snapshots, shared.pins, parts.options.for_snapshots(),
+                  parts.self.incarnation, parts.options.heartbeat_interval, parts.port()) {}
 
-template <class Parts>
-void snapshot_manager<Parts>::ask_conflict() {
-    const snapshot_meta& offered = receiver_.offered();
-    const snapshot_move install{bulk_use::receive, receiver_.from(), offered.id, 0, offered.bytes};
-    const auto refuse = [&](const char* why) {
-        progress_.waits(install, {errc::busy, 0, why});
-        receiver_.refuse(actions_);
-    };
-    // Twice the longest pause between two offers: who is refused now comes again by then.
-    const duration patience = parts_.options.heartbeat_interval * 20;
-    if (!install_slot_.take(parts_.now, parts_.now + patience))
-        return refuse("receiver: installs_max");
-    const install_clash clash{coordinator_.saving(), receiver_.id().at};
-    // A save that waits for its turn has nothing to lose.
-    const clash_verdict verdict =
-        save_slot_.waits() ? clash_verdict::cancel_save : parts_.policies.conflict.decide(clash);
-    if (coordinator_.install_began(verdict, actions_)) {
-        progress_.begin(install);
-        receiver_.go(parts_.now, actions_);
-    } else {
-        install_slot_.give();
-        refuse("receiver: the conflict policy");
+    /// Starts a transfer. It is delayed if the peer has fallen behind again after an install.
+    void ship(const ship_snapshot& what) {
+        // A closing node and a witness leave the transfer to the next leader.
+        if (shared_.closing() || keeps_metadata_only(parts_.snapshots)) return;
+        const snapshot_options& options = parts_.options.for_snapshots();
+        if (followers_.needs(what, parts_.now, options.snapshot_backoff_min,
+                             options.snapshot_backoff_max))
+            return start_transfer(what);
+        if (followers_.in_vain(what.to) < 2) return;  // A single burst of writes is not reported.
+        const error why{errc::timed_out, 0, "a peer takes entries more slowly than they come"};
+        parts_.notify(snapshot_failed{bulk_use::send, {}, why, {}, what.to});
     }
-}
 
-template <class Parts>
-void snapshot_manager<Parts>::piece(node_id from, const snapshot_piece& got) {
-    if (parts_.core->admits(from, got.term, got.id))
-        receiver_.piece(from, got, parts_.now, actions_);
-}
-
-template <class Parts>
-void snapshot_manager<Parts>::install_stored(const snapshot_manifest& stored) {
-    const snapshot_meta& meta = stored.meta;
-    const duration took = progress_.arrived(bulk_use::receive, meta.bytes);
-    parts_.notify(snapshot_published{.id = meta.id,
-                                     .origin = snapshot_origin::installed,
-                                     .bytes = meta.bytes,
-                                     .took = took,
-                                     .bytes_stored = stored_bytes(stored)});
-    install_pause_ = {};
-    coordinator_.install_stored(stored, parts_.now, actions_);
-}
-
-template <class Parts>
-void snapshot_manager<Parts>::on(order::report_received& what) {
-    if (what.published) install_stored(what.manifest);
-    receiver_.received(parts_.core->snapshot_received(what.manifest.meta), actions_);
-}
-
-template <class Parts>
-void snapshot_manager<Parts>::on(order::report_accept_failed& what) {
-    const bool damaged = what.status == install_status::corrupt;
-    const bool unreadable = what.status == install_status::restore_failed;
-    if (damaged || unreadable || what.why) {
-        const error why{damaged ? errc::corrupt : errc::restore_failed, 0, "receiver"};
-        const snapshot_move* one = progress_.find(bulk_use::receive);
-        snapshot_failed failure{.use = unreadable ? bulk_use::restore : bulk_use::receive,
-                                .at = what.id.at,
-                                .why = what.why ? what.why : why,
-                                .peer = receiver_.from()};
-        if (one != nullptr && one->id == what.id) {
-            failure.bytes = one->bytes;
-            failure.bytes_total = one->bytes_total;
-        }
-        parts_.notify(failure);
+    void handle_chunk_request(node_id from, const snapshot_want& request) {
+        const bool leads = parts_.core->status().role == role_kind::leader;
+        if (leads && parts_.core->admits(from, request.term, request.id))
+            sender_.handle_request(from, request, kept(), parts_.now, shared_.actions);
+        if (!leads && !shared_.closing() && parts_.core->lets_fetch(from, request.term))
+            sender_.handle_request_as_follower(from, request, kept(), parts_.now, shared_.actions);
     }
-    if (what.why.code == errc::no_space) {
-        const node_options& numbers = parts_.options;
-        install_pause_ = std::clamp(install_pause_ * 2, numbers.snapshot_backoff_min,
-                                    std::max(numbers.snapshot_backoff_min, seconds(30)));
-        install_again_ = parts_.now + install_pause_;
-    }
-    parts_.core->accept_failed(what.id, what.status);
-}
 
-template <class Parts>
-void snapshot_manager<Parts>::install_ended(bool installed) {
-    progress_.end(bulk_use::receive);
-    if (!installing()) install_slot_.give();  // else another one takes its place
-    if (installed) save_anew_ = false;        // this one replaces a corrupt one as well
-    coordinator_.install_ended(installed, parts_.now, actions_);
-}
-
-template <class Parts>
-void snapshot_manager<Parts>::stable_reached(index_t stable) {
-    if (install_.phase() == install_phase::committed && stable >= receiver_.id().at.index) {
-        receiver_.answered(receiver_.id(), install_status::installed, actions_);
-    }
-    receiver_.log_reached(stable, actions_);
-    if (settle_first_ && !opening_ && stable >= settle_first_->at.index) {
-        actions_.add(order::settle_snapshot{*std::exchange(settle_first_, std::nullopt)});
-    }
-}
-
-// ---- into the machine ----
-
-template <class Parts>
-void snapshot_manager<Parts>::on(order::start_restore& what) {
-    if (!in_place()) return begin_restore(what.meta);
-    // There is no way back from the first chunk: first nothing more is applied or captured, and the
-    // core says that the snapshot is still wanted.
-    install_.enter(install_phase::gated);
-    parts_.core->snapshot_filled(what.meta.id);
-}
-
-// The core wants the machine's state replaced now.
-template <class Parts>
-void snapshot_manager<Parts>::past_gate() {
-    if (install_.phase() != install_phase::gated) return commit_restore();
-    install_.enter(install_phase::overwriting);
-    begin_restore(receiver_.offered());
-}
-
-template <class Parts>
-void snapshot_manager<Parts>::begin_restore(const snapshot_meta& of) {
-    if (restoring_.runs()) {  // one that nobody wants: restore_gone() comes back to this one
-        RAFTKIT_ASSERT(restoring_.phase() == restore_phase::unwanted ||
-                       restoring_.phase() == restore_phase::ending);
-        return;
-    }
-    restoring_.enter(restore_phase::asked);
-    restoring_.of = of;
-    restoring_.began = parts_.now;
-    progress_.begin({bulk_use::restore, {}, of.id, 0, of.bytes});
-    parts_.queue.begin_restore(restoring_.of);
-}
-
-template <class Parts>
-void snapshot_manager<Parts>::restore_begun(progress_t& moved) {
-    const bool wanted = restoring_.phase() == restore_phase::asked;
-    if (wanted && moved.replacement) {
-        restoring_.enter(restore_phase::writing);
-        restore_job_.emplace(parts_.snapshots, restoring_.of.id, std::move(*moved.replacement),
-                             parts_.options.for_snapshots(), parts_.port());
-        return start(*restore_job_);
-    }
-    restoring_.enter(restore_phase::none);
-    progress_.end(bulk_use::restore);
-    if (!wanted) return restore_gone();
-    if (!opening_) return restore_failed(moved.restore_failed);
-    open_failure_ = moved.restore_failed;
-}
-
-template <class Parts>
-void snapshot_manager<Parts>::restore_stepped() {
-    if (restore_job_->done) {
-        const error how = restore_job_->status;
-        const std::string file = restore_job_->failed_in();
-        const snapshot_meta of = restoring_.of;
-        const bool failed = restoring_.phase() == restore_phase::writing;
-        RAFTKIT_ASSERT(!failed || how);
-        restoring_.enter(restore_phase::none);
-        restore_job_.reset();
-        progress_.end(bulk_use::restore);
-        if (!failed) return restore_gone();
-        return opening_ ? open_restore_failed(of, how, file) : restore_failed(how, file);
-    }
-    if (const snapshot_move* one = progress_.find(bulk_use::restore))
-        progress_.note(bulk_use::restore, one->bytes + restore_job_->bytes);
-    if (restoring_.phase() == restore_phase::ending || !restore_job_->filled())
-        return run(*restore_job_);
-    if (opening_) return commit_restore();
-    receiver_.restore_ended({}, actions_);
-    if (in_place()) commit_restore();  // it has passed the gate
-}
-
-template <class Parts>
-void snapshot_manager<Parts>::on(order::report_filled& what) {
-    parts_.core->snapshot_filled(what.id);
-}
-
-template <class Parts>
-void snapshot_manager<Parts>::commit_restore() {
-    if (restoring_.phase() != restore_phase::writing || restore_job_->running) return;
-    if (!restore_job_->filled()) return;
-    restoring_.enter(restore_phase::committing);
-    restoring_.accepted = parts_.core->accepted();
-    RAFTKIT_ASSERT(restoring_.accepted || parts_.core->status().stopped);
-    parts_.queue.commit(restore_job_->writer(), restoring_.of.id.at.index);
-}
-
-// The machine's state is the snapshot's. What the jobs held dies on the work executor.
-template <class Parts>
-void snapshot_manager<Parts>::restored(duration pause) {
-    const snapshot_id id = restoring_.of.id;
-    const u64 bytes = restoring_.of.bytes;
-    restoring_.enter(restore_phase::ending);
-    machine_lost_ = {};
-    snapshot_bytes_ = bytes;
-    const duration took = parts_.now - restoring_.began;
-    cost_.restored(id.at.index, bytes, took);
-    if (restoring_.accepted) parts_.core->snapshot_restored(*restoring_.accepted);
-    coordinator_.applied(id.at.index);
-    progress_.arrived(bulk_use::restore, bytes);
-    parts_.notify(snapshot_restored{id, bytes, took, pause});
-    if (opening_) {
-        opening_ = false;
-    } else {
-        coordinator_.install_committed();
-        receiver_.committed(id);
-    }
-    start(*restore_job_);
-}
-
-// The writer is dropped on the executor; one that is being made is dropped when it is there.
-template <class Parts>
-void snapshot_manager<Parts>::cancel_restore() {
-    if (restoring_.phase() == restore_phase::asked) restoring_.enter(restore_phase::unwanted);
-    if (restoring_.phase() != restore_phase::writing) return;
-    restoring_.enter(restore_phase::ending);
-    restore_job_->cancel();
-    paced_.expedite(&*restore_job_);
-    // While it runs, what it has reached belongs to the work thread.
-    if (!restore_job_->running && restore_job_->filled()) start(*restore_job_);
-}
-
-// The install that waited for it has its turn.
-template <class Parts>
-void snapshot_manager<Parts>::restore_gone() {
-    if (install_.restoring()) begin_restore(receiver_.offered());
-}
-
-// The leader is notified, and offers it again, or another one. A machine that was overwritten waits
-// for that: until then nobody applies, captures or reads.
-template <class Parts>
-void snapshot_manager<Parts>::restore_failed(error how, std::string file) {
-    if (in_place()) {
-        machine_lost_ = how;
-        parts_.queue.lose();
-    }
-    receiver_.restore_ended(how, actions_, std::move(file));
-}
-
-// ---- at a start ----
-
-template <class Parts>
-void snapshot_manager<Parts>::restore_at_open(const snapshot_meta& of) {
-    opening_ = true;
-    begin_restore(of);
-    execute();
-}
-
-// Damage is passed over if an older snapshot and the log after it, or the whole log, say the same.
-// What the disk refused to read is no damage: the next start may be luckier.
-template <class Parts>
-void snapshot_manager<Parts>::open_restore_failed(const snapshot_meta& of, error why,
-                                                  const std::string& file) {
-    parts_.notify(snapshot_failed{bulk_use::restore, of.id.at, why});
-    // An older snapshot that shares the corrupt part of a chain has been quarantined with it.
-    const bool quarantined = why.code == errc::not_found && skipped_corruption_;
-    if (why.code != errc::corrupt && !quarantined) {
-        open_failure_ = why;
-        return;
-    }
-    const damage found = quarantined ? *skipped_corruption_ : damage_in(of.id, why, file);
-    if (!fall_back(of.id)) {
-        open_failure_ = quarantined ? error{errc::corrupt, 0, found.where, found.offset} : why;
-        open_damage_ = found;
-        unreadable_ = of.id;
-        return;
-    }
-    if (settle_first_ == of.id) settle_first_.reset();
-    if (quarantined) return;
-    skipped_corruption_ = found;
-    parts_.notify(damage_found{found, damage_verdict::refuse});
-    actions_.add(order::quarantine_snapshot{of.id});
-}
-
-template <class Parts>
-bool snapshot_manager<Parts>::fall_back(snapshot_id from) {
-    const detail::readable_check check_readable = detail::readable_check_of(parts_.machine);
-    for (const kept_snapshots::entry& each : coordinator_.kept().entries()) {
-        const snapshot_meta& older_one = each.manifest.meta;
-        if (!older(older_one.id, from) || check_readable(each.manifest)) continue;
-        if (!parts_.core->restore_instead(&older_one)) continue;
-        begin_restore(older_one);
+    /// Continues after a step of `job`. Returns false if the job belongs to another object.
+    bool try_continue(const operation* job) {
+        if (!sender_.owns(job)) return false;
+        sender_.stepped(job, parts_.now, shared_.actions);
         return true;
     }
-    // A machine that has state of its own begins nowhere.
-    if (detail::is_durable(parts_.machine) || in_place()) return false;
-    if (!parts_.core->restore_instead(nullptr)) return false;
-    opening_ = false;
-    return true;
+
+    /// Passes the pending offers, chunks and chunk requests to the transport.
+    void send_messages() {
+        for (outgoing_offer& each : shared_.actions.offers) {
+            // The first index is read as late as possible, because compaction keeps raising it.
+            std::get<snapshot_offer>(each.mail.body).first = parts_.core->status().first;
+            parts_.transport.send(each.mail);
+        }
+        for (const outgoing_bulk& each : shared_.actions.bulk) parts_.transport.send(each.mail);
+        update_progress();
+    }
+
+    /// Handles a peer's response to an offer.
+    [[gnu::cold]] void handle_response(node_id from, const snapshot_done& done) {
+        auto& progress = shared_.progress;
+        const snapshot_move* sent = progress.find(bulk_use::send, from);
+        const bool current = sent != nullptr && sent->id == done.id;
+        if (done.status == install_status::busy && current) {
+            progress.waiting({bulk_use::send, from, done.id, 0, sent->bytes_total},
+                             {errc::busy, 0, "sender: the peer is busy"});
+        }
+        // These two responses are not final. The transfer continues, and the offer is repeated.
+        if (done.status == install_status::installing || done.status == install_status::busy)
+            return sender_.note_installing(from, done.steps, parts_.now);
+        if (!current) return;  // The response is a duplicate, or belongs to another offer.
+        const u64 bytes = sent->bytes_total;
+        const duration took = done.status == install_status::installed
+                                  ? progress.complete(bulk_use::send, bytes, from)
+                                  : parts_.now - progress.end(bulk_use::send, from)->began;
+        parts_.notify(snapshot_shipped{from, done.id, bytes, took, done.status});
+        if (done.status != install_status::installed) return;
+        sender_.note_installed(from, done.id);
+        followers_.installed(from, done.id.at.index, parts_.core->status().last, parts_.now);
+    }
+
+    /// Ends a transfer that the core no longer needs.
+    void cancel_transfer(node_id to) {
+        sender_.cancel(to, shared_.actions);
+        followers_.cancel(to);
+        shared_.check_compaction = true;
+    }
+    void cancel_all() { sender_.cancel_all(shared_.actions); }
+    void leadership_lost() {
+        cancel_all();
+        shared_.progress.end_all(bulk_use::send);
+        followers_.clear();
+    }
+    void transfer_failed(node_id to, snapshot_id id, errc why) {
+        shared_.progress.end(bulk_use::send, to);
+        const char* where = why == errc::timed_out ? "sender: the peer asks for nothing" : "sender";
+        parts_.notify(snapshot_failed{bulk_use::send, id.at, {why, 0, where}, {}, to});
+        parts_.core->ship_ended(to, id, why);
+        shared_.check_compaction = true;
+    }
+
+    void resume_transfers() { sender_.resume_transfers(kept(), parts_.now, shared_.actions); }
+    void peer_changed(node_id peer, bool reachable) {
+        sender_.peer_changed(peer, reachable, parts_.now, shared_.actions);
+    }
+    void reconfigure() noexcept { sender_.reconfigure(parts_.options.for_snapshots()); }
+
+    void advance() {
+        track_followers();
+        sender_.advance(parts_.now, shared_.actions);
+        sender_.each_queued([this](node_id to, const snapshot_meta& meta) {
+            shared_.progress.waiting(
+                {bulk_use::send, to, meta.id, 0, meta.bytes},
+                {errc::busy, 0, "sender: snapshot_sends_max", parts_.options.snapshot_sends_max});
+        });
+    }
+    instant deadline() const noexcept {
+        return earliest(sender_.deadline(), followers_.deadline(parts_.options.snapshot_lease));
+    }
+
+    /// Restricts `bounds` so that compaction keeps the entries that peers need after their install.
+    void protect_log(log_bounds& bounds) const {
+        const auto keep_after = [&](index_t after) { hold_behind(bounds, after); };
+        shared_.pins.each_leased(keep_after);
+        followers_.each_followed(keep_after);
+    }
+    bool has_waiting_transfer() const noexcept { return sender_.has_waiting_transfer(); }
+    bool idle() const noexcept { return sender_.idle(); }
+
+private:
+    const kept_snapshots& kept() const noexcept { return shared_.saves.kept(); }
+
+    void start_transfer(const ship_snapshot& what) {
+        ship_snapshot needed = what;
+        // While the transfer was delayed, the log may have been compacted past the newest snapshot.
+        if (shared_.state_is_only_in_machine())
+            needed.at_least = std::max(what.at_least, parts_.core->status().first.previous());
+        // A snapshot from before this node's disk was replaced lists its old data directory. A peer
+        // that installed that snapshot would reject this node from then on.
+        if (const kept_snapshots::entry* newest = kept().newest()) {
+            const snapshot_meta& meta = newest->manifest.meta;
+            const member* named = meta.members.find(parts_.self.self);
+            if (named != nullptr && named->incarnation != 0 &&
+                !same_directory(named->incarnation, parts_.self.incarnation)) {
+                needed.at_least = std::max(needed.at_least, meta.id.at.index.next());
+            }
+        }
+        const term_t term = parts_.core->status().term;
+        if (sender_.ship(needed, term, kept(), parts_.now, shared_.actions)) return;
+        shared_.saves.wanted_by_peers(needed.at_least, parts_.now, shared_.actions);
+    }
+
+    // Releases the log for followers that have caught up or stalled, and starts delayed transfers.
+    void track_followers() {
+        if (followers_.empty()) return;
+        const core::status& now = parts_.core->status();
+        bool& released = shared_.check_compaction;
+        for (u32 i = 0; i < now.peer_count; ++i)
+            released |= followers_.reached(now.peers[i].id, now.peers[i].match, parts_.now);
+        released |= followers_.lapse(parts_.now, parts_.options.snapshot_lease);
+        while (const std::optional<ship_snapshot> due = followers_.take_due(parts_.now)) {
+            if (!shared_.closing()) start_transfer(*due);
+        }
+    }
+
+    // Derives the progress of each transfer from the messages that have just been sent.
+    void update_progress() {
+        for (const outgoing_offer& each : shared_.actions.offers) {
+            const snapshot_id id = std::get<snapshot_offer>(each.mail.body).id;
+            const kept_snapshots::entry* known = kept().find(id);
+            const u64 total = known != nullptr ? known->manifest.meta.bytes : 0;
+            shared_.progress.begin({bulk_use::send, each.mail.peer, id, 0, total});
+        }
+        for (const outgoing_bulk& each : shared_.actions.bulk) {
+            const auto* piece = std::get_if<snapshot_piece>(&each.mail.body);
+            if (piece == nullptr) continue;
+            const snapshot_move* one = shared_.progress.find(bulk_use::send, each.mail.peer);
+            if (one == nullptr || one->id != piece->id) continue;
+            const kept_snapshots::entry* known = kept().find(piece->id);
+            if (known == nullptr || piece->digests || piece->status != errc::ok) continue;
+            // Progress is the highest offset, not a sum, because a slow link causes many resends.
+            u64 reached = piece->offset + piece->bytes.size;
+            for (u32 k = 0; k < piece->section; ++k) reached += known->manifest.sections[k].bytes;
+            shared_.progress.update(bulk_use::send, std::max(one->bytes, reached), each.mail.peer);
+        }
+    }
+
+    Parts& parts_;
+    snapshot_context<Parts>& shared_;
+    sender<typename Parts::store_type> sender_;
+    catch_up followers_;
+};
+
+/// The phase of a restore. It is separate from install_phase, because a restore also runs at
+/// startup, and because a cancelled restore can outlive its install.
+///
+///     none -> asked -> writing -> committing -> ending -> none
+///               |         |                        ^
+///               |         +------ cancelled -------+
+///               +-> unwanted -> none
+enum class restore_phase : u8 {
+    none,
+    asked,       // The applier is to call the state machine's restore(), which returns a writer.
+    unwanted,    // The restore was cancelled in phase `asked`, so the writer will be discarded.
+    writing,     // The job fills the writer, and then waits for the core's permission to commit.
+    committing,  // The applier is to call the writer's commit().
+    ending       // The job's last step destroys the writer.
+};
+
+constexpr bool may_follow(restore_phase next, restore_phase now) noexcept {
+    using phase = restore_phase;
+    switch (next) {
+        case phase::none: return now != phase::none && now != phase::committing;
+        case phase::asked: return now == phase::none;
+        case phase::unwanted:
+        case phase::writing: return now == phase::asked;
+        case phase::committing: return now == phase::writing;
+        case phase::ending: return now == phase::writing || now == phase::committing;
+    }
+    return false;
 }
 
+/// Receives a leader's snapshot and restores the state machine from it. It also restores the node's
+/// own snapshot at startup.
+///
+/// Invariants:
+/// - At most one restore runs at a time.
+/// - During an install, the live state changes only after the core has allowed the restore.
 template <class Parts>
-void snapshot_manager<Parts>::wait_for_install() {
-    opening_ = false;
-    open_failure_ = {};
-    open_damage_.reset();
-    if (settle_first_ == unreadable_) settle_first_.reset();
-    actions_.add(order::quarantine_snapshot{unreadable_});
-    execute();
-}
+class snapshot_installer {
+    using context = snapshot_context<Parts>;
+
+public:
+    snapshot_installer(Parts& parts, snapshot_context<Parts>& shared)
+        : parts_(parts),
+          shared_(shared),
+          receiver_(parts.snapshots, shared.install, shared.pins, parts.options.for_snapshots(),
+                    parts.self.incarnation, parts.options.heartbeat_interval * 5,
+                    parts.options.message_bytes_max, parts.port()),
+          slot_(quota_of(parts.policies), bulk_use::receive, parts.port()) {
+        receiver_.set_readable_check(readable_check_of(parts.machine));
+    }
+
+    // ---- From the offer to the store ----
+
+    [[gnu::cold]] void handle_offer(const accept_snapshot& offered) {
+        // A closing node starts no new install. The leader repeats the offer after the restart.
+        const bool too_late = shared_.closing() && offered.meta.id != receiver_.id();
+        if (too_late || parts_.now < accept_offers_at_)
+            return parts_.core->accept_failed(offered.meta.id, install_status::busy);
+        watches_stable_ = true;
+        receiver_.handle_offer(offered, parts_.core->install_floor(), shared_.saves.kept(),
+                               parts_.now, shared_.actions);
+    }
+
+    /// Starts the transfer of an install in phase `asking`, if the quota and the conflict policy
+    /// allow it. Otherwise the offer is rejected.
+    void admit_offer(bool save_waits_for_quota) {
+        const snapshot_meta& meta = receiver_.offered();
+        const snapshot_move transfer{bulk_use::receive, receiver_.leader(), meta.id, 0, meta.bytes};
+        const auto refuse = [&](const char* why) {
+            shared_.progress.waiting(transfer, {errc::busy, 0, why});
+            receiver_.reject_offer(shared_.actions);
+        };
+        // The node keeps its place in the quota's queue for twice the longest gap between offers.
+        if (!slot_.take(parts_.now, parts_.now + parts_.options.heartbeat_interval * 20))
+            return refuse("receiver: installs_max");
+        const install_clash clash{shared_.saves.saving(), meta.id.at};
+        // Cancelling a save that has not started loses no work.
+        const clash_verdict verdict = save_waits_for_quota ? clash_verdict::cancel_save
+                                                           : parts_.policies.conflict.decide(clash);
+        if (!shared_.saves.install_began(verdict, shared_.actions)) {
+            slot_.give();
+            return refuse("receiver: the conflict policy");
+        }
+        shared_.progress.begin(transfer);
+        receiver_.start_transfer(parts_.now, shared_.actions);
+    }
+
+    void handle_chunk(node_id from, const snapshot_piece& got) {
+        if (parts_.core->admits(from, got.term, got.id))
+            receiver_.handle_chunk(from, got, parts_.now, shared_.actions);
+    }
+
+    /// Continues after a step of `job`. Returns false if the job belongs to another object.
+    bool try_continue(const operation* job) {
+        if (job_ && job == &*job_) {
+            restore_stepped();
+            return true;
+        }
+        if (!receiver_.owns(job)) return false;
+        parts_.core->install_stepped();
+        receiver_.stepped(job, parts_.now, shared_.actions);
+        shared_.progress.update(bulk_use::receive, receiver_.bytes_stored());
+        return true;
+    }
+
+    /// Starts the restore if the core still needs the received snapshot.
+    [[gnu::cold]] void snapshot_stored(const order::report_received& received) {
+        const snapshot_manifest& stored = received.manifest;
+        const snapshot_meta& meta = stored.meta;
+        if (received.published) {
+            const duration took = shared_.progress.complete(bulk_use::receive, meta.bytes);
+            parts_.notify(snapshot_published{.id = meta.id,
+                                             .origin = snapshot_origin::installed,
+                                             .bytes = meta.bytes,
+                                             .took = took,
+                                             .bytes_stored = shared_.stored_bytes(stored)});
+            full_disk_pause_ = {};
+            shared_.saves.install_stored(stored, parts_.now, shared_.actions);
+        }
+        if (!receiver_.core_decided(parts_.core->snapshot_received(meta), shared_.actions)) return;
+        if (!in_place()) return begin_restore(meta);
+        // The first chunk of an in-place restore destroys the old state. The core must therefore
+        // stop applying and allow the restore before it begins.
+        shared_.install.enter(install_phase::gated);
+        parts_.core->snapshot_filled(meta.id);
+    }
+
+    // ---- From the store to the state machine ----
+
+    /// Takes the result of the state machine's restore() from the applier, and starts the job.
+    [[gnu::cold]] void writer_created(typename context::apply_progress& moved) {
+        const bool wanted = phase_ == restore_phase::asked;
+        if (wanted && moved.new_writer) {
+            enter(restore_phase::writing);
+            job_.emplace(parts_.snapshots, restoring_.id, std::move(*moved.new_writer),
+                         parts_.options.for_snapshots(), parts_.port());
+            return shared_.run_now(*job_);
+        }
+        end_restore();
+        if (!wanted) return begin_waiting_restore();
+        if (!at_startup_) return restore_failed(moved.restore_failed, {});
+        startup_failure_ = moved.restore_failed;
+    }
+
+    /// The core has stopped applying entries, and allows the live state to be changed.
+    void core_allows_restore() {
+        if (shared_.install.phase() != install_phase::gated) return commit_restore();
+        shared_.install.enter(install_phase::overwriting);
+        begin_restore(receiver_.offered());
+    }
+
+    /// The writer's commit() has replaced the state, and has blocked the applier for `pause`.
+    [[gnu::cold]] void restore_committed(duration pause) {
+        const snapshot_id id = restoring_.id;
+        const u64 bytes = restoring_.bytes;
+        enter(restore_phase::ending);
+        machine_lost_ = {};
+        shared_.newest_bytes = bytes;
+        const duration took = parts_.now - began_;
+        shared_.cost.restored(id.at.index, bytes, took);
+        if (accepted_) parts_.core->snapshot_restored(*accepted_);
+        shared_.saves.applied(id.at.index);
+        shared_.progress.complete(bulk_use::restore, bytes);
+        parts_.notify(snapshot_restored{id, bytes, took, pause});
+        if (!std::exchange(at_startup_, false)) {
+            shared_.saves.install_committed();
+            receiver_.committed(id);
+        }
+        shared_.run_now(*job_);  // The last step destroys the writer, and the old state with it.
+    }
+
+    /// The log is durable up to `stable`, which may complete an install.
+    void stable_reached(index_t stable) {
+        receiver_.log_reached(stable, shared_.actions);
+        if (interrupted_ && !at_startup_ && stable >= interrupted_->at.index)
+            shared_.actions.add(order::settle_snapshot{*std::exchange(interrupted_, std::nullopt)});
+    }
+
+    /// An install has completed (`installed`) or was aborted.
+    void install_ended(bool installed) {
+        shared_.progress.end(bulk_use::receive);
+        if (!shared_.install.runs()) slot_.give();  // A superseding install inherits the slot.
+        if (installed) shared_.needs_repair_save = false;
+        shared_.saves.install_ended(installed, parts_.now, shared_.actions);
+    }
+
+    // ---- Rejection and cancellation ----
+
+    /// Has the core answer an offer without completing it, and reports any failure to the observer.
+    void answer_offer(const order::report_accept_failed& answer) {
+        const auto& [id, status, cause] = answer;
+        const bool damaged = status == install_status::corrupt;
+        const bool unreadable = status == install_status::restore_failed;
+        if (damaged || unreadable || cause) {
+            const error why{damaged ? errc::corrupt : errc::restore_failed, 0, "receiver"};
+            const snapshot_move* one = shared_.progress.find(bulk_use::receive);
+            snapshot_failed failure{.use = unreadable ? bulk_use::restore : bulk_use::receive,
+                                    .at = id.at,
+                                    .why = cause ? cause : why,
+                                    .peer = receiver_.leader()};
+            if (one != nullptr && one->id == id) {
+                failure.bytes = one->bytes;
+                failure.bytes_total = one->bytes_total;
+            }
+            parts_.notify(failure);
+        }
+        if (cause.code == errc::no_space) {
+            const duration least = parts_.options.snapshot_backoff_min;
+            full_disk_pause_ =
+                std::clamp(full_disk_pause_ * 2, least, std::max(least, seconds(30)));
+            accept_offers_at_ = parts_.now + full_disk_pause_;
+        }
+        parts_.core->accept_failed(id, status);
+    }
+
+    /// Cancels an install that the core no longer needs.
+    void cancel_install(snapshot_id id) {
+        receiver_.cancel(id, parts_.core->status().commit, shared_.actions);
+    }
+    /// Cancels an install whose writer is not yet filled, so that the next start can resume it.
+    void suspend_install() {
+        if (!shared_.install.runs() || shared_.install.phase() >= install_phase::filled) return;
+        receiver_.cancel(receiver_.id(), parts_.core->status().commit, shared_.actions, true);
+    }
+    void cancel_restore() {
+        if (phase_ == restore_phase::asked) enter(restore_phase::unwanted);
+        if (phase_ != restore_phase::writing) return;
+        enter(restore_phase::ending);
+        shared_.cancel(*job_);
+        // filled() must not be read while a step is running on the work executor.
+        if (!job_->running && job_->filled()) shared_.run_now(*job_);
+    }
+
+    // ---- Startup ----
+
+    /// Looks for an install that was interrupted by a crash or a shutdown.
+    void listed(const std::vector<snapshot_manifest>& listing) {
+        if constexpr (forgetting_store<typename context::store>)
+            receiver_.assume_staged_data(parts_.now);
+        if (listing.empty() || !listing.front().meta.installing) return;
+        interrupted_ = listing.front().meta.id;
+        watches_stable_ = true;
+    }
+    void restore_at_startup(const snapshot_meta& of) {
+        at_startup_ = true;
+        begin_restore(of);
+    }
+    /// Quarantines the snapshot that failed at startup, so that a leader can send a new one.
+    void abandon_startup_restore() {
+        at_startup_ = false;
+        startup_failure_ = {};
+        startup_corruption_.reset();
+        if (interrupted_ == restoring_.id) interrupted_.reset();
+        shared_.actions.add(order::quarantine_snapshot{restoring_.id});
+    }
+    bool at_startup() const noexcept { return at_startup_; }
+    error startup_failure() const noexcept { return startup_failure_; }
+    const std::optional<damage>& startup_corruption() const noexcept { return startup_corruption_; }
+
+    // ---- Timers, events and queries ----
+
+    void advance() { receiver_.advance(parts_.now, shared_.actions); }
+    instant deadline() const noexcept { return receiver_.deadline(); }
+    void peer_changed(node_id peer, bool reachable) {
+        receiver_.peer_changed(peer, reachable, parts_.now, shared_.actions);
+    }
+    void reconfigure() noexcept { receiver_.reconfigure(parts_.options.for_snapshots()); }
+    void disk_is_full() noexcept { receiver_.space_ran_out(); }
+    void release_quota() noexcept { slot_.give(); }
+
+    bool idle() const noexcept {
+        // From `restoring` on, the receiver has no job. It waits for a core that may have stopped.
+        const bool receives =
+            !receiver_.idle() && shared_.install.phase() < install_phase::restoring;
+        return !receives && phase_ == restore_phase::none;
+    }
+    node_id leader() const noexcept { return receiver_.leader(); }
+    /// The log position of the snapshot that the most recent restore read.
+    log_id restore_position() const noexcept { return restoring_.id.at; }
+    error machine_lost() const noexcept { return machine_lost_; }
+    bool watches_stable() const noexcept { return watches_stable_; }
+
+private:
+    bool in_place() const noexcept { return restores_in_place(parts_.machine); }
+    void enter(restore_phase next) noexcept {
+        RAFTKIT_ASSERT(may_follow(next, phase_));
+        phase_ = next;
+    }
+
+    void begin_restore(const snapshot_meta& of) {
+        if (phase_ != restore_phase::none) {
+            // begin_waiting_restore() tries again when the previous restore has ended.
+            RAFTKIT_ASSERT(phase_ == restore_phase::unwanted || phase_ == restore_phase::ending);
+            return;
+        }
+        enter(restore_phase::asked);
+        restoring_ = of;
+        began_ = parts_.now;
+        shared_.progress.begin({bulk_use::restore, {}, of.id, 0, of.bytes});
+        parts_.queue.begin_restore(restoring_);
+    }
+    void begin_waiting_restore() {
+        if (shared_.install.restoring()) begin_restore(receiver_.offered());
+    }
+
+    void restore_stepped() {
+        job_->running = false;
+        if (parts_.core) parts_.core->install_stepped();
+        if (job_->done) {
+            const error how = job_->status;
+            const std::string file = job_->failed_in();
+            const bool failed = phase_ == restore_phase::writing;
+            RAFTKIT_ASSERT(!failed || how);
+            end_restore();
+            if (!failed) return begin_waiting_restore();
+            return at_startup_ ? startup_restore_failed(how, file) : restore_failed(how, file);
+        }
+        if (const snapshot_move* one = shared_.progress.find(bulk_use::restore))
+            shared_.progress.update(bulk_use::restore, one->bytes + job_->bytes);
+        if (phase_ == restore_phase::ending || !job_->filled()) return shared_.run_throttled(*job_);
+        if (at_startup_) return commit_restore();
+        receiver_.restore_ended({}, shared_.actions);
+        if (in_place()) commit_restore();  // The core allowed an in-place restore before it began.
+    }
+
+    void commit_restore() {
+        if (phase_ != restore_phase::writing || job_->running || !job_->filled()) return;
+        enter(restore_phase::committing);
+        accepted_ = parts_.core->accepted();
+        RAFTKIT_ASSERT(accepted_ || parts_.core->status().stopped);
+        parts_.queue.commit(job_->writer(), restoring_.id.at.index);
+    }
+
+    void end_restore() {
+        enter(restore_phase::none);
+        job_.reset();
+        shared_.progress.end(bulk_use::restore);
+    }
+
+    // The leader is notified and sends a new offer. Until an install succeeds, a partly overwritten
+    // state machine cannot be applied to, captured or read.
+    [[gnu::cold]] void restore_failed(error how, const std::string& file) {
+        if (in_place()) {
+            machine_lost_ = how;
+            parts_.queue.lose();
+        }
+        receiver_.restore_ended(how, shared_.actions, file);
+    }
+
+    // A corrupt snapshot is skipped if an older snapshot or the log can rebuild the same state. Any
+    // other error fails the start, because it may be gone at the next one.
+    [[gnu::cold]] void startup_restore_failed(error why, const std::string& file) {
+        const snapshot_id failed = restoring_.id;
+        parts_.notify(snapshot_failed{bulk_use::restore, failed.at, why});
+        // An older snapshot that shares the corrupt part of a chain has been quarantined with it.
+        const bool quarantined = why.code == errc::not_found && skipped_corruption_;
+        if (why.code != errc::corrupt && !quarantined) {
+            startup_failure_ = why;
+            return;
+        }
+        const damage found = quarantined ? *skipped_corruption_ : damage_in(failed, why, file);
+        if (!fall_back_from(failed)) {
+            startup_failure_ =
+                quarantined ? error{errc::corrupt, 0, found.where, found.offset} : why;
+            startup_corruption_ = found;
+            return;
+        }
+        if (interrupted_ == failed) interrupted_.reset();
+        if (quarantined) return;
+        skipped_corruption_ = found;
+        parts_.notify(damage_found{found, damage_verdict::refuse});
+        shared_.actions.add(order::quarantine_snapshot{failed});
+    }
+
+    // Starts from an older snapshot or from the log alone. Returns false if neither is possible.
+    [[gnu::cold]] bool fall_back_from(snapshot_id failed) {
+        const readable_check check = readable_check_of(parts_.machine);
+        for (const kept_snapshots::entry& each : shared_.saves.kept().entries()) {
+            const snapshot_meta& candidate = each.manifest.meta;
+            if (!older(candidate.id, failed) || check(each.manifest)) continue;
+            if (!parts_.core->restore_instead(&candidate)) continue;
+            begin_restore(candidate);
+            return true;
+        }
+        // A replay of the whole log needs an empty state machine, which these kinds may not be.
+        if (is_durable(parts_.machine) || in_place()) return false;
+        if (!parts_.core->restore_instead(nullptr)) return false;
+        at_startup_ = false;
+        return true;
+    }
+
+    Parts& parts_;
+    snapshot_context<Parts>& shared_;
+    receiver<typename context::store> receiver_;
+    typename context::quota_slot slot_;
+    bool watches_stable_ = false;
+    // After a full disk, offers are rejected for a while instead of being fetched again and again.
+    instant accept_offers_at_{};
+    duration full_disk_pause_{};
+
+    // The current or most recent restore.
+    restore_phase phase_ = restore_phase::none;
+    snapshot_meta restoring_;
+    instant began_{};
+    std::optional<accepted_install> accepted_;  // The core's permission to commit.
+    lean_optional<restore_job<typename context::writer, typename context::store>> job_;
+    error machine_lost_;
+
+    // The restore at startup.
+    bool at_startup_ = false;
+    error startup_failure_;
+    std::optional<damage> startup_corruption_;  // The cause of `startup_failure_`, if corruption.
+    std::optional<damage> skipped_corruption_;  // The reason for using an older snapshot.
+    std::optional<snapshot_id> interrupted_;    // A snapshot that is still marked `installing`.
+};
 
 }  // namespace detail
 

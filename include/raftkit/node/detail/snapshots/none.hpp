@@ -1,7 +1,7 @@
 #pragma once
-// Takes the place of the snapshot manager in a node whose store keeps nothing: it never saves,
-// ships or installs, and none of the code for that gets into the program. Its log is never cut, so
-// that no peer ever needs a snapshot of it; what a leader of another kind offers is refused.
+// Replaces snapshot_manager in a node whose store keeps no snapshots, so that the code for saving,
+// sending and installing them is not compiled. Such a node never compacts its log, so no peer needs
+// a snapshot from it. It rejects the offers of a leader that does keep snapshots.
 
 #include <optional>
 #include <variant>
@@ -16,10 +16,10 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 template <class Parts>
-class no_snapshots {
+class null_snapshot_manager {
 public:
-    explicit no_snapshots(Parts& parts) noexcept : parts_(parts) {}
-    no_snapshots(no_snapshots&&) = delete;
+    explicit null_snapshot_manager(Parts& parts) noexcept : parts_(parts) {}
+    null_snapshot_manager(null_snapshot_manager&&) = delete;
 
     void effect(snapshot_effect& what) noexcept {
         if (const auto* offered = std::get_if<accept_snapshot>(&what))
@@ -46,7 +46,7 @@ public:
     void machine_moved(const typename applier<typename Parts::machine_type>::progress_t&) noexcept {
     }
     void stable_reached(index_t) noexcept {}
-    void leave_behind(index_t) noexcept {}  // it has nothing that could take their place
+    void leave_behind(index_t) noexcept {}  // No snapshot could replace the corrupt entries.
     void log_archived() noexcept {}
     void log_refused(u64) noexcept {}
     void disk_is_full() noexcept {}

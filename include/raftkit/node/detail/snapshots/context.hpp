@@ -1,0 +1,127 @@
+#pragma once
+// The state and the services that the objects of the snapshot manager (../snapshots.hpp) share. The
+// context refers to none of those objects. Only the event loop may use it.
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/base/detail/owned.hpp>
+#include <raftkit/node/parts.hpp>
+#include <raftkit/node/restart_cost.hpp>
+#include <raftkit/node/snapshots/progress.hpp>
+#include <raftkit/policy/snapshot_quota.hpp>
+#include <raftkit/snapshot/coordinator.hpp>
+#include <raftkit/snapshot/pins.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+template <class Parts>
+class snapshot_context {
+public:
+    using machine = typename Parts::machine_type;
+    using store = typename Parts::store_type;
+    using image = image_of<machine>;
+    using writer = restore_writer_of<machine>;
+    using apply_progress = typename applier<machine>::progress_t;
+    /// A share of the quota that the Raft groups of a process have in common. Without a quota, the
+    /// slot is always available.
+    using quota_slot =
+        typename bare<decltype(quota_of(std::declval<typename Parts::policies_type&>()))>::slot;
+
+    explicit snapshot_context(Parts& parts)
+        : saves(install, parts.options.for_snapshots(), parts.self),
+          pins(parts.options.snapshot_lease),
+          progress(parts),
+          parts_(parts) {}
+    snapshot_context(snapshot_context&&) = delete;
+
+    /// Runs the next step of `job` once the throttle has admitted `job.bytes`.
+    void run_throttled(work_job& job) {
+        if (job.bytes != 0 && !job.cancelled()) {
+            const instant at = parts_.admitted(job.use, job.bytes);
+            if (at > parts_.now && !closing()) return throttled.add(job, at);
+        }
+        run_now(job);
+    }
+    /// Passes the next step of `job` to the work executor.
+    void run_now(work_job& job) {
+        job.running = true;
+        job.low_priority = spares_log(parts_.policies.throttle) && parts_.log_busy() && !closing();
+        parts_.policies.work_on.run(job);
+    }
+    /// Cancels `job` and ends its wait for the throttle.
+    void cancel(work_job& job) noexcept {
+        job.cancel();
+        throttled.expedite(&job);
+    }
+
+    /// Destroys an image and restore writers on the work executor, since that can take a long time.
+    void destroy_later(std::optional<image> state, std::vector<writer> writers = {}) {
+        if (!state && writers.empty()) return;
+        drops_.push_back(make_owned<drop_job>(std::move(state), std::move(writers), parts_.port()));
+        run_now(*drops_.back());
+    }
+    /// Releases a job of destroy_later() that has run.
+    void destroyed(const operation* job) {
+        drops_.erase_if([&](const auto& each) { return each.get() == job; });
+    }
+
+    bool idle() const noexcept { return drops_.empty() && throttled.empty(); }
+    /// Whether the node is closing. A closing node starts nothing new except its final save.
+    bool closing() const noexcept { return close_at != never; }
+    /// Whether the log was compacted past the newest snapshot, so that no snapshot can be shipped.
+    bool state_is_only_in_machine() const noexcept {
+        return cuts_log(parts_.machine) && saves.newest().next() < parts_.core->status().first;
+    }
+    /// The space that a snapshot takes in the store, or 0 if the store does not report it.
+    u64 stored_bytes(const snapshot_manifest& of) const noexcept {
+        if constexpr (sized_store<store>) return parts_.snapshots.stored_bytes(of);
+        return 0;
+    }
+    /// Whether the log has free space for `bytes` of entries.
+    bool log_has_space(u64 bytes) const noexcept {
+        if constexpr (need::storage_ready_for<typename Parts::storage_type>)
+            return parts_.storage.ready_for(bytes);
+        return true;
+    }
+
+    snapshot_actions actions;
+    detail::install install;
+    coordinator saves;
+    snapshot_pins pins;
+    paced_jobs throttled;
+    progress_tracker<Parts> progress;
+    restart_cost cost;
+    instant close_at = never;
+    u64 newest_bytes = 0;  ///< The size of the snapshot that was last saved, restored or listed.
+    /// Stored data is corrupt but the state machine is intact, so a full snapshot must be saved.
+    bool needs_repair_save = false;
+    /// Whether the next advance() consults the trigger policy or the compaction policy.
+    bool check_trigger = false, check_compaction = false;
+
+private:
+    struct drop_job : work_job {
+        drop_job(std::optional<image> state, std::vector<writer> more, completion_port to)
+            : work_job(&run_job_step<drop_job>, to, bulk_use::save),
+              held(std::move(state)),
+              writers(std::move(more)) {}
+        void step() noexcept {
+            held.reset();
+            writers.clear();
+            done = true;
+        }
+        std::optional<image> held;
+        std::vector<writer> writers;
+    };
+
+    Parts& parts_;
+    lean_vector<owned<drop_job>> drops_;
+};
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,307 @@
+#pragma once
+// Consults the trigger, compaction and retention policies, which decide when a snapshot is saved,
+// where the log begins, and which snapshots are kept.
+//
+// The log of a state machine with `cuts_log_at_durable_index` is compacted without a snapshot. The
+// trigger then only sets marks (../apply/durable_marks.hpp), and the state machine's own files
+// replace the discarded entries.
+//
+// Invariant: every compaction passes through clamp_keep_from(), so no policy can discard an entry
+// that is needed for recovery.
+
+#include <algorithm>
+#include <utility>
+
+#include <raftkit/node/detail/apply/durable_marks.hpp>
+#include <raftkit/node/detail/snapshots/install.hpp>
+#include <raftkit/policy/compaction/combine.hpp>
+#include <raftkit/policy/compaction/keep.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+template <class Parts>
+class snapshot_scheduler {
+public:
+    snapshot_scheduler(Parts& parts, snapshot_context<Parts>& shared,
+                       const snapshot_shipper<Parts>& shipper) noexcept
+        : parts_(parts), shared_(shared), shipper_(shipper) {}
+
+    // ---- Events ----
+
+    /// A durable state machine starts with state up to `applied`, which can be saved or compacted.
+    void starts_at(index_t applied) noexcept {
+        if (!is_durable(parts_.machine)) return;
+        shared_.saves.applied(applied);
+        last_command_ = applied;
+        (void)marks_.machine_synced(applied);
+    }
+    void set_serving(bool on) {
+        serving_ = on;
+        serving_since_ = parts_.now;
+        shared_.saves.serving(on);
+        shared_.check_trigger = shared_.check_compaction = on;
+        if (on && uses_marks()) set_mark();
+    }
+    bool serving() const noexcept { return serving_; }
+
+    /// Records the result of a step of the applier.
+    void applied(const typename snapshot_context<Parts>::apply_progress& moved) {
+        if (moved.first) {
+            shared_.cost.applied(moved.first, moved.applied, moved.bytes, moved.took);
+            shared_.saves.applied(moved.applied);
+        }
+        if (is_durable(parts_.machine)) {
+            last_command_ = moved.last_command;
+            shared_.check_compaction |= marks_.machine_synced(moved.synced);
+        }
+        if (moved.first || replaced_at_ < moved.replaced) shared_.check_trigger = true;
+        replaced_at_ = moved.replaced;
+    }
+    void log_rejected(u64 bytes) noexcept {
+        rejected_bytes_ = std::max(rejected_bytes_, bytes);
+        shared_.check_trigger = shared_.check_compaction = true;
+    }
+    void log_corrupt_upto(index_t last) noexcept {
+        corrupt_upto_ = std::max(corrupt_upto_, last);
+        const coordinator& saves = shared_.saves;
+        shared_.needs_repair_save |= !saves.kept().newest() || saves.newest() < corrupt_upto_;
+        shared_.check_trigger = shared_.check_compaction = true;
+    }
+
+    /// Consults the policies whose inputs have changed or whose wake_at() time has come.
+    void advance() {
+        if (serving_) wake_policies();
+        if (std::exchange(shared_.check_trigger, false)) save_if_due();
+        if (std::exchange(shared_.check_compaction, false)) compact_log({.policy = true});
+    }
+    instant deadline() const noexcept {
+        auto& rules = parts_.policies;  // Not const: a stateful policy fails the concepts as const.
+        instant next = never;
+        if constexpr (timed_trigger<bare<decltype((rules.trigger))>>) {
+            if (shared_.saves.asks_trigger(parts_.now) || uses_marks())
+                next = rules.trigger.wake_at(trigger_input());
+        }
+        if constexpr (timed_compaction<bare<decltype((rules.compaction))>>) {
+            if (may_compact()) next = earliest(next, rules.compaction.wake_at(compaction_input()));
+        }
+        return next;
+    }
+
+    // ---- Decisions ----
+
+    /// Starts a save if the trigger policy or the state of the log calls for one.
+    void save_if_due() {
+        if (!serving_) return;
+        if (uses_marks()) return mark_if_due();
+        if (!shared_.saves.asks_trigger(parts_.now)) return;
+        const trigger_verdict verdict = parts_.policies.trigger.due(trigger_input(), parts_.now);
+        const char* cause = shared_.needs_repair_save ? "damage" : verdict.cause;
+        // Until a snapshot covers a state replacement, every start replays it from the log.
+        if (cause == nullptr && shared_.saves.newest() < replaced_at_) cause = "replaced";
+        if (cause == nullptr && log_is_full() && save_frees_space()) cause = "log full";
+        if (cause == nullptr && shared_.state_is_only_in_machine()) cause = "archive";
+        if (cause != nullptr) shared_.saves.due(cause, parts_.now, shared_.actions);
+    }
+
+    void compact_log(snapshot_actions::compaction by) {
+        if (!may_compact()) return;
+        const log_shape now = compaction_input();
+        log_bounds bounds;
+        shared_.saves.describe(bounds);
+        bounds.first = now.first;
+        bounds.last = now.last;
+        bounds.applied = now.applied;
+        bounds.bytes_per_entry = now.bytes_per_entry;
+        shipper_.protect_log(bounds);
+        // A received snapshot above the applied index cannot be the start of the log yet, because
+        // status() would show a gap. Compaction is retried until the state machine has reached it.
+        const kept_snapshots& kept = shared_.saves.kept();
+        const kept_snapshots::entry* reached = kept.reached(now.applied);
+        shared_.check_compaction = !kept.empty() && reached != kept.entries().data();
+        bounds.newest = reached != nullptr ? reached->manifest.meta.id.at.index : index_t{};
+        const index_t by_policy = parts_.policies.compaction.keep_from(now);
+        index_t wanted = by.policy ? by_policy : index_t{};
+        if (by.trailing != snapshot_ticket::by_policy) {
+            const compaction::trailing trailing{by.trailing, compaction::trailing::unlimited};
+            wanted = std::max(wanted, trailing.keep_from(now));
+        }
+        // A durable state machine restarts after its last command, even if the snapshot also covers
+        // later barrier entries.
+        if (last_command_) wanted = std::min(wanted, last_command_.next());
+        if (corrupt_upto_ && corrupt_upto_ <= bounds.newest) {
+            // Entries before the corruption are useless to peers and to older snapshots.
+            wanted = std::max(wanted, corrupt_upto_.next());
+            bounds.fallback &= bounds.oldest_kept >= corrupt_upto_;
+            if (now.first > corrupt_upto_) corrupt_upto_ = {};
+        }
+        index_t keep = clamp_keep_from(wanted, bounds);
+        if (must_free_space()) {
+            // First discard the entries that were kept for lagging peers. If there are none,
+            // discard the entries that an older snapshot would need.
+            keep = clamp_keep_from(bounds.newest.next(), bounds);
+            bounds.fallback &= keep > now.first;
+            keep = clamp_keep_from(bounds.newest.next(), bounds);
+        }
+        if (parts_.archived && !corrupt_upto_)
+            keep = keep_for_archive(keep, *parts_.archived, bounds);
+        if (keep > now.first) parts_.core->compact_to(keep);
+        if (uses_marks()) compact_to_durable_index(wanted, bounds);
+    }
+
+    /// Removes the snapshots that the retention policy does not keep. With `only_held`, it
+    /// considers only snapshots that an earlier run found pinned.
+    void remove_old_snapshots(bool only_held) {
+        // The newest applied snapshot stays even if a newer one was received. Otherwise status()
+        // would show no snapshot until the restore.
+        const auto* reached = shared_.saves.kept().reached(parts_.core->status().applied);
+        const snapshot_id stays = reached != nullptr ? reached->manifest.meta.id : snapshot_id{};
+        const auto pinned = [&](snapshot_id id) { return id == stays || shared_.pins.pinned(id); };
+        shared_.saves.retain(parts_.policies.retention, parts_.now, pinned, shared_.actions,
+                             only_held);
+    }
+
+private:
+    void wake_policies() {
+        auto& rules = parts_.policies;
+        if constexpr (timed_trigger<bare<decltype((rules.trigger))>>)
+            shared_.check_trigger |= rules.trigger.wake_at(trigger_input()) <= parts_.now;
+        if constexpr (timed_compaction<bare<decltype((rules.compaction))>>) {
+            if (may_compact() && rules.compaction.wake_at(compaction_input()) <= parts_.now)
+                shared_.check_compaction = true;
+        }
+    }
+
+    // A closing node does not compact after its deadline, because its final save may have skipped
+    // the verification.
+    bool may_compact() const noexcept {
+        const bool has_state = !shared_.saves.kept().empty() || uses_marks();
+        return parts_.core && has_state && parts_.now < shared_.close_at;
+    }
+
+    // ---- The inputs of the policies ----
+
+    growth trigger_input() const noexcept {
+        const core::status& now = parts_.core->status();
+        const restart_cost& cost = shared_.cost;
+        const kept_snapshots::entry* newest =
+            uses_marks() ? nullptr : shared_.saves.kept().newest();
+        growth seen;
+        seen.snapshot_at = newest != nullptr ? newest->published_at : serving_since_;
+        if (newest != nullptr) {
+            seen.snapshot = newest->manifest.meta.id.at;
+            seen.snapshot_bytes = newest->manifest.meta.bytes;
+            seen.restore_cost = cost.restore_time(seen.snapshot_bytes, newest->manifest.took);
+        }
+        if (uses_marks()) marks_.describe(seen);
+        seen.applied = {now.applied, parts_.core->term_at(now.applied)};
+        seen.entries = now.applied.value - std::min(now.applied.value, seen.snapshot.index.value);
+        seen.bytes = cost.replay_bytes(seen.snapshot.index);
+        seen.last = now.last;
+        seen.slowest_match = slowest_match();
+        seen.serving_since = serving_since_;
+        seen.apply_cost = cost.replay_time(seen.snapshot.index);
+        seen.leading = now.role == role_kind::leader;
+        for (u32 i = 0; i < now.peer_count; ++i) {
+            const core::peer_status& each = now.peers[i];
+            seen.learner_healthy |= each.role == member_role::learner && each.active;
+            seen.follower_healthy |= each.role == member_role::voter && each.active;
+        }
+        seen.closing = shared_.closing();
+        return seen;
+    }
+
+    log_shape compaction_input() const noexcept {
+        const core::status& now = parts_.core->status();
+        log_shape seen;
+        shared_.saves.describe(seen);
+        if (uses_marks()) marks_.describe(seen);
+        seen.first = now.first;
+        seen.last = now.last;
+        seen.applied = now.applied;
+        seen.slowest_match = slowest_match();
+        seen.bytes = parts_.log_bytes;
+        if (const u64 entries = parts_.appended_entries; entries != 0)
+            seen.bytes_per_entry = static_cast<u32>(parts_.appended_bytes / entries);
+        seen.now = parts_.now;
+        return seen;
+    }
+
+    // The lowest match index of any reachable peer, or the last log index if there is no such peer.
+    index_t slowest_match() const noexcept {
+        const core::status& now = parts_.core->status();
+        index_t least = now.last;
+        for (u32 i = 0; i < now.peer_count; ++i) {
+            if (now.peers[i].reachable) least = std::min(least, now.peers[i].match);
+        }
+        return least;
+    }
+
+    // ---- A full log ----
+
+    // Whether the largest rejected append would still be rejected.
+    bool log_is_full() noexcept {
+        if (rejected_bytes_ != 0 && shared_.log_has_space(rejected_bytes_)) rejected_bytes_ = 0;
+        return rejected_bytes_ != 0;
+    }
+    bool must_free_space() noexcept {
+        return !compaction::keeps_for_ever(parts_.policies.compaction) && log_is_full();
+    }
+    // A nearly full log may still accept small entries, which must not cause one save each.
+    bool save_frees_space() const noexcept {
+        const kept_snapshots::entry* newest = shared_.saves.kept().newest();
+        if (newest == nullptr) return true;
+        return shared_.cost.replay_bytes(newest->manifest.meta.id.at.index) >= rejected_bytes_ ||
+               parts_.now - newest->published_at >= seconds(60);
+    }
+
+    // ---- Compaction at the state machine's durable index ----
+
+    // An archive needs real snapshots, so a node with an archive never uses marks.
+    bool uses_marks() const noexcept { return cuts_log(parts_.machine) && !parts_.archived; }
+
+    // A mark costs nothing, so it waits neither for a running save nor for the back-off.
+    void mark_if_due() {
+        if (parts_.policies.trigger.due(trigger_input(), parts_.now)) set_mark();
+        if (shared_.needs_repair_save)
+            return shared_.saves.due("damage", parts_.now, shared_.actions);
+        // A state machine that syncs only when more commands arrive would never free a full log.
+        if (marks_.synced() < last_command_ && log_is_full() && save_frees_space())
+            shared_.saves.due("log full", parts_.now, shared_.actions);
+    }
+
+    void set_mark() {
+        const index_t applied = parts_.core->status().applied;
+        if (!marks_.mark({applied, parts_.core->term_at(applied)}, parts_.now)) return;
+        shared_.cost.captured();
+        shared_.cost.saved();
+        shared_.actions.next.compact.ask();
+    }
+
+    // Transfers protect the log through `bounds` as usual. Stored snapshots do not, because they
+    // may never be superseded.
+    void compact_to_durable_index(index_t wanted, log_bounds bounds) {
+        // Compacting now would make the snapshot of a waiting transfer too old to send.
+        if (shipper_.has_waiting_transfer()) return;
+        bounds.newest = marks_.synced();
+        bounds.fallback = false;
+        if (must_free_space()) wanted = bounds.newest.next();
+        parts_.core->compact_behind_machine(clamp_keep_from(wanted, bounds));
+    }
+
+    Parts& parts_;
+    snapshot_context<Parts>& shared_;
+    const snapshot_shipper<Parts>& shipper_;
+    bool serving_ = false;
+    instant serving_since_{};
+    u64 rejected_bytes_ = 0;  // The largest append that did not fit, or 0 once it fits.
+    index_t replaced_at_;     // The entry that completed the last state replacement, or 0.
+    index_t corrupt_upto_;    // The last corrupt log entry, or 0.
+    index_t last_command_;    // The last command that a durable state machine has applied, or 0.
+    durable_marks marks_;
+};
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END
