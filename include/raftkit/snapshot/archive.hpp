@@ -1,7 +1,6 @@
 #pragma once
-// An archive: snapshots, and every entry that was committed between them, so that the state can be
-// had again as it was at any index or time (node/restore_to.hpp). It lives in a snapshot store of
-// any kind, which is not the node's own.
+// An archive holds snapshots and every entry that was committed between them, so that the state at
+// any index or time can be restored (node/restore_to.hpp). Any snapshot store can hold an archive.
 //
 //   snapshots ──copy_snapshot──▶    state 100              state 800
 //   entries ──archive_writer───▶  log 1..500     log 501..900     log 901..1300
@@ -13,13 +12,13 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-// The member `archive` of a node's policies: the node then hands over what is committed, and
-// snapshots (node/background/archive.hpp). A store of its own, never the node's.
+/// Add this to a node's policies as the member `archive` to have the node archive its committed
+/// entries and its snapshots. `store` must not be the node's own snapshot store.
 template <class Store>
 struct log_archive {
     Store store;
-    duration every = minutes(1);      // what is committed is there after this time
-    u64 piece_bytes = u64{64} << 20;  // or as soon as it is so much
+    duration every = minutes(1);      ///< The interval at which entries are archived.
+    u64 piece_bytes = u64{64} << 20;  ///< A batch of this size is archived at once.
 };
 
 RAFTKIT_NAMESPACE_END

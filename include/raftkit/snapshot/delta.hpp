@@ -1,21 +1,22 @@
 #pragma once
-// What of a snapshot says only what has changed since another one. chain.hpp has what such
-// snapshots are together.
+// Queries about deltas, which are snapshots that hold only the changes since another snapshot.
+// chain.hpp combines a full snapshot and its deltas into a chain.
 
 #include <raftkit/snapshot/manifest.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
-// Whether it says only what has changed since another one.
+/// Whether a snapshot holds only the changes since another snapshot.
 inline bool is_delta(const snapshot_manifest& of) noexcept {
     return !of.sections.empty() && of.sections.front().origin == section_origin::delta;
 }
 
-// How much of a snapshot is deltas. Also of one that came from a peer, where it is one link.
+/// The number of deltas in a chain, and the sizes of its full and delta sections.
 struct delta_share {
     u32 deltas = 0;
     u64 whole_bytes = 0, delta_bytes = 0;
 };
+/// Measures the deltas of a chain, even one that was received from a peer as a single snapshot.
 inline delta_share deltas_in(const snapshot_manifest& of) noexcept {
     delta_share seen;
     for (const section_meta& each : of.sections) {
@@ -25,8 +26,8 @@ inline delta_share deltas_in(const snapshot_manifest& of) noexcept {
     return seen;
 }
 
-// Whether the next save may be one more delta. A restore reads all of them: they are few, and
-// together no more than what they change.
+/// Whether the next save may add a delta to the chain `newest`. A restore reads the whole chain, so
+/// its length is limited, and its deltas must still be smaller than its full snapshot.
 inline bool takes_delta(const snapshot_manifest& newest, u32 links_max) noexcept {
     const delta_share seen = deltas_in(newest);
     return seen.deltas + 1 < links_max && seen.delta_bytes < seen.whole_bytes &&

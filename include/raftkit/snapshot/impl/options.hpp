@@ -1,5 +1,5 @@
 #pragma once
-// How the options of snapshots are checked.
+// The validation of snapshot_options.
 
 #include <raftkit/snapshot/options.hpp>
 

@@ -1,5 +1,5 @@
 #pragma once
-// What a node asks of its archive's work. Without an archive it compiles no more of it than this.
+// The interface between a node and its archive job. A node without an archive compiles only this.
 
 #include <vector>
 
@@ -8,30 +8,30 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 template <class Into, class From>
-class archive_job;  // snapshot/archive.hpp brings it
+class archive_job;  // Include snapshot/archive.hpp for the definition.
 
 namespace detail {
 
-// What the node asks for and is told, of whatever store the archive is.
+/// The inputs and results of an archive job, which do not depend on the type of the store.
 struct archive_work : work_job {
     using work_job::work_job;
     enum class command_t : u8 { open, append, seal, copy, merge };
 
     command_t command = command_t::open;
-    identity who;              // open
-    bool anew = false;         // append: forget what was taken before
-    std::vector<run> entries;  // append: emptied by it
-    snapshot_id state;         // copy, which is repeated until it is done
-    u64 piece_bytes_max = 0;   // merge, which is repeated while it is
+    identity who;              // For `open`.
+    bool anew = false;         // For `append`: first discard the unpublished entries.
+    std::vector<run> entries;  // For `append`, which empties the vector.
+    snapshot_id state;         // For `copy`, which is repeated until it is done.
+    u64 piece_bytes_max = 0;   // For `merge`, which is repeated until it is done.
 
-    index_t reached;            // after open and seal: the last entry that is there
-    index_t state_at;           // after open: the newest state,
-    u64 bytes_after_state = 0;  // the bytes of log after it,
-    bool gap = false;           // and whether they lead to the last entry
-    u64 piece_bytes = 0;        // after append
-    bool crowded = false;       // after all of them: there is something to merge
+    index_t reached;            // After `open` and `seal`: the last archived entry.
+    index_t state_at;           // After `open`: the index of the newest archived snapshot.
+    u64 bytes_after_state = 0;  // After `open`: the size of the log after that snapshot.
+    bool gap = false;           // After `open`: whether that log has a gap.
+    u64 piece_bytes = 0;        // After `append`: the size of the unpublished batch.
+    bool crowded = false;       // After any command: there are batches to merge.
 
-    bool holds_some = false;  // begun and not published; letting go of it may block
+    bool holds_some = false;  // A writer is open, and destroying it may block.
 };
 
 }  // namespace detail

@@ -1,10 +1,10 @@
 #pragma once
-// Copies chunks of a section from a snapshot that is stored here into one that is being installed:
-// all of them, or those whose digests are the ones that the leader told. On the work executor, a
-// bounded step at a time. What an install of another snapshot had staged is a second source.
+// Copies chunks of a section from a local snapshot into a snapshot that is being installed. It
+// copies either all chunks or those whose digests match the leader's, in bounded steps on the work
+// executor. The staged data of an aborted install (the leftover) is a second source.
 //
-// It never fails for what it reads: what our disk lost, or told wrong, is fetched. What it writes
-// is verified with the rest, by the section's digest.
+// A read error never fails the install: the chunk is fetched instead. Copied chunks are verified
+// together with the fetched ones, against the digest of the section.
 
 #include <algorithm>
 #include <optional>
@@ -16,12 +16,13 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+/// The chunks of one section that may be copied, and their sources.
 struct reuse_range {
-    snapshot_id base;  // stored here; index 0: none
+    snapshot_id base;  ///< The local snapshot. Its index is 0 if there is none.
     u32 base_section = 0, section = 0;
-    u64 chunk = 0, end = 0;             // of the section, half-open
-    std::vector<digest128> digests;     // the leader's; empty: all are the same
-    std::optional<u32> left_section{};  // of the leftover
+    u64 chunk = 0, end = 0;             ///< A half-open range of chunks in `section`.
+    std::vector<digest128> digests;     ///< The leader's digests. Empty if all chunks match.
+    std::optional<u32> left_section{};  ///< The matching section of the leftover, if any.
 };
 
 template <class Store>
@@ -35,17 +36,17 @@ public:
         ours_.clear();
     }
     bool ended() const noexcept { return range_.chunk >= range_.end; }
-    // Lets go of the snapshots that it reads.
+    /// Closes the sources and deletes the leftover.
     void close(Store& from) noexcept {
         range_ = {};
         reader_.reset();
         const bool had_leftover = bool(leftover_);
         leftover_.reset();
         if constexpr (forgetting_store<Store>) {
-            if (had_leftover) (void)from.forget_staged();  // its space
+            if (had_leftover) (void)from.forget_staged();
         }
     }
-    // Before the writer of `wanted` is made, which would drop it.
+    /// Opens the leftover. This must precede creating the writer of `wanted`, which discards it.
     void take_leftover(Store& from, const snapshot_manifest& wanted) noexcept {
         if constexpr (need::leftover_store<Store>) {
             result<typename Store::reader> staged = from.leftover(wanted);
@@ -56,7 +57,7 @@ public:
         return leftover_ ? &leftover_->manifest() : nullptr;
     }
 
-    // Returns the bytes copied. `whole`: what is being installed.
+    /// Copies about 1 MiB into the snapshot `whole`. Returns the bytes copied, or a write error.
     template <class Writer>
     result<u64> step(Store& from, Writer& into, const snapshot_manifest& whole) noexcept {
         u64 copied = 0;
@@ -114,7 +115,7 @@ private:
         if (!got.valid()) range_.base = {};
         return got;
     }
-    // It has holes anywhere, so each chunk is asked for by itself.
+    // The leftover can have holes anywhere, so each digest is queried separately.
     buffer from_leftover(u64 chunk, u64 offset, u32 bytes) noexcept {
         digest128 staged{};
         const bool same = range_.left_section &&
@@ -124,8 +125,8 @@ private:
     }
 
     reuse_range range_;
-    u64 first_ = 0;                        // where it began
-    detail::lean_vector<digest128> ours_;  // from there on
+    u64 first_ = 0;                        // The first chunk of the range.
+    detail::lean_vector<digest128> ours_;  // The base's digests, starting at `first_`.
     detail::lean_optional<reader> reader_, leftover_;
 };
 

@@ -1,12 +1,12 @@
 #pragma once
-// What stands in for snapshots when the log is cut at durable_index(). Where the trigger
-// would cause a save, the node only sets a mark. The trigger and the compaction policy see marks as
-// snapshots of no size, so they work unchanged. Marks decide when the log is cut; only synced()
-// decides what is safe to cut.
+// Marks replace snapshots when the log is compacted at the state machine's durable_index(). When
+// the trigger would start a save, the node only sets a mark. The trigger and compaction policies
+// see marks as snapshots of size 0, so they work unchanged. Marks decide when the log is compacted;
+// only synced() decides which entries are safe to discard.
 //
 //              previous mark     synced   mark    applied
 //   log  . . . . . .|==============|=======|========|====]
-//                   ^ what compaction::standard keeps
+//                   ^ compaction::standard keeps the log from here
 
 #include <algorithm>
 #include <utility>
@@ -19,14 +19,14 @@ namespace detail {
 
 class durable_marks {
 public:
-    // False: nothing was applied since the last one.
+    /// Sets a mark. Returns false if nothing has been applied since the previous mark.
     bool mark(log_id applied, instant now) noexcept {
         if (applied.index <= mark_.index) return false;
         previous_ = std::exchange(mark_, applied).index;
         marked_at_ = now;
         return true;
     }
-    // True: the last cut had to wait for the machine, and may go further now.
+    /// Records the durable index. Returns true if it had limited compaction and has now advanced.
     bool machine_synced(index_t upto) noexcept {
         const index_t before = std::exchange(synced_, upto);
         return before < upto && before < mark_.index;
