@@ -20,13 +20,13 @@ struct text_state {
     std::string snapshot() const { return all; }
     void restore(std::string&& copy) { all = std::move(copy); }
 };
-struct gives_view : text_state {
+struct returns_view : text_state {
     std::string_view apply(std::string_view word) { return all += word; }
 };
-struct gives_size : text_state {
+struct returns_size : text_state {
     std::size_t apply(std::string_view word) { return (all += word).size(); }
 };
-struct gives_nothing : text_state {
+struct returns_void : text_state {
     void apply(std::string_view word) { all += word; }
 };
 struct receipt {
@@ -34,7 +34,7 @@ struct receipt {
     u64 index;
     i64 time;
 };
-struct gives_receipt : text_state {
+struct returns_receipt : text_state {
     receipt apply(std::string_view, const command& entry) {
         all += std::to_string(entry.unix_ns);
         return receipt(entry);
@@ -75,23 +75,24 @@ struct detached {
 
 using sized = result<std::size_t>;
 
-detached repeat(replicated<gives_size>& node, int times, std::promise<sized> last) {
+detached repeat(replicated<returns_size>& node, int times, std::promise<sized> last) {
     sized reply = std::size_t{0};
     for (int i = 0; i < times; ++i) reply = co_await node.async_execute(std::string(40, 'x'), 20s);
     last.set_value(reply);
 }
-sized repeated(replicated<gives_size>& node, int times) {
+sized repeated(replicated<returns_size>& node, int times) {
     std::promise<sized> last;
     std::future<sized> end = last.get_future();
     repeat(node, times, std::move(last));
     return end.get();
 }
 
-struct hand_back {
+struct manual_scheduler {
     std::promise<std::coroutine_handle<>> waiter;
     void operator()(std::coroutine_handle<> next) { waiter.set_value(next); }
 };
-detached resume_by(replicated<gives_size>& node, hand_back& scheduler, std::size_t& reply) {
+detached resume_by(replicated<returns_size>& node, manual_scheduler& scheduler,
+                   std::size_t& reply) {
     auto made = node.async_execute(std::string(40, 'x'), 20s, &scheduler);
     auto moved = std::move(made);
     reply = (co_await moved).value_or(1u);
@@ -101,11 +102,11 @@ detached resume_by(replicated<gives_size>& node, hand_back& scheduler, std::size
 
 TEST_CASE("execute() gives what apply returns") {
     const group a(1), b(1), c(1);
-    const result<std::string> text = open<gives_view>(a.options(1))->execute("word", 20s);
+    const result<std::string> text = open<returns_view>(a.options(1))->execute("word", 20s);
     CHECK(text.value() == "word");
-    const sized number = open<gives_size>(b.options(1))->execute("word", seconds(20));
+    const sized number = open<returns_size>(b.options(1))->execute("word", seconds(20));
     CHECK(number.value() == 4);
-    const auto opens = &open<gives_nothing>;  // programs may take its address
+    const auto opens = &open<returns_void>;  // programs may take its address
     auto node = opens(c.options(1), {}, {}).value();
     const result<void> nothing = node.execute("word", std::chrono::hours::max());
     CHECK(nothing.has_value());
@@ -127,7 +128,7 @@ TEST_CASE("a machine that asks gets index and time of a command, and the same in
     const i64 before = unix_ns();
     std::string times;
     {
-        auto node = open<gives_receipt>(options).value();
+        auto node = open<returns_receipt>(options).value();
         const receipt first = node.execute("", 20s).value();
         REQUIRE(node.reconfigure(options.node));
         const receipt second = node.execute("", 20s).value();
@@ -135,19 +136,19 @@ TEST_CASE("a machine that asks gets index and time of a command, and the same in
         CHECK((before <= first.time && first.time <= second.time && second.time <= unix_ns()));
         times = std::to_string(first.time) + std::to_string(second.time);
     }
-    auto node = open<gives_receipt>(options).value();
+    auto node = open<returns_receipt>(options).value();
     CHECK(node.read([](const text_state& now) { return now.all; }, 20s).value() == times);
 }
 
 TEST_CASE("commands wait for the election, and keep their order") {
     const group two(2);
     std::vector<std::size_t> replies;
-    auto first = open<gives_size>(two.options(1)).value();
+    auto first = open<returns_size>(two.options(1)).value();
     CHECK(!first.leader());
     for (const char* word : {"a", "bb", "cccc"})
         first.execute(word, 20s, [&](sized reply) { replies.push_back(reply.value_or(0u)); });
     REQUIRE(first.members(20s));  // the loop has taken the three
-    auto second = open<gives_size>(two.options(2)).value();
+    auto second = open<returns_size>(two.options(2)).value();
     CHECK(second.wait_for_leader(20s).value() == node_id{1});
     CHECK(second.leader() == node_id{1});
     CHECK(first.execute("", 20s).value() == 7);
@@ -161,14 +162,14 @@ TEST_CASE("without a leader a wait ends at its deadline, at the node's limit or 
     open_options options = two.options(1);
     options.node.operations_max = 1;
     std::promise<error> late, stopped, surplus;
-    auto node = open<gives_size>(options).value();
+    auto node = open<returns_size>(options).value();
     REQUIRE(node.members(20s));
-    const error nobody = node.wait_for_leader(300ms).error();
-    CHECK(nobody.code == errc::not_leader);
-    CHECK(to_string(nobody).find("waiting for node 2") != std::string::npos);
+    const error no_leader = node.wait_for_leader(300ms).error();
+    CHECK(no_leader.code == errc::not_leader);
+    CHECK(to_string(no_leader).find("waiting for node 2") != std::string::npos);
     CHECK(node.wait_for_leader(0s).error().code == errc::not_leader);
     node.execute("a", expiring_timeout, [&](sized reply) { late.set_value(reply.error()); });
-    CHECK(to_string(late.get_future().get()) == to_string(nobody));
+    CHECK(to_string(late.get_future().get()) == to_string(no_leader));
     node.execute("b", 1h, [&](sized reply) { stopped.set_value(reply.error()); });
     node.execute("c", 1h, [&](sized reply) { surplus.set_value(reply.error()); });
     CHECK(surplus.get_future().get().code == errc::busy);
@@ -179,8 +180,8 @@ TEST_CASE("without a leader a wait ends at its deadline, at the node's limit or 
 TEST_CASE("every call of the handle takes a std::chrono duration") {
     const group two(2);
     std::promise<std::string> told;
-    auto node = open<gives_view>(two.options(1)).value();
-    auto other = open<gives_view>(two.options(2)).value();
+    auto node = open<returns_view>(two.options(1)).value();
+    auto other = open<returns_view>(two.options(2)).value();
     CHECK(node.call("a", 20s).value() == "a");
     node.call("b", 20s, [&](error, std::string_view reply) { told.set_value(std::string(reply)); });
     CHECK(told.get_future().get() == "ab");
@@ -197,7 +198,7 @@ TEST_CASE("policies of with() are in force, and the log stays") {
     open_options options = one.options(1);
     options.log = true;
     const testing_support::errors_read said;
-    auto node = open<gives_size>(options.with(trigger::entries{1})).value();
+    auto node = open<returns_size>(options.with(trigger::entries{1})).value();
     CHECK(loop_cluster::eventually([&] {
         REQUIRE(node.execute("a", 20s));
         return node.status().snapshots_saved > 0;
@@ -207,7 +208,7 @@ TEST_CASE("policies of with() are in force, and the log stays") {
 
 TEST_CASE("co_await gives the reply, and a stopped node's refusals don't deepen the stack") {
     const group one(1);
-    auto node = open<gives_size>(one.options(1)).value();
+    auto node = open<returns_size>(one.options(1)).value();
     CHECK(repeated(node, 50).value() == 2'000);
     node.stop();
     CHECK(repeated(node, 100'000).error().code == errc::stopped);
@@ -215,12 +216,12 @@ TEST_CASE("co_await gives the reply, and a stopped node's refusals don't deepen 
 
 TEST_CASE("a coroutine waits for the election, and goes on where its scheduler says") {
     const group two(2);
-    hand_back scheduler;
+    manual_scheduler scheduler;
     auto handed = scheduler.waiter.get_future();
     std::size_t reply = 0;
-    auto first = open<gives_size>(two.options(1)).value();
+    auto first = open<returns_size>(two.options(1)).value();
     resume_by(first, scheduler, reply);
-    auto second = open<gives_size>(two.options(2)).value();
+    auto second = open<returns_size>(two.options(2)).value();
     REQUIRE((handed.wait_for(30s) == std::future_status::ready));
     CHECK(reply == 0);
     handed.get().resume();

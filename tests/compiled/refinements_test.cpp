@@ -22,14 +22,14 @@ using namespace node_tests;
 namespace {
 
 // What the machine is and what happened to it; it outlives the node.
-struct facts {
+struct machine_record {
     std::string all;
     u64 applied = 0, memberships = 0, restores = 0;
     log_id last;
 };
 
 struct letters {
-    facts* of;
+    machine_record* of;
 
     result<void> apply(const command& request, reply_sink& replies) {
         of->all += as_text(request.body);
@@ -54,7 +54,7 @@ struct letters {
     };
     result<image> capture() const { return image{of->all}; }
     struct writer {
-        facts* to;
+        machine_record* to;
         std::string read;
         result<void> write(const chunk& part) {
             read += as_text(part.bytes.bytes());
@@ -68,7 +68,7 @@ struct letters {
     }
 };
 
-struct telling_letters : letters {
+struct digesting_letters : letters {
     u64 digest() const noexcept { return of->all.size(); }
     void on_membership(log_id, const configuration&) { ++of->memberships; }
 };
@@ -98,16 +98,16 @@ member voter(u64 id) { return {{id}, member_role::voter, member_role::none, 0, {
 
 // One node on a loop of its own.
 template <class Machine, class Policies = loop_policies>
-struct lone {
+struct sole_voter {
     using node_t = node<wal, tcp_transport, Machine, file_snapshots, Policies>;
 
-    lone(const std::string& path, facts& of, Policies rules = {},
-         void (*change)(node_options&) = nullptr)
-        : here(numbers(change), log_in(path), tcp_transport(tcp_options{}), Machine{letters{&of}},
-               file_snapshots(path + "/snap"), std::move(rules)) {}
-    ~lone() { stop(); }
+    sole_voter(const std::string& path, machine_record& of, Policies rules = {},
+               void (*change)(node_options&) = nullptr)
+        : here(make_options(change), log_in(path), tcp_transport(tcp_options{}),
+               Machine{letters{&of}}, file_snapshots(path + "/snap"), std::move(rules)) {}
+    ~sole_voter() { stop(); }
 
-    static node_options numbers(void (*change)(node_options&)) {
+    static node_options make_options(void (*change)(node_options&)) {
         node_options made;
         made.who.self = {1};
         made.heartbeat_interval = milliseconds(10);
@@ -154,9 +154,9 @@ struct lone {
 
 TEST_CASE("a compiled node compares digests and tells its machine of members") {
     directory files;
-    facts of;
-    lone<telling_letters> one(files.path, of, {}, [](node_options& numbers) {
-        numbers.digest_interval = milliseconds(10);
+    machine_record of;
+    sole_voter<digesting_letters> one(files.path, of, {}, [](node_options& options) {
+        options.digest_interval = milliseconds(10);
     });
     REQUIRE(one.start());
     CHECK(one.call("a") == "a");
@@ -174,17 +174,18 @@ TEST_CASE("a compiled node compares digests and tells its machine of members") {
 
 TEST_CASE("a compiled node refuses digest_interval where the machine has no digest") {
     directory files;
-    facts of;
-    lone<letters> one(files.path, of, {},
-                      [](node_options& numbers) { numbers.digest_interval = milliseconds(10); });
+    machine_record of;
+    sole_voter<letters> one(files.path, of, {}, [](node_options& options) {
+        options.digest_interval = milliseconds(10);
+    });
     CHECK(one.start().why().where == std::string("digest_interval: StateMachine has no digest()"));
 }
 
 TEST_CASE("a compiled node stamps the commands of a full machine that needs the time") {
     directory first, second;
-    facts of, other;
-    lone<dated_letters<true>> with(first.path, of);
-    lone<dated_letters<false>> without(second.path, other);
+    machine_record of, other;
+    sole_voter<dated_letters<true>> with(first.path, of);
+    sole_voter<dated_letters<false>> without(second.path, other);
     REQUIRE(with.start());
     REQUIRE(without.start());
     CHECK(with.call("a") == "dated");
@@ -193,24 +194,24 @@ TEST_CASE("a compiled node stamps the commands of a full machine that needs the 
 
 TEST_CASE("a compiled node does not apply again what a durable machine has") {
     directory files;
-    facts of;
-    for (u64 life = 1; life <= 2; ++life) {
-        lone<durable_letters> one(files.path, of);
+    machine_record of;
+    for (u64 start_count = 1; start_count <= 2; ++start_count) {
+        sole_voter<durable_letters> one(files.path, of);
         REQUIRE(one.start());
-        CHECK(one.call("a").size() == life);
-        CHECK(of.applied == life);
+        CHECK(one.call("a").size() == start_count);
+        CHECK(of.applied == start_count);
     }
     CHECK(of.restores == 0);
 }
 
 TEST_CASE("a durable machine is not restored from a snapshot that ends with a barrier") {
     directory files;
-    facts of;
-    for (int life = 1; life <= 4; ++life) {
-        lone<durable_letters> one(files.path, of, {},
-                                  [](node_options& numbers) { numbers.snapshot_fallback = false; });
+    machine_record of;
+    for (int start_count = 1; start_count <= 4; ++start_count) {
+        sole_voter<durable_letters> one(
+            files.path, of, {}, [](node_options& options) { options.snapshot_fallback = false; });
         REQUIRE(one.start());
-        if (life == 1) one.call("a");
+        if (start_count == 1) one.call("a");
         REQUIRE(loop_cluster::eventually([&] {
             const node_status now = one.here.status();
             return now.serving_reads && now.applied == now.last;
@@ -219,7 +220,7 @@ TEST_CASE("a durable machine is not restored from a snapshot that ends with a ba
         request.trailing = 0;
         one.here.snapshot_now(request);
         REQUIRE(request.wait().code == errc::ok);
-        CHECK((request.id.at.index > of.last.index) == (life > 1));
+        CHECK((request.id.at.index > of.last.index) == (start_count > 1));
     }
     CHECK(of.restores == 0);
     CHECK(of.applied == 1);
@@ -242,12 +243,12 @@ struct archiving_policies : default_policies {
 
 TEST_CASE("a compiled node cuts its log at the machine, and an archive still gets a state") {
     directory files;
-    facts of;
-    for (u64 life = 1; life <= 2; ++life) {
-        lone<cutting_letters, cutting_policies> one(files.path, of);
+    machine_record of;
+    for (u64 start_count = 1; start_count <= 2; ++start_count) {
+        sole_voter<cutting_letters, cutting_policies> one(files.path, of);
         REQUIRE(one.start());
         one.call("a");
-        if (life == 2) {  // the log is cut after this one
+        if (start_count == 2) {  // the log is cut after this one
             waited<snapshot_ticket> request;
             one.here.snapshot_now(request);
             REQUIRE(request.wait().code == errc::ok);
@@ -255,33 +256,33 @@ TEST_CASE("a compiled node cuts its log at the machine, and an archive still get
         for (int i = 1; i < 20; ++i) one.call("a");
         one.stop();
         CHECK(one.here.status().first.value > of.last.index.value - 10);
-        CHECK(one.here.status().snapshots_kept == life - 1);
-        CHECK(of.applied == life * 20);
+        CHECK(one.here.status().snapshots_kept == start_count - 1);
+        CHECK(of.applied == start_count * 20);
     }
     CHECK(of.restores == 0);
     {
-        lone<cutting_letters, archiving_policies> one(
+        sole_voter<cutting_letters, archiving_policies> one(
             files.path, of, {{}, {}, {}, {file_snapshots(files.path + "/archive")}});
         REQUIRE(one.start());
         one.call("b");
     }
     file_snapshots archive(files.path + "/archive");
     REQUIRE(archive.recover({}));
-    facts restored;
+    machine_record restored;
     letters machine{&restored};
     CHECK(restore_to(machine, archive, {.index = of.last.index}).why().code == errc::ok);
     CHECK(restored.all == of.all);
 }
 
 TEST_CASE("a stand-in says of its machine what the compiler knows of it") {
-    facts of;
+    machine_record of;
     const auto stand_in_of = [&]<class Machine>(Machine& machine) {
         return detail::machine_stand_in(&machine, detail::machine_calls_of<Machine>);
     };
     letters least{&of};
     overwritten_letters overwritten{least};
     durable_letters durable{least};
-    telling_letters telling{least};
+    digesting_letters telling{least};
     const auto plain = stand_in_of(least);
     CHECK_FALSE((plain.restores_in_place() || plain.is_durable() || plain.can_digest()));
     CHECK(stand_in_of(overwritten).restores_in_place());
@@ -292,8 +293,8 @@ TEST_CASE("a stand-in says of its machine what the compiler knows of it") {
 TEST_CASE("a compiled node restores a machine in place") {
     directory files;
     for (const char* expected : {"a", "ab"}) {
-        facts of;
-        lone<overwritten_letters> one(files.path, of);
+        machine_record of;
+        sole_voter<overwritten_letters> one(files.path, of);
         REQUIRE(one.start());
         CHECK(one.call(expected[1] ? "b" : "a") == expected);
         CHECK(of.restores == (expected[1] ? 1 : 0));
@@ -423,10 +424,10 @@ struct counting_policies {
 
 TEST_CASE("a compiled node asks every policy that a write and a save concern") {
     directory files;
-    facts of;
+    machine_record of;
     call_counts calls;
     {
-        lone<letters, counting_policies> one(files.path, of, {calls, files.path});
+        sole_voter<letters, counting_policies> one(files.path, of, {calls, files.path});
         REQUIRE(one.start());
         for (const char* text : {"a", "b"}) {  // retention has no say about the newest snapshot
             one.call(text);
@@ -491,8 +492,8 @@ TEST_CASE("the stand-ins of policies pass on the remaining calls, and their answ
 
 TEST_CASE("a compiled node gets the state of a snapshot that another one made") {
     directory first, second;
-    facts of, other;
-    lone<letters> one(first.path, of), two(second.path, other);
+    machine_record of, other;
+    sole_voter<letters> one(first.path, of), two(second.path, other);
     REQUIRE(one.start());
     REQUIRE(two.start());
     CHECK(one.call("state") == "state");
@@ -502,7 +503,7 @@ TEST_CASE("a compiled node gets the state of a snapshot that another one made") 
     REQUIRE(made.wait().code == errc::ok);
 
     struct replacing : waited<operation> {
-        lone<letters>* where = nullptr;
+        sole_voter<letters>* where = nullptr;
         file_snapshots::reader* from = nullptr;
         waited<operation> inner;
     } request;
@@ -519,10 +520,10 @@ TEST_CASE("a compiled node gets the state of a snapshot that another one made") 
 
 TEST_CASE("a compiled node runs inside somebody else's loop") {
     directory files;
-    facts of;
+    machine_record of;
     struct quiet : manual_policies {};
     using node_t = node<wal, tcp_transport, letters, file_snapshots, quiet>;
-    node_t here(lone<letters>::numbers(nullptr), lone<letters>::log_in(files.path),
+    node_t here(sole_voter<letters>::make_options(nullptr), sole_voter<letters>::log_in(files.path),
                 tcp_transport(tcp_options{}), letters{&of}, file_snapshots(files.path + "/snap"));
     drive::manual drive(here);
     REQUIRE(drive.open_with_descriptor());

@@ -31,13 +31,13 @@ struct counts_its_commands {
 };
 static_assert(detail::commands_of<tally<3>> == 3 && detail::commands_of<counts_its_commands> == 0);
 
-struct place_of_nodes {
-    explicit place_of_nodes(u64 count) {
+struct test_site {
+    explicit test_site(u64 count) {
         path = std::filesystem::temp_directory_path() / "raftkit-upgrade-XXXXXX";
         REQUIRE(::mkdtemp(path.data()) != nullptr);
         for (u64 id = 1; id <= count; ++id) addresses.push_back(testing_support::reserve_address());
     }
-    ~place_of_nodes() { std::filesystem::remove_all(path); }
+    ~test_site() { std::filesystem::remove_all(path); }
     open_options of(u64 id) const {
         open_options made = open_options().self(id).data_in(path + "/" + std::to_string(id));
         for (u64 each = 1; each <= addresses.size(); ++each) made.member(each, addresses[each - 1]);
@@ -48,18 +48,18 @@ struct place_of_nodes {
 };
 
 template <class Node>
-bool agrees_on(Node& node, u32 commands) {
+bool reaches_command_version(Node& node, u32 commands) {
     return testing_support::eventually([&] { return node.status().commands == commands; });
 }
 
 }  // namespace
 
 TEST_CASE("every member of a new cluster reads, and all agree on what the oldest program knows") {
-    const place_of_nodes place(3);
+    const test_site place(3);
     auto one = open<tally<3>>(place.of(1)), two = open<tally<3>>(place.of(2));
     auto three = open<tally<2>>(place.of(3));
     REQUIRE((one && two && three));
-    CHECK(agrees_on(*three, 2));
+    CHECK(reaches_command_version(*three, 2));
     detail::node_handle* const all[] = {&*one, &*two, &*three};
     const auto count = [](const auto& machine) { return machine.count; };
     for (long turn = 1; turn <= 20; ++turn) {
@@ -85,11 +85,11 @@ TEST_CASE("every member of a new cluster reads, and all agree on what the oldest
 
 TEST_CASE(
     "newer commands are agreed when somebody asks, and then the older program does not start") {
-    const place_of_nodes place(1);
+    const test_site place(1);
     {
         auto node = open<tally<2>>(place.of(1));
         REQUIRE(node);
-        CHECK(agrees_on(*node, 2));
+        CHECK(reaches_command_version(*node, 2));
     }
     {
         auto node = open<tally<3>>(place.of(1));
@@ -98,7 +98,7 @@ TEST_CASE(
         CHECK(node->status().commands == 2);
         CHECK(node->status().commands_next == 3);
         CHECK(node->raise_level(seconds(20)));
-        CHECK(agrees_on(*node, 3));
+        CHECK(reaches_command_version(*node, 3));
     }
     const auto older = open<tally<2>>(place.of(1));
     REQUIRE_FALSE(older);

@@ -16,14 +16,14 @@ TEST_CASE("the log is cut up to what the machine has synced, and nothing is save
     c.at(3).sync_every = 1000;
     c.start_voters();
     c.write(40);
-    c.check_level();
+    c.check_converged();
     CHECK(c.status(1).first.value > 35);
     CHECK(c.status(2).first == c.node(2).machine().durable_index().index.next());
     CHECK(c.status(2).first.value > 25);
     CHECK(c.status(3).first.value == 1);
     for (u64 id = 1; id <= 3; ++id) c.crash(id);
     c.start_voters();
-    c.check_level();
+    c.check_converged();
     for (u64 id = 1; id <= 3; ++id) CHECK(c.at(id).heard.begun + c.at(id).heard.restored == 0);
 }
 
@@ -33,7 +33,7 @@ TEST_CASE("a backup holds back no log, and the next one has the state that a sta
     c.write(5);
     const index_t old = c.save(1);
     c.write(20);
-    c.check_level();
+    c.check_converged();
     const node_status before = c.status(1);
     CHECK(before.first > old.next());
     for (u64 id = 1; id <= 3; ++id) c.crash(id);
@@ -55,12 +55,12 @@ TEST_CASE("one capture brings back a peer that fell behind, also while writes go
             c.must_start(first);
         }
         const u64 leader = c.elect();
-        c.at(leader).ticks_a_job = c.at(late).ticks_a_job = 15;
+        c.at(leader).ticks_per_job = c.at(late).ticks_per_job = 15;
         CHECK(c.at(leader).heard.begun == 0);
         c.must_start(late);
         c.write(200);
         CHECK(c.at(late).heard.restored == 1);
-        c.check_level();
+        c.check_converged();
         CHECK(c.at(leader).heard.begun == 1);
         CHECK(c.status(leader).first.value > 200);
     }
@@ -72,13 +72,13 @@ TEST_CASE("a peer that is overrun again is not sent a snapshot that the log has 
     const u64 leader = c.start_voters(), late = leader % 3 + 1;
     c.crash(late);
     c.write(20);
-    c.at(late).ticks_a_job = 5;
+    c.at(late).ticks_per_job = 5;
     c.must_start(late);
     for (int i = 0; i < 200 && c.at(leader).heard.shipped == 0; ++i) c.write(1);
     c.write(2);
     c.save(leader);  // while the peer has to wait for its next one
     c.write(10);
-    c.check_level();
+    c.check_converged();
     CHECK(c.at(late).heard.restored == 2);
 }
 
@@ -88,9 +88,9 @@ TEST_CASE("a new member gets the state, and the members outlive the entries that
     c.write(20);
     c.must_start(4);
     for (const member_role role : {member_role::learner, member_role::voter}) {
-        const auto& change = c.ask_role_of_newcomer(leader, role);
+        const auto& change = c.request_newcomer_role(leader, role);
         c.write(20);
-        c.check_level();
+        c.check_converged();
         REQUIRE(change.ok());
     }
     const configuration members = *c.node(leader).members();
@@ -100,7 +100,7 @@ TEST_CASE("a new member gets the state, and the members outlive the entries that
         CHECK(c.status(id).first > members.index);
         CHECK(*c.node(id).members() == members);
     }
-    c.check_level();
+    c.check_converged();
 }
 
 TEST_CASE("a machine that comes back older than its log is refused, or repaired by the leader") {
@@ -121,7 +121,7 @@ TEST_CASE("a machine that comes back older than its log is refused, or repaired 
         c.at(2).rules.corruption.on = true;
         c.must_start(2);
         CHECK(c.status(2).needs_install);
-        c.check_level();
+        c.check_converged();
         CHECK(c.at(2).heard.restored == 1);
     }
 }
@@ -148,7 +148,7 @@ TEST_CASE("a damaged log is repaired without the snapshot that it has left behin
     c.must_start(2);
     CHECK(c.status(2).fenced);
     CHECK(c.status(2).first > old.next());
-    c.check_level();
+    c.check_converged();
 }
 
 TEST_CASE("a full log is cut at the machine whatever the policies say") {
@@ -162,7 +162,7 @@ TEST_CASE("a full log is cut at the machine whatever the policies say") {
     c.at(3).sync_every = 1000;  // only a snapshot helps this one
     c.start_voters();
     c.write(400);
-    c.check_level();
+    c.check_converged();
     CHECK(c.writes.back().ok());
     for (u64 id = 1; id <= 3; ++id) {
         CHECK(c.status(id).first.value > 1);
@@ -177,14 +177,14 @@ TEST_CASE("recover_offline takes a log without a snapshot only when told where t
     c.write(3);
     c.save(1);
     c.write(22);
-    c.check_level();
+    c.check_converged();
     const index_t base = c.status(1).first.previous();
     for (u64 id = 1; id <= 3; ++id) c.crash(id);
     sim_disk& disk = c.at(1).disk;
     offline_recovery order;
     order.directory = "data";
     order.into = c.at(1).directory = "new";
-    order.log = crash_tests::small_segments("", c.dice.next());
+    order.log = crash_tests::small_segments("", c.random.next());
     order.dry_run = false;
     const error why = recover_offline(disk.files(), order).why();
     CHECK(to_string(why).find("state_in_machine") != std::string::npos);
@@ -199,7 +199,7 @@ TEST_CASE("recover_offline takes a log without a snapshot only when told where t
     CHECK(c.start(1).why().code == errc::corrupt);
     disk.plant("machine/state", state);
     c.must_start(1);
-    c.check_level();
+    c.check_converged();
 }
 
 TEST_CASE("power may fail at any call of a node that cuts its log, installs and saves") {
@@ -213,9 +213,9 @@ TEST_CASE("power may fail at any call of a node that cuts its log, installs and 
         c.cut_off(victim, true);
         c.write(10);
         c.cut_off(victim, false);
-        c.check_level();
+        c.check_converged();
         c.write(3);
-        if (c.at(victim).up != nullptr) c.ask_save(victim);
+        if (c.at(victim).up != nullptr) c.request_snapshot(victim);
         c.write(10);
         if (c.at(victim).up != nullptr) {
             CHECK(c.at(victim).heard.published == 2);
@@ -224,31 +224,32 @@ TEST_CASE("power may fail at any call of a node that cuts its log, installs and 
         }
         c.crash(leader);
         c.must_start(victim);
-        c.check_level();
+        c.check_converged();
     }
 }
 
 namespace {
 
-void draw_numbers(durable_cluster::seat& one, prng& dice) {
-    one.sync_every = 1 + dice.below(9);
-    one.ticks_a_job = 1 + dice.below(4);
-    one.options.snapshot_hold_bytes_max = dice.below(4) == 0 ? 200 : 1u << 30;
-    one.rules.trigger.count = 1 + dice.below(12);
-    one.rules.compaction.entries = dice.below(8);
+void randomize_options(durable_cluster::seat& one, prng& random) {
+    one.sync_every = 1 + random.below(9);
+    one.ticks_per_job = 1 + random.below(4);
+    one.options.snapshot_hold_bytes_max = random.below(4) == 0 ? 200 : 1u << 30;
+    one.rules.trigger.count = 1 + random.below(12);
+    one.rules.compaction.entries = random.below(8);
 }
 
 // Only node 3 loses its machine and may repair: the others must start after whatever else happens.
-void draw_fault(durable_cluster& c) {
+void inject_random_fault(durable_cluster& c) {
     const u64 leader = c.leader();
-    const u64 id = leader != 0 && c.dice.below(4) == 0 ? leader : 1 + c.dice.below(4);
+    const u64 id = leader != 0 && c.random.below(4) == 0 ? leader : 1 + c.random.below(4);
     if (c.at(id).up == nullptr) return;
-    switch (c.dice.below(10)) {
-        case 0: return c.crash(id, c.dice.below(2) == 0);
+    switch (c.random.below(10)) {
+        case 0: return c.crash(id, c.random.below(2) == 0);
         case 1:
-        case 2: return c.at(id).disk.crash_at(1 + c.dice.below(60), testing::crash_moment::inside);
+        case 2:
+            return c.at(id).disk.crash_at(1 + c.random.below(60), testing::crash_moment::inside);
         case 3: return c.cut_off(id, true);
-        case 4: c.ask_save(id); return;
+        case 4: c.request_snapshot(id); return;
         case 5:
             if (id != 3 || leader == 3 || leader == 0) return;
             c.crash(id);
@@ -257,8 +258,8 @@ void draw_fault(durable_cluster& c) {
         case 6:
         case 7:
             if (leader == 0) return;
-            c.ask_role_of_newcomer(
-                leader, c.dice.below(2) == 0 ? member_role::learner : member_role::voter);
+            c.request_newcomer_role(
+                leader, c.random.below(2) == 0 ? member_role::learner : member_role::voter);
             return;
         default:
             for (u64 each = 1; each <= 4; ++each) c.cut_off(each, false);
@@ -277,18 +278,18 @@ TEST_CASE("seeded faults lose nothing of nodes that cut their logs at their mach
         c.at(3).rules.corruption.on = true;
         const auto revive = [&](u64 id) {
             if (c.at(id).up != nullptr) return;
-            draw_numbers(c.at(id), c.dice);
+            randomize_options(c.at(id), c.random);
             c.must_start(id);
             const node_status seen = c.status(id);
             repairs += seen.needs_install;
             starts_from_machine += !seen.needs_install && seen.first > seen.snapshot.next();
         };
-        for (u64 id = 1; id <= 4; ++id) draw_numbers(c.at(id), c.dice);
+        for (u64 id = 1; id <= 4; ++id) randomize_options(c.at(id), c.random);
         c.start_voters();
         for (int step = 0; step < 1500; ++step) {
-            if (c.dice.below(25) == 0) draw_fault(c);
-            if (c.dice.below(12) == 0) revive(1 + c.dice.below(4));
-            if (c.dice.below(3) == 0 && c.leader() != 0) c.propose(c.leader());
+            if (c.random.below(25) == 0) inject_random_fault(c);
+            if (c.random.below(12) == 0) revive(1 + c.random.below(4));
+            if (c.random.below(3) == 0 && c.leader() != 0) c.propose(c.leader());
             c.tick();
         }
         for (u64 id = 1; id <= 4; ++id) {
@@ -296,10 +297,10 @@ TEST_CASE("seeded faults lose nothing of nodes that cut their logs at their mach
             c.cut_off(id, false);
             revive(id);
         }
-        c.check_level();
+        c.check_converged();
         for (u64 id = 1; id <= 4; ++id) c.crash(id);
         for (u64 id = 1; id <= 4; ++id) revive(id);
-        c.check_level();
+        c.check_converged();
         for (u64 id = 1; id <= 4; ++id) installs += c.at(id).heard.shipped;
         for (const set_command& each : c.writes) acknowledged += each.ok();
     }

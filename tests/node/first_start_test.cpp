@@ -14,14 +14,14 @@ using testing_support::said;
 
 namespace {
 
-struct words {
+struct word_list {
     std::string all;
     std::string apply(std::string_view word) { return all += std::string(word) + " "; }
     std::string snapshot() const { return all; }
     void restore(std::string&& copy) { all = std::move(copy); }
 };
 
-open_options alone(const std::string& path) {
+open_options single_node_options(const std::string& path) {
     open_options made;
     made.node.who.self = {1};
     made.node.heartbeat_interval = milliseconds(10);
@@ -48,7 +48,8 @@ std::string new_lines(const testing_support::errors_read& errors) {
 TEST_CASE("the first start says for whom it waits, in the log and in the error of a call") {
     const testing_support::errors_read errors;
     directory files;
-    open_options one = alone(files.path + "/one"), two = alone(files.path + "/two");
+    open_options one = single_node_options(files.path + "/one"),
+                 two = single_node_options(files.path + "/two");
     two.node.who.self = {2};
     two.log = false;
     prefer_node_1(one.node);
@@ -58,7 +59,7 @@ TEST_CASE("the first start says for whom it waits, in the log and in the error o
     const std::string waits =
         "first start: waiting for node 2. A new cluster forms only after every member has started";
     {
-        auto first = open<words>(one);
+        auto first = open<word_list>(one);
         REQUIRE(first);
         std::string log;
         const auto logged = [&](const std::string& text) {
@@ -74,7 +75,7 @@ TEST_CASE("the first start says for whom it waits, in the log and in the error o
         CHECK(why.where ==
               std::string("first start: waits for node 2: every member must be started once"));
         CHECK(to_string(why) == waits);
-        auto second = open<words>(two);
+        auto second = open<word_list>(two);
         REQUIRE(second);
         CHECK(first->call("word", seconds(20)));
         CHECK(logged("all members have joined"));
@@ -83,23 +84,24 @@ TEST_CASE("the first start says for whom it waits, in the log and in the error o
                          "raftkit[1] " +
                          waits + "\nraftkit[1] all members have joined\n");
     }
-    auto again = open<words>(one);
-    CHECK(open<words>(two));
+    auto again = open<word_list>(one);
+    CHECK(open<word_list>(two));
     CHECK(new_lines(errors) == "");
 }
 
 TEST_CASE("a joining node says that it waits to be added, and is ready once it has been") {
     const testing_support::errors_read errors;
     directory files;
-    open_options one = alone(files.path + "/one"), two = alone(files.path + "/two");
-    auto first = open<words>(one);
+    open_options one = single_node_options(files.path + "/one"),
+                 two = single_node_options(files.path + "/two");
+    auto first = open<word_list>(one);
     REQUIRE((first && first->call("word", seconds(20))));
     const std::string address = free_address();
     two.node.who.self = {2};
     two.node.who.cluster = first->status().cluster;
     two.addresses = one.addresses;
     two.addresses.push_back({{2}, address});
-    auto second = open<words>(two);
+    auto second = open<word_list>(two);
     REQUIRE(second);
     const std::string waits = "first start: node 2 is waiting to be added to cluster ";
     const error why = second->call("word", expiring_timeout).why();
@@ -117,12 +119,13 @@ TEST_CASE("a joining node says that it waits to be added, and is ready once it h
 TEST_CASE("a node that was started with another list of members is named, with their number") {
     const testing_support::errors_read errors;
     directory files;
-    open_options one = alone(files.path + "/one"), three = alone(files.path + "/three");
+    open_options one = single_node_options(files.path + "/one"),
+                 three = single_node_options(files.path + "/three");
     one.addresses = {{{1}, free_address()}, {{2}, free_address()}, {{3}, free_address()}};
     three.addresses = one.addresses;
     three.addresses.push_back({{4}, free_address()});
     three.node.who.self = {3};
-    auto first = open<words>(one), other = open<words>(three);
+    auto first = open<word_list>(one), other = open<word_list>(three);
     REQUIRE((first && other));
     const std::string wrong = "Node 3 was started with other members (4 instead of 3)";
     CHECK(loop_cluster::eventually([&] { return first->status().members_there == 4; }));

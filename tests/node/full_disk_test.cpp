@@ -182,7 +182,7 @@ TEST_CASE("a snapshot that does not fit is told on both sides, and tried more an
     c.at(small).shelf = memory_snapshots(bytes - 1);
     REQUIRE(c.start(small).why().code == errc::ok);
 
-    const witness& heard = c.at(small).heard;
+    const recorder& heard = c.at(small).heard;
     REQUIRE(c.run_until([&] { return heard.failed == 1; }));
     CHECK(heard.last_failed.use == bulk_use::receive);
     CHECK(heard.last_failed.why.code == errc::no_space);

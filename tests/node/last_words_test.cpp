@@ -58,7 +58,7 @@ struct thrower {
         return writer{};
     }
 };
-struct thrower_of_ranges : thrower {
+struct batch_thrower : thrower {
     void apply(command_range batch, reply_sink& replies) {
         for (const command each : batch) {
             (void)thrower::apply(each, replies);
@@ -120,7 +120,7 @@ TEST_CASE("a lack of memory is first told as one: more of it may be all that is 
 }
 
 TEST_CASE("of a machine that takes ranges the last reply tells where it threw") {
-    const ended seen = apply_all<thrower_of_ranges>({"a", "b", "bad", "c"});
+    const ended seen = apply_all<batch_thrower>({"a", "b", "bad", "c"});
     CAPTURE(seen.said);
     CHECK(seen.aborted);
     CHECK(has(seen.last_line(), "in entries 1 to 4 (6 bytes), after the reply to 2: boom. "));

@@ -51,7 +51,7 @@ struct puppet {
         say(snapshot_offer{
             {term}, what.meta.id, bytes_view::of(first), bytes_view::of(second), {}});
     }
-    witness heard;
+    recorder heard;
     heard_transport wire;
     memory_snapshots& shelf;
     bool votes = true;

@@ -13,18 +13,18 @@ namespace {
 constexpr u32 registers = 34'000;  // a hundred chunks
 
 void set_all(shelf_trio& c, u32 count, u64 value) {
-    std::deque<set_command> wishes;
+    std::deque<set_command> requests;
     for (u32 key = 0; key < count; ++key) {
-        c.at(c.leader()).up->propose(wishes.emplace_back(key, value));
+        c.at(c.leader()).up->propose(requests.emplace_back(key, value));
         if (key % 1000 != 999 && key != count - 1) continue;
-        REQUIRE(c.run_until([&] { return wishes.back().done(); }));
-        REQUIRE(wishes.back().ok());
-        wishes.clear();
+        REQUIRE(c.run_until([&] { return requests.back().done(); }));
+        REQUIRE(requests.back().ok());
+        requests.clear();
     }
 }
 
 // The share of the second snapshot, in percent, that its leader sends.
-u64 travels(bool reuse) {
+u64 chunks_sent_by_second_leader(bool reuse) {
     shelf_trio c;
     c.options.snapshot_chunk_bytes = 4096;
     c.options.snapshot_window_chunks = c.options.snapshot_initial_credit = 2;
@@ -48,6 +48,6 @@ u64 travels(bool reuse) {
 }  // namespace
 
 TEST_CASE("a leader is lost half-way, a hundredth has changed: at most 55 % travel after that") {
-    CHECK(travels(true) <= 55);
-    CHECK(travels(false) >= 100);
+    CHECK(chunks_sent_by_second_leader(true) <= 55);
+    CHECK(chunks_sent_by_second_leader(false) >= 100);
 }

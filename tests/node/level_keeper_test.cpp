@@ -11,7 +11,7 @@ using namespace raftkit;
 
 namespace {
 
-core::about knowing(u32 commands, u64 process = 1) {
+core::about supporting(u32 commands, u64 process = 1) {
     return {.speaks_max = 2, .level_max = 2, .commands_max = commands, .process = process};
 }
 
@@ -23,13 +23,15 @@ struct keyed_stub {
 
 // Node 1 of three leads, and the others store all that it has.
 struct leader_of_three {
-    explicit leader_of_three(u32 commands) : own(knowing(commands)) {
+    explicit leader_of_three(u32 commands) : own(supporting(commands)) {
         lone_tests::win_with_one_vote(alone);
         now = alone.node.deadline();
         options.level_after = seconds(10);
         alone.node.programs_are(others);
     }
-    void hear(u64 peer, const core::about& program) { others.heard({peer}, program, now, nullptr); }
+    void announce(u64 peer, const core::about& program) {
+        others.heard({peer}, program, now, nullptr);
+    }
     u32 commands_after(duration time) {
         for (const instant end = now + time; now < end; now = now + milliseconds(50)) {
             alone.node.advance(now);
@@ -39,10 +41,10 @@ struct leader_of_three {
         }
         node_status shown;
         keeper.describe(shown);
-        CHECK(shown.commands == (told.empty() ? 0 : told.back().commands));
+        CHECK(shown.commands == (events.empty() ? 0 : events.back().commands));
         return shown.commands;
     }
-    void notify(const core::level_changed& what) { told.push_back(what); }
+    void notify(const core::level_changed& what) { events.push_back(what); }
 
     lone_tests::lone alone{lone_tests::joined(3)};
     raftkit::core::consensus* core = &alone.node;
@@ -53,7 +55,7 @@ struct leader_of_three {
     keyed_stub machine;
     core::about own;
     core::peer_programs others;
-    std::vector<core::level_changed> told;
+    std::vector<core::level_changed> events;
     detail::level_keeper<leader_of_three> keeper{*this, own, others};
 };
 
@@ -63,28 +65,28 @@ TEST_CASE(
     "arcadedb #4798, camunda #34690: commands are the least that all know, after a time without a "
     "break") {
     leader_of_three c(5);
-    c.hear(2, knowing(4));
+    c.announce(2, supporting(4));
     CHECK(c.commands_after(seconds(20)) == 0);
-    c.hear(3, {});
+    c.announce(3, {});
     CHECK(c.commands_after(seconds(20)) == 0);
-    c.hear(3, knowing(3));
+    c.announce(3, supporting(3));
     CHECK(c.commands_after(seconds(9)) == 0);
-    c.hear(3, knowing(3, 2));  // it was started again
+    c.announce(3, supporting(3, 2));  // it was started again
     CHECK(c.commands_after(seconds(9)) == 0);
     c.others.disconnected({2});
-    c.hear(2, knowing(4));
+    c.announce(2, supporting(4));
     CHECK(c.commands_after(seconds(9)) == 0);
     CHECK(c.commands_after(seconds(2)) == 3);
     CHECK(c.core->members().level == 2);
-    c.hear(3, knowing(9, 3));
+    c.announce(3, supporting(9, 3));
     CHECK(c.commands_after(seconds(11)) == 4);
-    CHECK(c.told.size() == 2);
+    CHECK(c.events.size() == 2);
 }
 
 TEST_CASE("ra #493, #663: commands wait for a minority that knows fewer, until it is removed") {
     leader_of_three c(5);
-    c.hear(2, knowing(5));
-    c.hear(3, knowing(3));
+    c.announce(2, supporting(5));
+    c.announce(3, supporting(3));
     CHECK(c.commands_after(seconds(60)) == 3);
     configuration next = c.core->members();
     next.members.pop_back();
@@ -95,10 +97,10 @@ TEST_CASE("ra #493, #663: commands wait for a minority that knows fewer, until i
 TEST_CASE(
     "etcd #11716, #13405: commands never fall, and who knows fewer is no member to count on") {
     leader_of_three c(2);
-    for (const u64 peer : {2U, 3U}) c.hear(peer, knowing(2));
+    for (const u64 peer : {2U, 3U}) c.announce(peer, supporting(2));
     REQUIRE(c.commands_after(seconds(11)) == 2);
     CHECK(c.core->status().spare_voters == 1);
-    c.hear(3, knowing(1, 2));
+    c.announce(3, supporting(1, 2));
     CHECK(c.commands_after(seconds(20)) == 2);
     CHECK(c.core->status().spare_voters == 0);
     CHECK_FALSE(c.keeper.refuses(c.core->members()));
@@ -111,8 +113,8 @@ TEST_CASE("a cluster that has just been founded does not wait; a witness is not 
         leader_of_three c(3);
         c.keeper.founds_cluster();
         CHECK(c.commands_after(young ? seconds(1) : seconds(61)) == 0);
-        c.hear(2, knowing(3));
-        c.hear(3, knowing(~u32{0}));
+        c.announce(2, supporting(3));
+        c.announce(3, supporting(~u32{0}));
         CHECK(c.commands_after(seconds(1)) == (young ? 3 : 0));
     }
 }
@@ -124,22 +126,22 @@ TEST_CASE("who begins on an empty directory in a cluster that has a past waits l
     configuration next = c.core->members();
     next.members[2].address = "elsewhere";
     REQUIRE(c.core->change_members(next));
-    for (const u64 peer : {2U, 3U}) c.hear(peer, knowing(3));
+    for (const u64 peer : {2U, 3U}) c.announce(peer, supporting(3));
     CHECK(c.commands_after(seconds(5)) == 0);
 }
 
 TEST_CASE("a witness that leads raises what the others know") {
     leader_of_three c(~u32{0});
-    for (const u64 peer : {2U, 3U}) c.hear(peer, knowing(0));
+    for (const u64 peer : {2U, 3U}) c.announce(peer, supporting(0));
     CHECK(c.commands_after(seconds(20)) == 0);
     CHECK(c.core->members().level == 1);
-    for (const u64 peer : {2U, 3U}) c.hear(peer, knowing(2, 2));
+    for (const u64 peer : {2U, 3U}) c.announce(peer, supporting(2, 2));
     CHECK(c.commands_after(seconds(11)) == 2);
 }
 
 TEST_CASE("portable replies are agreed after the last 0.2 node is upgraded, and only if needed") {
     const auto with_traits = [](u16 traits, u64 process) {
-        core::about program = knowing(0, process);
+        core::about program = supporting(0, process);
         program.traits = traits;
         return program;
     };
@@ -148,11 +150,11 @@ TEST_CASE("portable replies are agreed after the last 0.2 node is upgraded, and 
         leader_of_three c(0);
         c.own.traits = core::traits_of_exactly_once;
         c.machine.codec = needed ? &codec : nullptr;
-        c.hear(2, with_traits(core::traits_of_exactly_once, 1));
-        c.hear(3, with_traits(core::trait_keyed, 1));
+        c.announce(2, with_traits(core::traits_of_exactly_once, 1));
+        c.announce(3, with_traits(core::trait_keyed, 1));
         c.commands_after(seconds(30));
         CHECK(c.core->members().traits == core::trait_keyed);
-        c.hear(3, with_traits(core::traits_of_exactly_once, 2));
+        c.announce(3, with_traits(core::traits_of_exactly_once, 2));
         c.commands_after(seconds(11));
         CHECK(c.core->members().traits ==
               (needed ? core::traits_of_exactly_once : core::trait_keyed));

@@ -10,36 +10,36 @@ using namespace node_tests;
 
 namespace {
 
-void exchange(cluster& c, u64 id, bool first_release) {
+void restart_with_version(cluster& c, u64 id, bool version_1_only) {
     if (c.at(id).up != nullptr) c.crash(id);
-    c.at(id).heard.speaks_1 = first_release;
+    c.at(id).heard.announces_version_1 = version_1_only;
     ++c.at(id).options.seed;
     REQUIRE(c.start(id));
 }
 error raise(cluster& c) {
     c.run(milliseconds(200));
-    asked<operation> wish;
-    c.node(c.elect()).raise_level(wish);
-    REQUIRE(c.run_until([&] { return wish.done(); }));
-    return wish.how;
+    asked<operation> request;
+    c.node(c.elect()).raise_level(request);
+    REQUIRE(c.run_until([&] { return request.done(); }));
+    return request.how;
 }
 error change(cluster& c, void (*edit)(configuration&)) {
-    asked<membership_change> wish;
+    asked<membership_change> request;
     REQUIRE(c.run_until([&] {
         const configuration& now = *c.node(c.elect()).members();
         return !now.joint && now.index <= c.status(c.leader()).commit;
     }));
-    wish.next = *c.node(c.leader()).members();
-    edit(wish.next);
-    c.node(c.leader()).change_members(wish);
-    REQUIRE(c.run_until([&] { return wish.done(); }));
-    return wish.how;
+    request.next = *c.node(c.leader()).members();
+    edit(request.next);
+    c.node(c.leader()).change_members(request);
+    REQUIRE(c.run_until([&] { return request.done(); }));
+    return request.how;
 }
 void add_learner_4(configuration& list) {
     list.members.push_back({{4}, member_role::learner, {}, 0, {}});
 }
 
-u64 leads_with(cluster& c, u64 id) {
+u64 wait_until_leader(cluster& c, u64 id) {
     c.run_until([&] { return c.leader() == id; }, seconds(15));
     return c.leader();
 }
@@ -75,7 +75,7 @@ TEST_CASE("a cluster stays at level 1 until it is asked, and then keeps level 2 
     asked<snapshot_ticket> saved;
     c.node(lead).snapshot_now(saved);
     REQUIRE(c.run_until([&] { return saved.ok() && c.status(lead).first > last.next().next(); }));
-    exchange(c, lead, false);
+    restart_with_version(c, lead, false);
     c.poll();
     CHECK(c.status(lead).level == 2);
     CHECK(c.node(lead).members()->level == 2);
@@ -95,7 +95,7 @@ TEST_CASE("a change of the members takes no level from its caller") {
 
 TEST_CASE("ra #490, #662: a level waits for every member, also a learner, or for its removal") {
     cluster c(4, three_and_a_newcomer);
-    c.at(4).heard.speaks_1 = true;
+    c.at(4).heard.announces_version_1 = true;
     c.start_all();
     REQUIRE(change(c, add_learner_4).code == errc::ok);
     const error old = raise(c);
@@ -104,7 +104,7 @@ TEST_CASE("ra #490, #662: a level waits for every member, also a learner, or for
           std::string::npos);
     REQUIRE(c.status(c.leader()).level_waits_for_count == 1);
     CHECK(c.status(c.leader()).level_waits_for[0] == node_id{4});
-    exchange(c, 4, false);
+    restart_with_version(c, 4, false);
     c.run(milliseconds(200));
     c.crash(4);
     const error away = raise(c);
@@ -118,7 +118,7 @@ TEST_CASE(
     "nomad #11867: a program below the level gets heartbeats and nothing else, until it is "
     "exchanged") {
     cluster c(4, three_and_a_newcomer);
-    c.at(4).heard.speaks_1 = true;
+    c.at(4).heard.announces_version_1 = true;
     c.start_all();
     REQUIRE(raise(c).code == errc::ok);
     REQUIRE(change(c, add_learner_4).code == errc::ok);
@@ -127,7 +127,7 @@ TEST_CASE(
     CHECK(c.status(4).leader == node_id{c.leader()});
     CHECK(c.status(4).last == index_t{});
     CHECK(c.status(c.leader()).level_waits_for[0] == node_id{4});
-    exchange(c, 4, false);
+    restart_with_version(c, 4, false);
     CHECK(c.run_until([&] { return c.values(4).size() == 1 && c.status(4).level == 2; }));
 }
 
@@ -139,18 +139,18 @@ TEST_CASE(
     const u64 lead = c.elect();
     c.run(milliseconds(200));
     c.cut_off(lead);
-    asked<operation> wish;
-    c.node(lead).raise_level(wish);
+    asked<operation> request;
+    c.node(lead).raise_level(request);
     c.poll();
     REQUIRE(c.node(lead).members()->level == 2);
     const u64 dead = c.follower();  // the first to whom the lead might be given
     c.crash(dead);
     for (u64 id = 1; id <= 5; ++id) {
-        if (id != lead && id != dead) exchange(c, id, true);
+        if (id != lead && id != dead) restart_with_version(c, id, true);
     }
     c.cut_off(lead, false);
-    REQUIRE(c.run_until([&] { return wish.done(); }, seconds(4)));
-    CHECK(wish.how.code == errc::leader_changed);
+    REQUIRE(c.run_until([&] { return request.done(); }, seconds(4)));
+    CHECK(request.how.code == errc::leader_changed);
     CHECK(c.elect() != lead);
     CHECK(c.set(1, 1).code == errc::ok);
     CHECK(c.node(lead).members()->level == 1);
@@ -158,7 +158,7 @@ TEST_CASE(
     // Its files still have the entry, also if it restarts before that is gone.
     for (const bool restarts : {false, true}) {
         c.at(lead).disk.highest_level = 2;
-        if (restarts) exchange(c, lead, false);
+        if (restarts) restart_with_version(c, lead, false);
         CHECK(c.run_until([&] { return c.status(lead).holds_overwritten_raise; }, seconds(1)));
         for (u32 left = 20; left > 0 && c.status(lead).holds_overwritten_raise; --left) {
             REQUIRE(c.set(2, left).code == errc::ok);
@@ -174,13 +174,13 @@ TEST_CASE("a raise that neither version has a quorum for is reported, and upgrad
     const u64 lead = c.elect();
     c.run(milliseconds(200));
     c.cut_off(lead);
-    asked<operation> wish;
-    c.node(lead).raise_level(wish);
+    asked<operation> request;
+    c.node(lead).raise_level(request);
     c.poll();
     const u64 dead = c.follower();
     const u64 old = 6 - lead - dead;
     c.crash(dead);
-    exchange(c, old, true);
+    restart_with_version(c, old, true);
     c.cut_off(lead, false);
     REQUIRE(c.run_until([&] { return c.status(lead).needs_upgrade == node_id{old}; }));
     c.run(seconds(5));
@@ -189,7 +189,7 @@ TEST_CASE("a raise that neither version has a quorum for is reported, and upgrad
     CHECK(
         to_string(c.at(lead).heard.rejections.back()).find("Start the new version on that node") !=
         std::string::npos);
-    exchange(c, old, false);
+    restart_with_version(c, old, false);
     CHECK(c.run_until([&] { return c.status(old).level == 2; }));
     CHECK_FALSE(c.status(c.elect()).needs_upgrade);
 }
@@ -205,10 +205,10 @@ TEST_CASE("the highest priority leads first, and again when it is back and has k
         const instant lost = c.now;
         const u64 other = c.elect();
         CHECK(c.now - lost < c.at(1).options.election_timeout_max * 3);
-        exchange(c, 2, false);
+        restart_with_version(c, 2, false);
         c.run(seconds(9));
         CHECK(c.leader() == other);
-        CHECK(leads_with(c, 2) == 2);
+        CHECK(wait_until_leader(c, 2) == 2);
     }
 }
 
@@ -222,7 +222,7 @@ TEST_CASE("NuRaft #30, #33, #569: votes never look at a priority") {
     c.crash(lead);
     c.cut_off(other, false);
     CHECK(c.elect() == 3);  // it alone has the entry
-    CHECK(leads_with(c, other) == other);
+    CHECK(wait_until_leader(c, other) == other);
 }
 
 TEST_CASE(
@@ -231,13 +231,13 @@ TEST_CASE(
     c.start_all();
     REQUIRE(c.elect() == 1);
     c.at(1).disk.late = true;
-    set_command wish(1, 1);
-    c.node(1).propose(wish);
+    set_command request(1, 1);
+    c.node(1).propose(request);
     REQUIRE(c.run_until([&] { return c.leader() > 1; }));
     c.at(1).disk.late = false;
     c.node(1).storage().release();
     CHECK_FALSE(c.run_until([&] { return c.leader() == 1; }, seconds(60)));
-    CHECK(leads_with(c, 1) == 1);
+    CHECK(wait_until_leader(c, 1) == 1);
 }
 
 TEST_CASE("a node asks for the lead only while it serves") {

@@ -105,7 +105,7 @@ TEST_CASE("a leader that cannot read entries for a learner checks its log and se
     options.who.self = {2};
     options.who.cluster = cluster_id_of("", voters({1}));
     plain_disk disk;
-    witness heard;
+    recorder heard;
     test_policies rules;
     rules.observer.to = &heard;
     test_node learner(options, plain_storage(disk), heard_transport(leader.hub, heard),

@@ -13,7 +13,7 @@ using namespace node_tests;
 
 namespace {
 
-struct words {
+struct word_list {
     std::string all;
     std::string apply(std::string_view word) {
         if (word == "bad") throw std::runtime_error("boom");
@@ -22,17 +22,17 @@ struct words {
     std::string snapshot() const { return all; }
     void restore(std::string&& copy) { all = std::move(copy); }
 };
-struct mended_words : words {
+struct fixed_word_list : word_list {
     std::string apply(std::string_view word) {
         try {
-            return words::apply(word);
+            return word_list::apply(word);
         } catch (const std::exception& why) {
             return std::string("failed: ") + why.what();
         }
     }
 };
 
-open_options alone(const directory& files) {
+open_options single_node_options(const directory& files) {
     open_options made;
     made.node.who.self = {1};
     made.directory = files.path;
@@ -46,12 +46,12 @@ TEST_CASE("a program that answers the command goes on where the one that threw e
     directory files;
     for (const bool first : {true, false}) {
         const ended_process::ended seen = ended_process::in_a_process([&] {
-            auto node = open<words>(alone(files));
+            auto node = open<word_list>(single_node_options(files));
             if (!node) return;
             if (first) {
                 for (const char* word : {"good", "bad"}) (void)node->call(word, seconds(20));
             } else {
-                (void)node->read([](const words& here) { return here.all; }, seconds(20));
+                (void)node->read([](const word_list& here) { return here.all; }, seconds(20));
             }
         });
         CAPTURE(seen.said);
@@ -59,7 +59,7 @@ TEST_CASE("a program that answers the command goes on where the one that threw e
         CHECK(seen.last_line().find("apply threw at entry 3 (3 bytes): boom. ") !=
               std::string::npos);
     }
-    auto node = open<mended_words>(alone(files));
+    auto node = open<fixed_word_list>(single_node_options(files));
     REQUIRE(node);
     const auto reply = node->call("after", seconds(20));
     REQUIRE(reply);

@@ -17,14 +17,14 @@ using namespace raftkit;
 
 namespace {
 
-struct told_post : custom::post {
+struct recording_post : custom::post {
     using post::post;
-    void expect_frames(need::frame_sizes sizes) noexcept { told = sizes; }
+    void expect_frames(need::frame_sizes sizes) noexcept { announced = sizes; }
     result<void> open(const identity& who, completion_port port) {
-        told_at_open = told;
+        announced_at_open = announced;
         return post::open(who, port);
     }
-    need::frame_sizes told, told_at_open;
+    need::frame_sizes announced, announced_at_open;
 };
 
 struct two_nodes {
@@ -40,8 +40,8 @@ struct two_nodes {
     void start() {
         nodes.clear();
         for (const u64 id : {1u, 2u}) {
-            nodes.emplace_back(options_of(id), custom::ledger(disks[id - 1]), told_post(office),
-                               testing::register_map(), no_snapshots());
+            nodes.emplace_back(options_of(id), custom::ledger(disks[id - 1]),
+                               recording_post(office), testing::register_map(), no_snapshots());
             REQUIRE(nodes.back().inbox().open());
             REQUIRE(nodes.back().open());
         }
@@ -55,7 +55,7 @@ struct two_nodes {
     custom::post_office office;
     std::array<custom::database, 2> disks;
     std::deque<
-        node<custom::ledger, told_post, testing::register_map, no_snapshots, manual_policies>>
+        node<custom::ledger, recording_post, testing::register_map, no_snapshots, manual_policies>>
         nodes;
 };
 
@@ -84,12 +84,12 @@ TEST_CASE("wake() ends the sleep of a node, and forbids another until the next t
 
 TEST_CASE("a transport is told the sizes of frames before it opens, and when options change") {
     two_nodes both;
-    const told_post& wire = both.nodes[0].transport();
-    CHECK(wire.told_at_open.usual_bytes_max == (4u << 20) + (128u << 10));
-    CHECK(wire.told_at_open.bytes_max == detail::frame_body_max);
+    const recording_post& wire = both.nodes[0].transport();
+    CHECK(wire.announced_at_open.usual_bytes_max == (4u << 20) + (128u << 10));
+    CHECK(wire.announced_at_open.bytes_max == detail::frame_body_max);
     node_options larger = two_nodes::options_of(1);
     larger.message_bytes_max = 6u << 20;
     REQUIRE(both.nodes[0].reconfigure(larger));
     both.nodes[0].poll(both.now);
-    CHECK(wire.told.usual_bytes_max == (6u << 20) + (128u << 10));
+    CHECK(wire.announced.usual_bytes_max == (6u << 20) + (128u << 10));
 }

@@ -10,10 +10,10 @@ namespace {
 // What the clocks of the machine show to a node that is given them.
 const instant* shown;
 duration slept, between;  // the thread waits between the two clocks of a reading
-u32 looks;
+u32 readings;
 
 suspension::reading fake_sleep() noexcept {
-    ++looks;
+    ++readings;
     return {slept, slept + between};
 }
 instant fake_clock() noexcept { return *shown; }
@@ -21,7 +21,7 @@ instant fake_clock() noexcept { return *shown; }
 void with_leases(node_options& each) { each.lease_reads = true; }
 
 // In one turn: nobody else can have said anything.
-bool served_alone(test_node& leader, instant now) {
+bool served_from_lease(test_node& leader, instant now) {
     static std::vector<std::unique_ptr<asked<operation>>> asked_for;
     asked<operation>& read = *asked_for.emplace_back(std::make_unique<asked<operation>>());
     leader.read(read);
@@ -105,15 +105,15 @@ TEST_CASE("a node that is given a clock, or a manual drive, looks at the machine
         custom.start_all();
         test_node& leader = custom.node(custom.elect());
         custom.run(milliseconds(200));
-        CHECK(served_alone(leader, custom.now) == !has_clock);
+        CHECK(served_from_lease(leader, custom.now) == !has_clock);
         custom.run(milliseconds(200));
-        CHECK(served_alone(leader, custom.now));
+        CHECK(served_from_lease(leader, custom.now));
     }
     cluster c(3, with_leases);
     c.start_all();
     test_node& leader = c.node(c.elect());
     c.run(milliseconds(200));
-    CHECK_FALSE(served_alone(leader, c.now));
+    CHECK_FALSE(served_from_lease(leader, c.now));
     c.run(milliseconds(200));
-    CHECK(served_alone(leader, c.now));
+    CHECK(served_from_lease(leader, c.now));
 }

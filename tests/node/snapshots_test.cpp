@@ -32,7 +32,7 @@ snapshot_id save(cluster& c, u64 id) {
     return ticket.id;
 }
 // What was told of one kind of job: it rises, and its end is all of it.
-bool told_to_the_end(const witness& heard, bulk_use use, node_id peer) {
+bool told_to_the_end(const recorder& heard, bulk_use use, node_id peer) {
     u64 before = 0, total = 0;
     for (const snapshot_progress& each : heard.progress) {
         if (each.use != use) continue;
@@ -188,7 +188,7 @@ TEST_CASE("a save that is given up ends with a word, too") {
     REQUIRE(c.run_until([&] { return c.at(1).heard.begun == 1; }));
     c.node(1).close(c.now);
     REQUIRE(c.run_until([&] { return c.node(1).closed(); }));
-    const witness& heard = c.at(1).heard;
+    const recorder& heard = c.at(1).heard;
     CHECK(heard.published == 0);
     CHECK(heard.failed == 1);
     CHECK(heard.last_failed.why.code == errc::cancelled);

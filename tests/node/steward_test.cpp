@@ -13,9 +13,9 @@ using waits = member_care::wait;
 namespace {
 
 // Those of the first list vote, and the others wait to be added.
-struct cared_for : cluster {
-    explicit cared_for(member_care::options care, u64 count = 3,
-                       const configuration& first = voters({1, 2, 3}))
+struct autopilot_cluster : cluster {
+    explicit autopilot_cluster(member_care::options care, u64 count = 3,
+                               const configuration& first = voters({1, 2, 3}))
         : cluster(count) {
         care.steady = seconds(2);
         care.return_after = seconds(5);
@@ -36,7 +36,7 @@ struct cared_for : cluster {
         run(seconds(1));
         REQUIRE(set(1, 1).code == errc::ok);
     }
-    void empty(u64 id) {
+    void wipe_and_restart(u64 id) {
         crash(id);
         const u64 drawn = at(id).disk.drawn + 100;
         at(id).disk = {};
@@ -44,16 +44,16 @@ struct cared_for : cluster {
         at(id).shelf = {};
         REQUIRE(start(id));
     }
-    const configuration& list() { return *node(leader() != 0 ? leader() : elect()).members(); }
+    const configuration& members() { return *node(leader() != 0 ? leader() : elect()).members(); }
     error change(const std::function<void(configuration&)>& edit) {
-        REQUIRE(
-            run_until([&] { return !list().joint && list().index <= status(leader()).commit; }));
-        asked<membership_change> wish;
-        wish.next = list();
-        edit(wish.next);
-        node(leader()).change_members(wish);
-        REQUIRE(run_until([&] { return wish.done(); }));
-        return wish.how;
+        REQUIRE(run_until(
+            [&] { return !members().joint && members().index <= status(leader()).commit; }));
+        asked<membership_change> request;
+        request.next = members();
+        edit(request.next);
+        node(leader()).change_members(request);
+        REQUIRE(run_until([&] { return request.done(); }));
+        return request.how;
     }
     void add_learner(u64 id, bool to_vote = false) {
         const auto edit = [&](configuration& next) {
@@ -62,15 +62,15 @@ struct cared_for : cluster {
         };
         REQUIRE(change(edit).code == errc::ok);
     }
-    error replace(u64 gone, u64 fresh, duration patience = seconds(10), const char* address = "") {
-        asked<member_care::replacement> wish;
-        wish.address = address;
-        wish.gone = {gone};
-        wish.fresh = {fresh};
-        wish.deadline = now + patience;
-        node(elect()).replace_member(wish);
-        REQUIRE(run_until([&] { return wish.done(); }));
-        return wish.how;
+    error replace(u64 gone, u64 fresh, duration timeout = seconds(10), const char* address = "") {
+        asked<member_care::replacement> request;
+        request.address = address;
+        request.gone = {gone};
+        request.fresh = {fresh};
+        request.deadline = now + timeout;
+        node(elect()).replace_member(request);
+        REQUIRE(run_until([&] { return request.done(); }));
+        return request.how;
     }
     // Of all leaders, by id.
     std::vector<care_step> steps(u64 count = 3) {
@@ -82,16 +82,16 @@ struct cared_for : cluster {
         }
         return all;
     }
-    u64 count_of_voters() {
+    u64 voter_count() {
         u64 count = 0;
-        for (const member& each : list().members) count += each.role == member_role::voter;
+        for (const member& each : members().members) count += each.role == member_role::voter;
         return count;
     }
-    bool is_back(u64 id) {
+    bool becomes_voter(u64 id) {
         return run_until(
             [&] {
-                const member* place = leader() != 0 ? list().find({id}) : nullptr;
-                return place != nullptr && place->role == member_role::voter && !list().joint &&
+                const member* place = leader() != 0 ? members().find({id}) : nullptr;
+                return place != nullptr && place->role == member_role::voter && !members().joint &&
                        same_directory(place->incarnation, at(id).disk.who.incarnation);
             },
             seconds(60));
@@ -107,32 +107,32 @@ constexpr member_care::options replaces{.replaces_after = seconds(10), .stands_b
 }  // namespace
 
 TEST_CASE("an emptied voter is removed, added and promoted, and all wait in the operator's words") {
-    cared_for c(heals);
-    const u64 emptied = c.follower();
-    c.empty(emptied);
+    autopilot_cluster c(heals);
+    const u64 wiped = c.follower();
+    c.wipe_and_restart(wiped);
     c.run(seconds(2));
     CHECK(c.waits_for() == waits::silence);
-    CHECK(c.status(c.leader()).care.id == node_id{emptied});
-    CHECK(c.status(emptied).care.waits_for == waits::taken_back);
-    CHECK(core::asks_to_return(c.at(emptied).disk.who.incarnation));
+    CHECK(c.status(c.leader()).care.id == node_id{wiped});
+    CHECK(c.status(wiped).care.waits_for == waits::taken_back);
+    CHECK(core::asks_to_return(c.at(wiped).disk.who.incarnation));
     CHECK(c.steps().empty());
     REQUIRE(c.run_until([&] { return c.waits_for() == waits::catching_up; }));
     CHECK(c.status(c.leader()).voters_away == 1);
-    CHECK(c.count_of_voters() == 2);
+    CHECK(c.voter_count() == 2);
     CHECK(c.set(2, 2).code == errc::ok);
-    REQUIRE(c.is_back(emptied));
+    REQUIRE(c.becomes_voter(wiped));
     CHECK(c.steps() == std::vector{care_step::removed, care_step::added, care_step::promoted});
     c.run(seconds(1));
-    CHECK(c.list().away.empty());
+    CHECK(c.members().away.empty());
     CHECK(c.waits_for() == waits::nothing);
-    CHECK(c.values(emptied).size() == 2);
+    CHECK(c.values(wiped).size() == 2);
     // Its vote counts.
-    c.crash(6 - emptied - c.leader());
+    c.crash(6 - wiped - c.leader());
     CHECK(c.set(3, 3).code == errc::ok);
 }
 
 TEST_CASE("a voter that starts without its disk and is then switched off stays a member") {
-    cared_for nodes(heals);
+    autopilot_cluster nodes(heals);
     const u64 unmounted = nodes.follower();
     nodes.crash(unmounted);
     plain_disk original = std::exchange(nodes.at(unmounted).disk, {});
@@ -144,70 +144,70 @@ TEST_CASE("a voter that starts without its disk and is then switched off stays a
     CHECK(nodes.steps().empty());
     nodes.at(unmounted).disk = std::move(original);
     REQUIRE(nodes.start(unmounted));
-    CHECK(nodes.is_back(unmounted));
+    CHECK(nodes.becomes_voter(unmounted));
     CHECK(nodes.steps().empty());
 }
 
 TEST_CASE("an outdated request to return does not delay the healing of another voter") {
-    cared_for nodes(heals, 5, voters({1, 2, 3, 4, 5}));
+    autopilot_cluster nodes(heals, 5, voters({1, 2, 3, 4, 5}));
     const u64 switched_off = nodes.leader() == 1 ? 2 : 1;
     const u64 wiped = nodes.leader() == 5 ? 4 : 5;
-    nodes.empty(switched_off);
+    nodes.wipe_and_restart(switched_off);
     REQUIRE(nodes.run_until([&] { return nodes.waits_for() == waits::silence; }));
     nodes.crash(switched_off);
-    nodes.empty(wiped);
+    nodes.wipe_and_restart(wiped);
     nodes.run(seconds(10));
     CHECK_FALSE(nodes.steps().empty());
-    CHECK(nodes.is_back(wiped));
-    CHECK(nodes.list().votes({switched_off}));
+    CHECK(nodes.becomes_voter(wiped));
+    CHECK(nodes.members().votes({switched_off}));
 }
 
 TEST_CASE("the next leader goes on with a return, and so does the node after a restart") {
-    cared_for c(heals);
-    const u64 emptied = c.follower();
-    c.empty(emptied);
+    autopilot_cluster c(heals);
+    const u64 wiped = c.follower();
+    c.wipe_and_restart(wiped);
     for (const std::size_t step : {0u, 1u, 2u}) {
         REQUIRE(c.run_until([&] { return c.steps().size() >= step; }));
         c.run(milliseconds(500));
-        for (const u64 id : {c.elect(), emptied}) {
+        for (const u64 id : {c.elect(), wiped}) {
             c.crash(id);
             REQUIRE(c.start(id));
         }
     }
-    CHECK(c.is_back(emptied));
+    CHECK(c.becomes_voter(wiped));
 }
 
 TEST_CASE("a term that an emptied node has heard of keeps it from nothing") {
-    cared_for c(heals);
-    const u64 emptied = c.follower();
-    c.empty(emptied);
-    c.crash(emptied);
-    c.at(emptied).disk.hard.term = {1};
-    REQUIRE(c.start(emptied));
-    CHECK(c.is_back(emptied));
+    autopilot_cluster c(heals);
+    const u64 wiped = c.follower();
+    c.wipe_and_restart(wiped);
+    c.crash(wiped);
+    c.at(wiped).disk.hard.term = {1};
+    REQUIRE(c.start(wiped));
+    CHECK(c.becomes_voter(wiped));
 }
 
 TEST_CASE("nobody is taken back unless the leader's operator and its own have allowed it") {
     for (const bool asks : {true, false}) {
-        cared_for c(asks ? member_care::options{} : heals);
-        const u64 emptied = c.follower();
-        if (!asks) c.at(emptied).options.first_start = start_rule::all;
-        c.empty(emptied);
+        autopilot_cluster c(asks ? member_care::options{} : heals);
+        const u64 wiped = c.follower();
+        if (!asks) c.at(wiped).options.first_start = start_rule::all;
+        c.wipe_and_restart(wiped);
         c.run(seconds(20));
         CHECK(c.steps().empty());
         CHECK(c.waits_for() == (asks ? waits::option : waits::nothing));
-        CHECK(c.values(emptied).empty());
+        CHECK(c.values(wiped).empty());
     }
 }
 
 TEST_CASE("talos #3715: a second process under a member's id, somewhere else, removes nobody") {
-    cared_for c(heals);
-    const u64 emptied = c.follower();
-    c.empty(emptied);
+    autopilot_cluster c(heals);
+    const u64 wiped = c.follower();
+    c.wipe_and_restart(wiped);
     c.run(seconds(1));
-    REQUIRE(core::asks_to_return(c.at(emptied).disk.who.incarnation));
-    c.elsewhere = {emptied};
-    c.cut_off(emptied);
+    REQUIRE(core::asks_to_return(c.at(wiped).disk.who.incarnation));
+    c.elsewhere = {wiped};
+    c.cut_off(wiped);
     const u64 lead = c.leader();
     c.crash(lead);
     REQUIRE(c.start(lead));
@@ -215,24 +215,24 @@ TEST_CASE("talos #3715: a second process under a member's id, somewhere else, re
     // All that a hello at our own port tells.
     for (int second = 0; second < 30; ++second, c.run(seconds(1))) {
         c.at(c.leader())
-            .heard.refusals.push_back({{emptied}, refusal_reason::other_incarnation, false});
+            .heard.refusals.push_back({{wiped}, refusal_reason::other_incarnation, false});
     }
     CHECK(c.steps().empty());
 }
 
 TEST_CASE("whom a person has removed does not come back, and with most emptied nobody acts") {
-    cared_for c(heals);
-    const u64 emptied = c.follower();
+    autopilot_cluster c(heals);
+    const u64 wiped = c.follower();
     SUBCASE("removed") {
-        c.empty(emptied);
+        c.wipe_and_restart(wiped);
         REQUIRE(c.run_until([&] { return !c.steps().empty(); }));
         REQUIRE(c.change([](configuration& next) { next.away.clear(); }).code == errc::ok);
         c.run(seconds(30));
-        CHECK(c.list().find({emptied}) == nullptr);
+        CHECK(c.members().find({wiped}) == nullptr);
     }
     SUBCASE("two of three") {
-        c.empty(6 - emptied - c.leader());
-        c.empty(emptied);
+        c.wipe_and_restart(6 - wiped - c.leader());
+        c.wipe_and_restart(wiped);
         c.run(seconds(30));
         CHECK(c.steps().empty());
         CHECK(c.leader() == 0);
@@ -240,23 +240,23 @@ TEST_CASE("whom a person has removed does not come back, and with most emptied n
 }
 
 TEST_CASE("k3s #2329: a learner that is stuck keeps no other from its promotion") {
-    cared_for c(heals, 6);
+    autopilot_cluster c(heals, 6);
     c.crash(4);
     c.add_learner(4, true);
     c.add_learner(5, true);
     c.add_learner(6);
-    CHECK(c.is_back(5));
+    CHECK(c.becomes_voter(5));
     c.run(seconds(10));
     CHECK(c.waits_for() == waits::catching_up);
     CHECK(c.status(c.leader()).care.id == node_id{4});
-    CHECK(!c.list().votes({4}));
+    CHECK(!c.members().votes({4}));
     REQUIRE(c.start(4));
-    CHECK(c.is_back(4));
-    CHECK(!c.list().votes({6}));
+    CHECK(c.becomes_voter(4));
+    CHECK(!c.members().votes({6}));
 }
 
 TEST_CASE("consul #5922: a dead voter stays one until somebody stands by for it") {
-    cared_for c(replaces, 4);
+    autopilot_cluster c(replaces, 4);
     c.at(4).options.care.stands_by = false;
     c.crash(4);
     REQUIRE(c.start(4));
@@ -264,63 +264,63 @@ TEST_CASE("consul #5922: a dead voter stays one until somebody stands by for it"
     c.crash(c.follower());
     c.run(seconds(60));
     CHECK(c.steps().empty());
-    CHECK(c.count_of_voters() == 3);
+    CHECK(c.voter_count() == 3);
     CHECK(c.waits_for() == waits::stand_by);
 }
 
 TEST_CASE("vault #18004: who stands by comes in as the dead one goes, and not before its time") {
-    cared_for c(replaces, 5);
+    autopilot_cluster c(replaces, 5);
     c.add_learner(4);
     c.add_learner(5);
     const u64 dead = c.follower();
     c.crash(dead);
     const instant died = c.now;
     REQUIRE(c.run_until([&] {
-        CHECK(c.count_of_voters() == 3);
-        return c.list().find({dead}) == nullptr;
+        CHECK(c.voter_count() == 3);
+        return c.members().find({dead}) == nullptr;
     }));
     CHECK(c.now - died >= replaces.replaces_after);
     c.run(seconds(30));
     CHECK(c.steps(5) == std::vector{care_step::replaced});
-    CHECK(c.list().votes({4}) != c.list().votes({5}));
-    CHECK(c.count_of_voters() == 3);
+    CHECK(c.members().votes({4}) != c.members().votes({5}));
+    CHECK(c.voter_count() == 3);
 }
 
 TEST_CASE("who stands by takes an emptied voter's place, if that one does not keep up") {
-    cared_for c({.promotes = true, .takes_back = true, .stands_by = true}, 4);
+    autopilot_cluster c({.promotes = true, .takes_back = true, .stands_by = true}, 4);
     c.add_learner(4);
-    const u64 emptied = c.follower();
-    c.empty(emptied);
+    const u64 wiped = c.follower();
+    c.wipe_and_restart(wiped);
     REQUIRE(c.run_until([&] { return !c.steps().empty(); }));
-    c.crash(emptied);
-    CHECK(c.is_back(4));
-    CHECK(c.list().away.empty());
-    CHECK(c.count_of_voters() == 3);
+    c.crash(wiped);
+    CHECK(c.becomes_voter(4));
+    CHECK(c.members().away.empty());
+    CHECK(c.voter_count() == 3);
 }
 
 TEST_CASE("etcd #10114, #10738: a member is replaced while it is down, and a leader by itself") {
-    cared_for c({}, 5);
+    autopilot_cluster c({}, 5);
     const u64 dead = c.follower();
     c.crash(dead);
     CHECK(c.replace(dead, 4).code == errc::ok);
-    CHECK(c.list().find({dead}) == nullptr);
-    CHECK(c.list().votes({4}));
+    CHECK(c.members().find({dead}) == nullptr);
+    CHECK(c.members().votes({4}));
     CHECK(c.replace(dead, 4).code == errc::ok);  // nothing is left to do
     const u64 lead = c.leader();
     CHECK(c.replace(lead, 5).code == errc::ok);
     REQUIRE(c.run_until([&] { return c.leader() != 0 && c.leader() != lead; }));
-    CHECK(c.count_of_voters() == 3);
+    CHECK(c.voter_count() == 3);
     CHECK(c.set(2, 2).code == errc::ok);
 }
 
 TEST_CASE(
     "a replacement whose newcomer is not there removes nobody, and goes on when asked again") {
-    cared_for c({}, 4);
+    autopilot_cluster c({}, 4);
     const u64 gone = c.follower();
     c.crash(4);
     CHECK(c.replace(gone, 4, seconds(3)).code == errc::outcome_unknown);
-    CHECK(c.list().votes({gone}));
-    CHECK(c.list().find({4})->role == member_role::learner);
+    CHECK(c.members().votes({gone}));
+    CHECK(c.members().find({4})->role == member_role::learner);
     REQUIRE(c.start(4));
     CHECK(c.replace(gone, 4).code == errc::ok);
     CHECK(to_string(c.replace(9, 8)).find("9") != std::string::npos);
@@ -329,11 +329,11 @@ TEST_CASE(
 }
 
 TEST_CASE("the lead comes to rest at a voter that a sleeper knows, past all that it refuses") {
-    cared_for c(heals, 5, voters({1, 2, 3, 4, 5}));
+    autopilot_cluster c(heals, 5, voters({1, 2, 3, 4, 5}));
     c.crash(5);
     for (const u64 id : {1u, 2u}) {
-        c.empty(id);
-        REQUIRE(c.is_back(id));
+        c.wipe_and_restart(id);
+        REQUIRE(c.becomes_voter(id));
         // The in-process transport announces the changed incarnation only after a restart.
         c.crash(id);
         REQUIRE(c.start(id));
@@ -344,10 +344,10 @@ TEST_CASE("the lead comes to rest at a voter that a sleeper knows, past all that
     // Newly elected it has 2 as the first of its peers, as 2 will have 1.
     for (const u64 id : {3u, 1u}) {
         if (c.leader() == id) continue;
-        asked<leadership_transfer> wish;
-        wish.to = {id};
-        c.node(c.leader()).transfer(wish);
-        REQUIRE(c.run_until([&] { return wish.done() && c.leader() == id; }));
+        asked<leadership_transfer> request;
+        request.to = {id};
+        c.node(c.leader()).transfer(request);
+        REQUIRE(c.run_until([&] { return request.done() && c.leader() == id; }));
     }
     REQUIRE(c.set(2, 2).code == errc::ok);
     const term_t before = c.status(1).term;
@@ -364,7 +364,7 @@ TEST_CASE("the lead comes to rest at a voter that a sleeper knows, past all that
 }
 
 TEST_CASE("a leader that was replaced by hand steps aside for a sleeper of 0.2 that rejects it") {
-    cared_for c(heals, 5, voters({1, 2, 3, 4, 5}));
+    autopilot_cluster c(heals, 5, voters({1, 2, 3, 4, 5}));
     c.crash(5);
     c.crash(1);
     c.elect();
@@ -373,14 +373,14 @@ TEST_CASE("a leader that was replaced by hand steps aside for a sleeper of 0.2 t
     c.at(1).options.who.cluster = cluster_id_of("", *std::exchange(c.at(1).options.bootstrap, {}));
     c.at(1).options.first_start = start_rule::all;
     REQUIRE(c.start(1));
-    c.empty(1);
+    c.wipe_and_restart(1);
     c.add_learner(1, true);
-    REQUIRE(c.is_back(1));
+    REQUIRE(c.becomes_voter(1));
     c.run(seconds(1));
-    asked<leadership_transfer> wish;
-    wish.to = {1};
-    c.node(c.leader()).transfer(wish);
-    REQUIRE(c.run_until([&] { return wish.done() && c.leader() == 1; }));
+    asked<leadership_transfer> request;
+    request.to = {1};
+    c.node(c.leader()).transfer(request);
+    REQUIRE(c.run_until([&] { return request.done() && c.leader() == 1; }));
     REQUIRE(c.set(2, 2).code == errc::ok);
     c.at(5).heard.never_admits_others = true;
     REQUIRE(c.start(5));
@@ -388,41 +388,41 @@ TEST_CASE("a leader that was replaced by hand steps aside for a sleeper of 0.2 t
 }
 
 TEST_CASE("who replaces a voter that is away gets its vote") {
-    cared_for c(heals, 4);
-    const u64 emptied = c.follower();
+    autopilot_cluster c(heals, 4);
+    const u64 wiped = c.follower();
     c.add_learner(4);
-    c.empty(emptied);
+    c.wipe_and_restart(wiped);
     std::size_t steps = 0;
     SUBCASE("while it is no member") { steps = 1; }
     SUBCASE("while it is a learner") { steps = 2; }
     REQUIRE(c.run_until([&] { return c.steps().size() == steps; }));
-    c.crash(emptied);
+    c.crash(wiped);
     c.run(milliseconds(500));
-    CHECK(c.replace(emptied, 4).code == errc::ok);
+    CHECK(c.replace(wiped, 4).code == errc::ok);
     c.run(seconds(10));
-    CHECK(c.list().votes({4}));
-    CHECK(c.list().find({emptied}) == nullptr);
-    CHECK(c.list().away.empty());
+    CHECK(c.members().votes({4}));
+    CHECK(c.members().find({wiped}) == nullptr);
+    CHECK(c.members().away.empty());
 }
 
 TEST_CASE("a learner has replaced nobody just because the other id is no member") {
-    cared_for c({}, 5);
+    autopilot_cluster c({}, 5);
     c.add_learner(4);
     CHECK(c.replace(9, 4).code == errc::invalid_change);
     CHECK(c.replace(4, 5).code == errc::ok);
-    CHECK(c.list().find({4}) == nullptr);
-    CHECK(c.count_of_voters() == 3);
+    CHECK(c.members().find({4}) == nullptr);
+    CHECK(c.voter_count() == 3);
 }
 
 TEST_CASE("a replacement corrects the address of a newcomer that never answered, and no other") {
-    cared_for c({}, 5);
+    autopilot_cluster c({}, 5);
     const u64 gone = c.follower();
     c.crash(4);
     CHECK(c.replace(gone, 4, seconds(1), "wrong:1").code == errc::outcome_unknown);
     CHECK(c.replace(gone, 4, seconds(1), "right:1").code == errc::outcome_unknown);
-    CHECK(c.list().find({4})->address == "right:1");
+    CHECK(c.members().find({4})->address == "right:1");
     REQUIRE(c.start(4));
-    REQUIRE(c.run_until([&] { return c.list().find({4})->incarnation != 0; }));
+    REQUIRE(c.run_until([&] { return c.members().find({4})->incarnation != 0; }));
     const error refused = c.replace(gone, 4, seconds(3), "other:1");
     CHECK(refused.code == errc::invalid_change);
     CHECK(to_string(refused).find("right:1") != std::string::npos);
@@ -430,19 +430,19 @@ TEST_CASE("a replacement corrects the address of a newcomer that never answered,
 }
 
 TEST_CASE("a directory that has returned once asks again when it comes in its successor's place") {
-    cared_for c(heals);
+    autopilot_cluster c(heals);
     const u64 id = c.follower();
-    c.empty(id);
-    REQUIRE(c.is_back(id));
+    c.wipe_and_restart(id);
+    REQUIRE(c.becomes_voter(id));
     c.run(seconds(1));
     c.crash(id);
     plain_disk earlier = std::move(c.at(id).disk);
-    c.empty(id);
-    REQUIRE(c.is_back(id));
+    c.wipe_and_restart(id);
+    REQUIRE(c.becomes_voter(id));
     REQUIRE(c.set(2, 2).code == errc::ok);
     c.crash(id);
     c.at(id).disk = std::move(earlier);
     REQUIRE(c.start(id));
-    REQUIRE(c.is_back(id));
+    REQUIRE(c.becomes_voter(id));
     CHECK(c.values(id).size() == 2);
 }

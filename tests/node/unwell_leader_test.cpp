@@ -9,14 +9,14 @@ using namespace node_tests;
 namespace {
 
 // What each of them told of the lead that it gave up.
-std::vector<error> reasons(cluster& c, u64 id) {
+std::vector<error> step_down_reasons(cluster& c, u64 id) {
     std::vector<error> given;
     for (const role_changed& each : c.at(id).heard.roles) {
         if (each.why) given.push_back(each.why);
     }
     return given;
 }
-u64 other_leader(cluster& c, u64 than) {
+u64 wait_for_other_leader(cluster& c, u64 than) {
     REQUIRE(c.run_until([&] { return c.leader() != 0 && c.leader() != than; }));
     return c.leader();
 }
@@ -30,18 +30,18 @@ TEST_CASE("a leader whose log hangs hands over, and follows until its disk is ba
     const u64 hung = c.elect();
     REQUIRE(c.set(1, 1).code == errc::ok);
     c.at(hung).disk.late = true;
-    set_command wish(2, 2);
-    c.node(hung).propose(wish);
+    set_command request(2, 2);
+    c.node(hung).propose(request);
     const instant from = c.now;
-    const u64 next = other_leader(c, hung);
+    const u64 next = wait_for_other_leader(c, hung);
     CHECK(c.now - from < c.at(hung).options.election_timeout_max * 2);
     CHECK(c.set(3, 3).code == errc::ok);
-    REQUIRE(reasons(c, hung).size() == 1);
-    CHECK(reasons(c, hung)[0].code == errc::timed_out);
+    REQUIRE(step_down_reasons(c, hung).size() == 1);
+    CHECK(step_down_reasons(c, hung)[0].code == errc::timed_out);
     c.at(hung).disk.late = false;
     c.node(hung).storage().release();
-    CHECK(c.run_until([&] { return c.values(hung).size() == 3 && wish.done(); }));
-    CHECK(wish.ok());
+    CHECK(c.run_until([&] { return c.values(hung).size() == 3 && request.done(); }));
+    CHECK(request.ok());
     CHECK(c.leader() == next);
 }
 
@@ -49,12 +49,12 @@ TEST_CASE("a leader whose log hangs steps down if nobody takes over, and waits f
     cluster c(3);
     c.start_all();
     const u64 hung = c.elect();
-    c.at(hung).heard.keeps_orders = true;  // who is to campaign never hears of it
+    c.at(hung).heard.drops_timeout_now = true;  // who is to campaign never hears of it
     c.at(hung).disk.late = true;
-    set_command wish(2, 2);
-    c.node(hung).propose(wish);
-    const u64 next = other_leader(c, hung);
-    CHECK(reasons(c, hung).size() == 1);
+    set_command request(2, 2);
+    c.node(hung).propose(request);
+    const u64 next = wait_for_other_leader(c, hung);
+    CHECK(step_down_reasons(c, hung).size() == 1);
     CHECK(c.set(3, 3).code == errc::ok);
     // The others are gone: it may not even ask for votes before its log has answered.
     for (u64 id = 1; id <= 3; ++id) {
@@ -82,16 +82,16 @@ TEST_CASE("a leader without room for its log hands over to one that has some") {
     c.run(seconds(5));
     CHECK(c.leader() == full);  // nobody wants to write: nobody is disturbed
     CHECK(c.set(2, 2).code == errc::busy);
-    const u64 next = other_leader(c, full);
+    const u64 next = wait_for_other_leader(c, full);
     CHECK(c.set(2, 2).code == errc::ok);
-    REQUIRE(reasons(c, full).size() == 1);
-    CHECK(reasons(c, full)[0].code == errc::no_space);
+    REQUIRE(step_down_reasons(c, full).size() == 1);
+    CHECK(step_down_reasons(c, full)[0].code == errc::no_space);
     // For a minute it leaves the lead to the other one, however often there is an election.
     c.at(full).disk.full = false;
     REQUIRE(c.run_until([&] { return c.values(full).size() == 2; }));
     const u64 elections = c.status(full).elections;
     c.crash(next);
-    CHECK(other_leader(c, next) != full);
+    CHECK(wait_for_other_leader(c, next) != full);
     CHECK(c.status(full).elections == elections);
 }
 
@@ -106,16 +106,16 @@ TEST_CASE("three full disks do not send the lead round until the logs have no ro
     c.tick_length = milliseconds(20);
     for (u32 round = 0; round < 3600 / 5; ++round) {  // an hour
         if (c.leader() != 0) {
-            set_command wish(2, 2);
+            set_command request(2, 2);
             asked<operation> question;
-            c.node(c.leader()).propose(wish);
+            c.node(c.leader()).propose(request);
             c.node(c.leader()).read(question);
-            for (u32 step = 0; step < 20 && !(wish.done() && question.done()); ++step) {
+            for (u32 step = 0; step < 20 && !(request.done() && question.done()); ++step) {
                 c.now = c.now + milliseconds(10);
                 c.poll();
             }
-            REQUIRE((wish.done() && question.done()));
-            refused += wish.how.code == errc::busy;
+            REQUIRE((request.done() && question.done()));
+            refused += request.how.code == errc::busy;
             read += question.ok();
         }
         c.run(seconds(5));

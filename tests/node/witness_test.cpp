@@ -77,7 +77,7 @@ struct pair_and_witness : cluster {
     node_options options;
     plain_disk disk;
     memory_snapshots shelf{0};  // not one byte of any state fits
-    witness heard;
+    recorder heard;
     bool led = false;
     std::unique_ptr<witness_node> up;
 };

@@ -34,13 +34,13 @@ public:
     static constexpr bool secures = true;
 
     void begin(const setup& all, const identity&, node_id dialled) {
-        dice_ = prng(all.seed * 1000 + all.begun++);
+        random_ = prng(all.seed * 1000 + all.begun++);
         record_max_ = all.record_max;
         steps_ = all.steps;
         trickles_ = all.trickles;
         step_takes_ = all.step_takes;
         dialled_ = bool(dialled);
-        left_ = all.ends_within != 0 ? 1 + dice_.below(all.ends_within) : ~u64{0};
+        left_ = all.ends_within != 0 ? 1 + random_.below(all.ends_within) : ~u64{0};
         if (dialled_) out_ = "?";
     }
     // As in TLS 1.3 the dialler has the last word, and its hello may come with it.
@@ -64,7 +64,7 @@ public:
         std::string all;
         for (const byte_span each : pieces) all += as_text(each);
         for (std::size_t at = 0; at < all.size();) {
-            const std::size_t size = std::min<u64>(1 + dice_.below(record_max_), all.size() - at);
+            const std::size_t size = std::min<u64>(1 + random_.below(record_max_), all.size() - at);
             out_.append({static_cast<char>(size & 0xff), static_cast<char>(size >> 8)});
             for (const std::size_t end = at + size; at < end; ++at)
                 out_ += static_cast<char>(~all[at]);
@@ -84,7 +84,8 @@ public:
         }
         raw_.erase(0, at);
         if (plain_.empty()) return got ? error{errc::busy, 0, "odd"} : got.why();
-        const std::size_t wanted = dice_.below(2) == 0 ? into.size() : 1 + dice_.below(into.size());
+        const std::size_t wanted =
+            random_.below(2) == 0 ? into.size() : 1 + random_.below(into.size());
         const std::size_t given =
             plain_.copy(reinterpret_cast<char*>(into.data()), trickles_ ? 1 : wanted);
         plain_.erase(0, given);
@@ -114,7 +115,8 @@ private:
     }
     result<void> send(const tcp_socket& to) {
         if (out_.empty()) return {};
-        const std::size_t size = dice_.below(3) != 0 ? out_.size() : 1 + dice_.below(out_.size());
+        const std::size_t size =
+            random_.below(3) != 0 ? out_.size() : 1 + random_.below(out_.size());
         const byte_span some = as_bytes(out_).first(size);
         const result<u64> sent = send_some(to, {&some, 1});
         if (!sent) return sent.why();
@@ -122,7 +124,7 @@ private:
         return {};
     }
 
-    prng dice_{1};
+    prng random_{1};
     duration step_takes_{};
     u64 record_max_ = 100, steps_ = 0, left_ = ~u64{0};
     bool dialled_ = false, heard_ = false, trickles_ = false;

@@ -14,7 +14,7 @@ using namespace node_tests;
 TEST_CASE("the descriptor becomes readable when another thread submits") {
     test_hub hub;
     plain_disk disk;
-    witness heard;
+    recorder heard;
     test_policies rules;
     rules.observer.to = &heard;
     node_options options;
@@ -59,7 +59,7 @@ TEST_CASE("the descriptor becomes readable when another thread submits") {
 TEST_CASE("a call between two polls makes the descriptor readable") {
     test_hub hub;
     plain_disk disk;
-    witness heard;
+    recorder heard;
     test_policies rules;
     rules.observer.to = &heard;
     node_options options;

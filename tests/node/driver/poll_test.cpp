@@ -256,7 +256,7 @@ TEST_CASE("a follower answers its leader before it applies what the same message
     set_command first(2, 2), second(3, 3);
     c.node(leader).propose(first);
     REQUIRE(c.run_until([&] { return first.done(); }));
-    const witness& heard = c.at(follower).heard;
+    const recorder& heard = c.at(follower).heard;
     const u64 sent = heard.sent, applied = heard.applied_batches;
     c.node(leader).propose(second);
     REQUIRE(c.run_until([&] { return heard.applied_batches > applied; }));

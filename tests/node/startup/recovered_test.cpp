@@ -57,7 +57,7 @@ struct durable_bench {
                                             durable_map(at), Store(), std::move(rules));
     }
     inproc_hub hub;
-    witness heard;
+    recorder heard;
     plain_disk* disk_;
     std::unique_ptr<durable_node> up;
 };

@@ -63,7 +63,7 @@ public:
     struct seat : Host {
         using Host::Host;
         node_options options;  // Used at the next start.
-        witness heard;
+        recorder heard;
         work_gate gate;                 // Holds back the state machine; requires gated_policies.
         work_gate work;                 // Holds back snapshot jobs.
         duration wait;                  // The throttle's delay for each chunk.
@@ -280,7 +280,7 @@ struct single_node : basic_cluster<Host> {
     single_node() : basic_cluster<Host>(1) {}
     Host& host = this->at(1);
     node_options& options = this->at(1).options;
-    witness& heard = this->at(1).heard;
+    recorder& heard = this->at(1).heard;
     std::unique_ptr<typename basic_cluster<Host>::node_type>& up = this->at(1).up;
 };
 

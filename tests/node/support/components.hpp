@@ -20,7 +20,7 @@ namespace node_tests {
 using namespace raftkit;
 
 // The events and messages recorded for one node, and the switches of its transport.
-struct witness {
+struct recorder {
     std::vector<role_changed> roles;
     bool leads = false;  // The last reported role was leader.
     std::vector<node_phase> phases;
@@ -41,9 +41,9 @@ struct witness {
     std::vector<divergence_found> diverged;
     error stop_cause;
     bool was_stopped = false;
-    bool keeps_orders = false;  // Drop outgoing TimeoutNow messages.
-    bool speaks_1 = false;      // Announce protocol version 1, as 0.1 does.
-    bool keeps_notes = false;   // Record outgoing extension messages in `notes`, but drop them.
+    bool drops_timeout_now = false;    // Drop outgoing TimeoutNow messages.
+    bool announces_version_1 = false;  // Announce protocol version 1, as 0.1 does.
+    bool drops_notes = false;  // Record outgoing extension messages in `notes`, but drop them.
     core::about program;
     std::vector<core::level_changed> levels;
     std::vector<error> rejections;  // Only rejections that name a peer.
@@ -53,13 +53,13 @@ struct witness {
     identity self;
     // Returns the node at a peer's address, or null. If this is set, connecting to a peer with an
     // unexpected data directory fails, and both sides are notified.
-    std::function<witness*(node_id)> at_address_of;
+    std::function<recorder*(node_id)> at_address_of;
     std::vector<peer_refused> refusals;  // Rejected connections to report in the next poll.
     // As in 0.2, a directory stays expected until the configuration names another one.
     bool never_admits_others = false;
 };
 struct listener {
-    witness* to = nullptr;
+    recorder* to = nullptr;
     void on(const role_changed& what) noexcept {
         to->roles.push_back(what);
         to->leads = what.role == role_kind::leader;
@@ -131,24 +131,24 @@ private:
 };
 
 // Drops messages from a peer whose data directory is not the one that the transport expects.
-template <class Door, class Sink>
-struct doorman {
+template <class Transport, class Sink>
+struct directory_filter {
     template <class Mail>
     void operator()(const Mail& mail) noexcept {
-        const auto bound = door->known.find(mail.peer.value);
-        const bool stranger =
-            bound != door->known.end() && bound->second >> 16 != mail.incarnation >> 16;
-        stranger ? void(++door->refused) : (*inside)(mail);
+        const auto bound = transport->known.find(mail.peer.value);
+        const bool unexpected =
+            bound != transport->known.end() && bound->second >> 16 != mail.incarnation >> 16;
+        unexpected ? void(++transport->refused) : (*sink)(mail);
     }
-    void operator()(peer_state seen) noexcept { (*inside)(seen); }
-    void take_note(const core::note_envelope& mail) noexcept { inside->take_note(mail); }
-    void process_ended(node_id peer, u64 process) noexcept { inside->process_ended(peer, process); }
-    Door* door;
-    Sink* inside;
+    void operator()(peer_state seen) noexcept { (*sink)(seen); }
+    void take_note(const core::note_envelope& mail) noexcept { sink->take_note(mail); }
+    void process_ended(node_id peer, u64 process) noexcept { sink->process_ended(peer, process); }
+    Transport* transport;
+    Sink* sink;
 };
 // Records outgoing messages, and checks the peers' data directories as the TCP transport does.
 struct heard_transport : inproc_transport {
-    heard_transport(test_hub& network, witness& by)
+    heard_transport(test_hub& network, recorder& by)
         : inproc_transport(network), hub(&network), to(&by) {}
     result<void> open(const identity& who, completion_port port) {
         to->self = who;
@@ -160,8 +160,8 @@ struct heard_transport : inproc_transport {
         inproc_transport::close();
     }
     void begin_again(u64 incarnation) noexcept { to->self.incarnation = incarnation; }
-    bool greets(node_id peer) {
-        witness* other = to->at_address_of ? to->at_address_of(peer) : nullptr;
+    bool try_connect(node_id peer) {
+        recorder* other = to->at_address_of ? to->at_address_of(peer) : nullptr;
         const auto bound = known.find(peer.value);
         if (other == nullptr || bound == known.end()) return true;
         const u64 answered_as = other->self.incarnation;
@@ -175,8 +175,8 @@ struct heard_transport : inproc_transport {
     void send(const envelope& mail) noexcept {
         ++to->sent;
         hub->wake(mail.peer);
-        if (!greets(mail.peer)) return;
-        if (to->keeps_orders && std::holds_alternative<timeout_now>(mail.body)) return;
+        if (!try_connect(mail.peer)) return;
+        if (to->drops_timeout_now && std::holds_alternative<timeout_now>(mail.body)) return;
         if (const auto* offer = std::get_if<snapshot_offer>(&mail.body))
             to->offered_first = offer->first;
         if (const auto* done = std::get_if<snapshot_done>(&mail.body))
@@ -191,12 +191,12 @@ struct heard_transport : inproc_transport {
     void announce_program(const core::about& self) noexcept {
         to->program = self;
         hub->wake_all();
-        inproc_transport::announce_program(to->speaks_1 ? core::about{} : self);
+        inproc_transport::announce_program(to->announces_version_1 ? core::about{} : self);
     }
     void send_note(const core::note_envelope& mail) noexcept {
         to->notes.push_back(mail);
         hub->wake(mail.peer);
-        if (!to->keeps_notes) inproc_transport::send_note(mail);
+        if (!to->drops_notes) inproc_transport::send_note(mail);
     }
     void know(node_id peer, u64 incarnation) noexcept {
         if (incarnation == 0) {
@@ -212,15 +212,15 @@ struct heard_transport : inproc_transport {
     }
     template <class Sink>
     void drain(Sink& sink) noexcept {
-        doorman<heard_transport, Sink> judge{this, &sink};
-        inproc_transport::drain(judge);
+        directory_filter<heard_transport, Sink> filter{this, &sink};
+        inproc_transport::drain(filter);
         for (const auto& [peer, process] : std::exchange(to->ended, {}))
             sink.process_ended(peer, process);
         for (const peer_refused& each : std::exchange(to->refusals, {})) sink(each);
     }
     void distrust(node_id peer) noexcept { distrusted.push_back(peer); }
     test_hub* hub;
-    witness* to;
+    recorder* to;
     std::vector<node_id> distrusted;
     std::map<u64, u64> known;
     u64 refused = 0;

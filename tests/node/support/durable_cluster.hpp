@@ -9,7 +9,7 @@
 
 namespace durable_tests {
 
-struct cutting_policies : test_policies {
+struct compacting_policies : test_policies {
     trigger::entries trigger{.count = 4};
     compaction::trailing compaction{.entries = 2};
 };
@@ -25,8 +25,8 @@ struct durable_host {
     basic_file_snapshots<sim_files> make_store() {
         return basic_file_snapshots<sim_files>(directory + "/snap", disk.files());
     }
-    cutting_policies make_policies() const {
-        cutting_policies made;
+    compacting_policies make_policies() const {
+        compacting_policies made;
         made.corruption = rules.corruption;
         made.trigger = rules.trigger;
         made.compaction = rules.compaction;
@@ -35,16 +35,16 @@ struct durable_host {
     sim_disk disk;
     history* chains;
     std::string directory = "data";
-    cutting_policies rules;
-    u64 log_seed = 0, sync_every = 1, ticks_a_job = 1;
+    compacting_policies rules;
+    u64 log_seed = 0, sync_every = 1, ticks_per_job = 1;
 };
 
 struct durable_cluster : basic_cluster<durable_host> {
-    explicit durable_cluster(u64 seed = 1) : dice(seed) {
+    explicit durable_cluster(u64 seed = 1) : random(seed) {
         timeout = seconds(3);
         checks_order = false;  // The log may begin after the newest snapshot.
         for (u64 id = 1; id <= 4; ++id) {
-            seat& one = add_seat(dice.next(), chains);
+            seat& one = add_seat(random.next(), chains);
             one.work.closed = true;
             node_options& options = one.options;
             three_and_a_newcomer(options);
@@ -63,8 +63,8 @@ struct durable_cluster : basic_cluster<durable_host> {
 
     // Starts a node with new seeds. If open() fails, the host loses power.
     result<void> start(u64 id) {
-        at(id).options.seed = dice.next();
-        at(id).log_seed = dice.next();
+        at(id).options.seed = random.next();
+        at(id).log_seed = random.next();
         const result<void> opened = basic_cluster::start(id);
         if (!opened) crash(id);
         return opened;
@@ -90,7 +90,7 @@ struct durable_cluster : basic_cluster<durable_host> {
     void poll_if_due(u64 id) override {
         seat& one = at(id);
         const auto ticks = static_cast<u64>((now.ns - seconds(1).ns) / tick_length.ns);
-        if (ticks % one.ticks_a_job == 0) one.work.step();
+        if (ticks % one.ticks_per_job == 0) one.work.step();
         basic_cluster::poll_if_due(id);
         if (one.disk.crashed()) crash(id);
     }
@@ -111,27 +111,27 @@ struct durable_cluster : basic_cluster<durable_host> {
     }
     // Every write has a key of its own.
     set_command& propose(u64 id) {
-        set_command& wish = writes.emplace_back(static_cast<u32>(writes.size()), 1);
-        node(id).propose(wish);
-        return wish;
+        set_command& request = writes.emplace_back(static_cast<u32>(writes.size()), 1);
+        node(id).propose(request);
+        return request;
     }
     void write(int count) {
         while (count-- > 0) {
-            const set_command& wish = propose(elect());
-            wait_for([&] { return wish.done(); });
+            const set_command& request = propose(elect());
+            wait_for([&] { return request.done(); });
         }
     }
-    asked<snapshot_ticket>& ask_save(u64 id) {
+    asked<snapshot_ticket>& request_snapshot(u64 id) {
         node(id).snapshot_now(saves.emplace_back());
         return saves.back();
     }
     index_t save(u64 id) {
-        const auto& ticket = ask_save(id);
+        const auto& ticket = request_snapshot(id);
         wait_for([&] { return ticket.done(); });
         REQUIRE(ticket.ok());
         return ticket.id.at.index;
     }
-    asked<membership_change>& ask_role_of_newcomer(u64 id, member_role role) {
+    asked<membership_change>& request_newcomer_role(u64 id, member_role role) {
         auto& change = changes.emplace_back();
         change.next = *node(id).members();
         change.next.members.resize(4, voters({4}).members[0]);
@@ -140,8 +140,8 @@ struct durable_cluster : basic_cluster<durable_host> {
         return change;
     }
     // All members that run come to one state, which has every write that was acknowledged.
-    void check_level() {
-        const auto is_level = [&](u64 id, u64 with) {
+    void check_converged() {
+        const auto has_converged = [&](u64 id, u64 with) {
             if (at(id).up == nullptr || node(with).members()->find({id}) == nullptr) return true;
             return status(id).phase == node_phase::serving &&
                    status(id).applied == status(with).last &&
@@ -150,8 +150,8 @@ struct durable_cluster : basic_cluster<durable_host> {
         };
         wait_for([&] {
             const u64 with = leader();
-            return with != 0 && is_level(1, with) && is_level(2, with) && is_level(3, with) &&
-                   is_level(4, with);
+            return with != 0 && has_converged(1, with) && has_converged(2, with) &&
+                   has_converged(3, with) && has_converged(4, with);
         });
         const auto& values = node(leader()).machine().state.values;
         for (u32 key = 0; key < writes.size(); ++key) {
@@ -163,7 +163,7 @@ struct durable_cluster : basic_cluster<durable_host> {
     std::deque<set_command> writes;
     std::deque<asked<snapshot_ticket>> saves;
     std::deque<asked<membership_change>> changes;
-    prng dice;
+    prng random;
     history chains;
 };
 
