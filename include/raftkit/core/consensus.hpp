@@ -65,6 +65,7 @@ public:
         programs_ = &known;
         touch();
     }
+    /// Starts a ReadIndex read, or a lease read if that is allowed. A `read_ready` completes it.
     result<void> read(request_id id, bool lease_allowed) noexcept;
     result<void> transfer_to(node_id target) noexcept;  // 0: the best follower
     result<void> hand_over(node_id target) noexcept;    // the same, of a leader that is not well
@@ -269,22 +270,21 @@ private:
     bool accepts_leader(node_id from, const append_request& request) noexcept;
     void register_directory(node_id id, u64 incarnation) noexcept;
     void introduce_self() noexcept;
-    void on(node_id from, const introduce& who) noexcept;
+    void handle_introduction(node_id from, const introduce& who) noexcept;
     void answer_introduction_of(node_id from, const introduce& question) noexcept;
     bool forget_stranger() noexcept;
     void forget_removed() noexcept;
 
     // consensus/receive.hpp
-    template <class Body>
-    bool take(const envelope& mail) noexcept;
-    void receive_rare(const envelope& mail) noexcept;
-    void on(node_id from, const vote_request& asked) noexcept;
-    void on(node_id from, const vote_reply& answer) noexcept;
-    void on(node_id from, const append_request& request) noexcept;
-    void on(node_id from, const append_reply& reply) noexcept;
-    void on(node_id from, const timeout_now& order) noexcept;
-    void on(node_id from, const snapshot_offer& offer) noexcept;
-    void on(node_id from, const snapshot_done& done) noexcept;
+    void receive_rare(node_id from, const message& body) noexcept;
+    bool sender_is_ahead(const message& body) const noexcept;
+    void handle_request_vote(node_id from, const vote_request& asked) noexcept;
+    void handle_request_vote_reply(node_id from, const vote_reply& answer) noexcept;
+    void handle_append_entries(node_id from, const append_request& request) noexcept;
+    void handle_append_entries_reply(node_id from, const append_reply& reply) noexcept;
+    void handle_timeout_now(node_id from, const timeout_now& order) noexcept;
+    void handle_install_snapshot(node_id from, const snapshot_offer& offer) noexcept;
+    void handle_install_snapshot_reply(node_id from, const snapshot_done& done) noexcept;
     bool follow(node_id from, term_t term) noexcept;
     bool follow_anew(node_id from, term_t term) noexcept;
     void take_entries(const append_request& request) noexcept;

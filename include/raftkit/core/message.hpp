@@ -1,81 +1,103 @@
 #pragma once
-// Messages between nodes. Every alternative is trivially copyable; what it points to is valid
-// during send() and receive() only. Bulk messages carry snapshot bytes on a lane of their own and
-// never enter the core.
+// The messages of protocol version 1, each with its field list. core/README.md explains how to add
+// one.
+//
+// Every message is trivially copyable. The bytes that it points to are valid only during send() or
+// receive(). Bulk messages transfer the chunks of a snapshot and never enter the core.
 
 #include <variant>
 
 #include <raftkit/base/error.hpp>
+#include <raftkit/core/detail/message_schema.hpp>
 #include <raftkit/core/run.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
+/// RequestVote, or PreVote if `pre` is set.
 struct vote_request {
     term_t term;
-    log_id last;
-    u64 round = 0;
-    bool pre = false, forced = false;
+    log_id last;    ///< The candidate's last entry.
+    u64 round = 0;  ///< Identifies the campaign, so that replies to an earlier one are ignored.
+    bool pre = false;
+    bool forced = false;  ///< Set after TimeoutNow: vote even if the leader seems to be alive.
 };
+/// The reply to RequestVote or PreVote. It repeats `round` and `pre`.
 struct vote_reply {
     term_t term;
     u64 round = 0;
     bool pre = false, granted = false;
 };
+/// AppendEntries. Without entries, it is a heartbeat.
 struct append_request {
     term_t term;
-    log_id previous;
-    index_t commit, last;  // last: the leader's
-    u64 read_round = 0;
+    log_id previous;       ///< The entry that precedes `entries`.
+    index_t commit, last;  ///< The leader's commit index and last index.
+    u64 read_round = 0;    ///< The leader's latest ReadIndex round, which the reply confirms.
     run_view entries;
 };
+/// The reply to AppendEntries.
 struct append_reply {
     term_t term;
-    index_t match, rejected;  // rejected: the `previous` it refuses; 0: accepted
-    log_id conflict;          // index 0: none
+    index_t match;     ///< The follower's log is durable and matches the leader's up to here.
+    index_t rejected;  ///< The `previous` index of a rejected request, or 0.
+    log_id conflict;   ///< After a rejection, the last entry that may still match; or index 0.
     u64 read_round = 0;
 };
+/// TimeoutNow: the leader transfers leadership by telling a follower to campaign immediately.
 struct timeout_now {
     term_t term;
 };
-struct introduce {  // answered, with the durable term, once the incarnation is in the peer_book
+/// A request to register the sender's data directory, or the answer (core/introduction.hpp). The
+/// answer is sent once the registration and the term that it carries are durable.
+struct introduce {
     term_t term;
     bool answer = false;
-    u64 asker = 0;       // of an answer: the incarnation that asked; an earlier life's is not ours
-    index_t last = {};   // of an answer: the end of the log, if a leader answers
-    index_t lacks = {};  // of a question: it needs a snapshot, at or above this index
+    u64 asker = 0;       ///< In an answer: the incarnation that asked. Any other one ignores it.
+    index_t last = {};   ///< In the answer of a leader: its last index.
+    index_t lacks = {};  ///< In a request: the sender needs a snapshot at or above this index.
 };
 
+/// InstallSnapshot. It describes the snapshot, whose chunks follow as bulk messages.
 struct snapshot_offer {
     term_t term;
     snapshot_id id;
-    bytes_view meta, manifest;  // encoded snapshot_meta; manifest and holders, opaque to the core
-    index_t first = {};         // of the leader's log, when this left; 0: unknown
-    u32 credit = 0;             // chunks that follow unasked
+    bytes_view meta;  ///< The encoded `snapshot_meta`.
+    bytes_view
+        manifest;        ///< The manifest and the nodes that hold the snapshot; opaque to the core.
+    index_t first = {};  ///< The first index of the leader's log at sending time; 0 if unknown.
+    u32 credit = 0;      ///< The number of chunks that follow without being requested.
 };
+/// The reply to InstallSnapshot.
 struct snapshot_done {
     term_t term;
     snapshot_id id;
     install_status status = install_status::installed;
     index_t match;
-    u32 steps = 0;  // of installs at the sender, so far: `installing` and the same again: it hangs
+    /// Counts the install steps that the sender has completed. Two `installing` replies with the
+    /// same count show that the install has stalled.
+    u32 steps = 0;
 };
 
+/// A message for the consensus core.
 using message = std::variant<vote_request, vote_reply, append_request, append_reply, timeout_now,
                              introduce, snapshot_offer, snapshot_done>;
 
-struct envelope {  // to or from; the sender's incarnation
-    node_id peer;
-    u64 incarnation = 0;
+/// A message and its address.
+struct envelope {
+    node_id peer;  ///< The receiver of an outgoing message, or the sender of an incoming one.
+    u64 incarnation = 0;  ///< The sender's incarnation.
     message body;
 };
 
+/// A request for a range of one section of a snapshot.
 struct snapshot_want {
     term_t term;
     snapshot_id id;
     u32 section = 0;
     u64 offset = 0, bytes = 0;
-    bool digests = false;  // not the bytes, but the digests of their chunks, 16 bytes each
+    bool digests = false;  ///< Requests the 16-byte digest of each chunk instead of its data.
 };
+/// A chunk of a snapshot, or the error that prevents the sender from reading it.
 struct snapshot_piece {
     term_t term;
     snapshot_id id;
@@ -83,10 +105,12 @@ struct snapshot_piece {
     u64 offset = 0;
     bytes_view bytes;
     errc status = errc::ok;
-    bool digests = false;  // as it was wanted; no bytes: the sender cannot tell them
+    bool digests = false;  ///< `bytes` holds digests. It is empty if the sender has none.
 };
+/// A message of a snapshot transfer.
 using bulk_message = std::variant<snapshot_want, snapshot_piece>;
 
+/// A bulk message and its address, which has the same meaning as in `envelope`.
 struct bulk_envelope {
     node_id peer;
     u64 incarnation = 0;
@@ -95,5 +119,99 @@ struct bulk_envelope {
 
 static_assert(std::is_trivially_copyable_v<envelope> &&
               std::is_trivially_copyable_v<bulk_envelope>);
+
+/// Identifies the content of a frame (transport/wire.hpp). Extension messages use 13 to 17.
+enum class frame_kind : u8 {
+    hello = 1,
+    refusal,
+    vote_request,
+    vote_reply,
+    append_request,
+    append_reply,
+    timeout_now,
+    introduce,
+    snapshot_offer,
+    snapshot_done,
+    snapshot_want,
+    snapshot_piece
+};
+
+namespace detail {
+
+template <>
+struct message_schema<vote_request> : with_kind<frame_kind::vote_request> {
+    static constexpr const char* names = "vote term last round pre forced";
+    static void fields(auto& m, auto list) { list(m.term, m.last, m.round, m.pre, m.forced); }
+};
+
+template <>
+struct message_schema<vote_reply> : with_kind<frame_kind::vote_reply> {
+    static constexpr const char* names = "vote_reply term round pre granted";
+    static void fields(auto& m, auto list) { list(m.term, m.round, m.pre, m.granted); }
+};
+
+template <>
+struct message_schema<append_request> : with_kind<frame_kind::append_request> {
+    static constexpr const char* names = "append term prev commit last round entries";
+    static void fields(auto& m, auto list) {
+        list(m.term, m.previous, m.commit, m.last, m.read_round, m.entries);
+    }
+};
+
+template <>
+struct message_schema<append_reply> : with_kind<frame_kind::append_reply> {
+    static constexpr const char* names = "append_reply term match rejected conflict round";
+    static void fields(auto& m, auto list) {
+        list(m.term, m.match, m.rejected, m.conflict, m.read_round);
+    }
+};
+
+template <>
+struct message_schema<timeout_now> : with_kind<frame_kind::timeout_now> {
+    static constexpr const char* names = "timeout_now term";
+    static void fields(auto& m, auto list) { list(m.term); }
+};
+
+template <>
+struct message_schema<introduce> : with_kind<frame_kind::introduce> {
+    static constexpr const char* names = "introduce term asker last lacks answer";
+    static void fields(auto& m, auto list) { list(m.term, m.asker, m.last, m.lacks, m.answer); }
+};
+
+template <>
+struct message_schema<snapshot_offer> : with_kind<frame_kind::snapshot_offer> {
+    static constexpr const char* names = "snapshot_offer term at first meta credit manifest";
+    static void fields(auto& m, auto list) {
+        list(m.term, m.id, m.first, encoded{m.meta, with_size{}}, encoded{m.credit, as_byte{}},
+             m.manifest);
+    }
+};
+
+template <>
+struct message_schema<snapshot_done> : with_kind<frame_kind::snapshot_done> {
+    static constexpr const char* names = "snapshot_done term at match status steps";
+    static void fields(auto& m, auto list) { list(m.term, m.id, m.match, m.status, m.steps); }
+};
+
+template <>
+struct message_schema<snapshot_want> : with_kind<frame_kind::snapshot_want> {
+    static void fields(auto& m, auto list) {
+        list(m.term, m.id, m.offset, m.bytes, m.section, m.digests);
+    }
+};
+
+template <>
+struct message_schema<snapshot_piece> : with_kind<frame_kind::snapshot_piece> {
+    static void fields(auto& m, auto list) {
+        list(m.term, m.id, m.offset, m.section, m.status, m.digests, m.bytes);
+    }
+};
+
+/// Returns the term that a message carries.
+inline term_t term_of(const message& body) noexcept {
+    return dispatch(body, [](const auto& m) { return m.term; });
+}
+
+}  // namespace detail
 
 RAFTKIT_NAMESPACE_END

@@ -1,104 +1,170 @@
 #pragma once
-// Notes: what nodes say to each other since wire 2, beside `message`. None of them enters the core.
-// They are a variant of their own, because programs visit that one; a transport that can't carry
-// them is complete without.
+// The extension messages of protocol version 2, each with its field list. The code calls them
+// notes. They never enter the core.
+//
+// They are not alternatives of `message`, because applications visit that variant and would stop
+// compiling. A transport does not have to support them.
 
 #include <variant>
 
 #include <raftkit/base/buffer.hpp>
 #include <raftkit/base/error.hpp>
+#include <raftkit/core/detail/message_schema.hpp>
 #include <raftkit/core/types.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace core {
 
+/// The newest protocol version that this software version supports.
 inline constexpr u8 wire_newest = 2;
 
-// What a peer's program can do. The defaults describe one that speaks wire 1, and says nothing.
+/// The capabilities of a node's software. The defaults describe a node that supports only protocol
+/// version 1, and therefore never sends this message.
 struct about {
-    u8 speaks_max = 1, speaks_min = 1;
+    u8 speaks_max = 1, speaks_min = 1;  ///< The range of supported protocol versions.
+    /// The highest supported feature level, the level that the cluster has agreed on, and the
+    /// `trait_*` bits of the state machine.
     u16 level_max = 1, level_min = 1, traits = 0;
-    u32 commands_max = 0, commands_min = 0;  // this min and level_min: what its cluster agreed on
-    u64 process = 0;                         // drawn at each start
-    bool takes_no_lease = false;             // for as long as that process runs
-    u8 priority = 100;                       // to lead
-    bool wants_vote = false;                 // a learner that stands by for a voter
-    bool wants_traits = false;               // it was given a request that needs them
+    /// The state machine's command version, and the version that the cluster has agreed on.
+    u32 commands_max = 0, commands_min = 0;
+    u64 process = 0;              ///< A random number that changes at each start.
+    bool takes_no_lease = false;  ///< This process will never serve a read from a lease.
+    u8 priority = 100;            ///< The node's priority for leadership.
+    bool wants_vote = false;      ///< The node is a standby learner that may replace a voter.
+    bool wants_traits = false;    ///< The node has a request that needs its traits to be agreed.
     friend bool operator==(const about&, const about&) = default;
 };
 
-// Whether that program can store and execute all that may follow this list.
+/// Whether software with these capabilities can store and apply every entry that may follow the
+/// configuration `members`.
 inline bool can_follow(const about& program, const configuration& members) noexcept {
     return members.level <= program.level_max && members.commands <= program.commands_max &&
            (members.traits & ~u32{program.traits}) == 0;
 }
 
-// Up to where must a member have applied, to see all that ended before it asked?
+/// A follower's ReadIndex request. It asks up to which index the follower must apply before it
+/// serves a linearizable read.
 struct read_ask {
-    u64 number = 0;  // of this question alone, also of a repeated one
+    u64 number = 0;  ///< Identifies this request. A retry has a new number.
     bool lease_allowed = false;
     friend bool operator==(const read_ask&, const read_ask&) = default;
 };
+/// The reply to a ReadIndex request.
 struct read_tell {
     u64 number = 0;
     index_t index;
-    node_id leader;  // with `not_leader`; 0: none is known
+    node_id leader;  ///< With `not_leader`: the current leader, or 0 if it is unknown.
     errc status = errc::ok;
     friend bool operator==(const read_tell&, const read_tell&) = default;
 };
 
-// A request with a key, for the leader. Its bytes are borrowed, as those of a message are.
+/// The maximum size of a forwarded command or of its reply.
 inline constexpr u32 passed_bytes_max = 64u << 10;
+/// Borrowed bytes that are compared by content.
 struct passed_bytes : bytes_view {
     friend bool operator==(const passed_bytes& a, const passed_bytes& b) noexcept {
         return as_text(a.bytes()) == as_text(b.bytes());
     }
 };
+/// An idempotent request that a follower forwards to the leader.
 struct pass_ask {
-    u64 number = 0;       // the same in each try
-    u32 patience_ms = 0;  // 0: no deadline
-    passed_bytes entry;   // frame and command
+    u64 number = 0;       ///< Identifies the request. A retry has the same number.
+    u32 patience_ms = 0;  ///< The timeout, or 0 if there is none.
+    passed_bytes entry;   ///< The command, preceded by its frame (port/request_key.hpp).
     friend bool operator==(const pass_ask&, const pass_ask&) = default;
 };
+/// The reply to a forwarded request.
 struct pass_tell {
     u64 number = 0;
-    index_t index;   // of the entry that decided it; 0: there is none
-    node_id leader;  // with `not_leader`
+    index_t index;   ///< The entry that decided the outcome, or 0 if there is none.
+    node_id leader;  ///< With `not_leader`: the current leader, or 0 if it is unknown.
     errc status = errc::ok;
     passed_bytes reply;
     friend bool operator==(const pass_tell&, const pass_tell&) = default;
 };
 
+/// An extension message.
 using note = std::variant<about, read_ask, read_tell, pass_ask, pass_tell>;
 
-// For who keeps a note beyond the call that lent it: afterwards it points into what is returned.
-inline buffer keep_bytes(note& body) noexcept {
-    bytes_view* lent = nullptr;
-    if (auto* ask = std::get_if<pass_ask>(&body)) lent = &ask->entry;
-    if (auto* tell = std::get_if<pass_tell>(&body)) lent = &tell->reply;
-    if (lent == nullptr || lent->size == 0) return {};
-    buffer kept = lent->keep();
-    // Without memory an empty reply would pass for the real one.
-    if (auto* tell = std::get_if<pass_tell>(&body); tell != nullptr && !kept.valid())
-        tell->status = errc::reply_lost;
-    *lent = bytes_view::of(kept);
-    return kept;
-}
-
-struct note_envelope {  // to or from, as `envelope`
+/// An extension message and its address, which has the same meaning as in `envelope`.
+struct note_envelope {
     node_id peer;
     u64 incarnation = 0;
     note body;
 };
 static_assert(std::is_trivially_copyable_v<note_envelope>);
 
-// What a node gives to its transport's drain(). By name: a sink that takes anything is not meant.
+/// A sink for a transport's drain() that accepts extension messages. The members have their own
+/// names, so that a sink with a generic call operator does not qualify by accident.
 template <class Sink>
 concept note_sink = requires(Sink& sink, const note_envelope& mail) {
     sink.take_note(mail);
     sink.process_ended(mail.peer, u64{});
 };
+
+}  // namespace core
+
+namespace detail {
+
+/// The frame kinds of extension messages. They continue the numbers of `frame_kind`.
+enum class note_kind : u8 { about = 13, read_ask, read_tell, pass_ask, pass_tell };
+
+template <>
+struct message_schema<core::about> : with_kind<note_kind::about> {
+    static void fields(auto& m, auto list) {
+        list(m.speaks_max, m.speaks_min, m.level_max, m.level_min, m.traits, m.commands_max,
+             m.commands_min, m.process, encoded{m.priority, as_record{1, core::about{}.priority}},
+             encoded{m.wants_vote, as_record{2}}, encoded{m.takes_no_lease, as_record{4}},
+             encoded{m.wants_traits, as_record{5}});
+    }
+};
+
+template <>
+struct message_schema<core::read_ask> : with_kind<note_kind::read_ask> {
+    static void fields(auto& m, auto list) { list(m.number, m.lease_allowed); }
+};
+
+template <>
+struct message_schema<core::read_tell> : with_kind<note_kind::read_tell> {
+    static void fields(auto& m, auto list) { list(m.number, m.index, m.leader, m.status); }
+};
+
+template <>
+struct message_schema<core::pass_ask> : with_kind<note_kind::pass_ask> {
+    static void fields(auto& m, auto list) { list(m.number, m.patience_ms, m.entry); }
+};
+
+template <>
+struct message_schema<core::pass_tell> : with_kind<note_kind::pass_tell> {
+    static void fields(auto& m, auto list) { list(m.number, m.index, m.leader, m.status, m.reply); }
+};
+
+/// Returns the field of `body` that borrows bytes, or null. An extension message has at most one.
+inline bytes_view* borrowed_bytes(core::note& body) noexcept {
+    bytes_view* found = nullptr;
+    for_each_field(body, [&]<class Field>(Field& field, auto...) {
+        if constexpr (std::is_base_of_v<bytes_view, Field>) found = &field;
+    });
+    return found;
+}
+
+}  // namespace detail
+
+namespace core {
+
+/// Lets an extension message outlive the call that passed it: afterwards `body` points into the
+/// returned buffer. If memory is exhausted, the bytes are dropped and a reply gets the status
+/// `reply_lost`, so that it is not mistaken for an empty reply. May be called from any thread.
+inline buffer keep_bytes(note& body) noexcept {
+    bytes_view* borrowed = detail::borrowed_bytes(body);
+    if (borrowed == nullptr || borrowed->size == 0) return {};
+    buffer kept = borrowed->keep();
+    if (auto* reply = std::get_if<pass_tell>(&body); reply != nullptr && !kept.valid())
+        reply->status = errc::reply_lost;
+    *borrowed = bytes_view::of(kept);
+    return kept;
+}
 
 }  // namespace core
 

@@ -2,7 +2,9 @@
 // Messages and batches as short text, for scripts and traces: "append term=4 prev=3/2 entries=[4/3
 // 5/3] commit=3". A position is index/term.
 
+#include <concepts>
 #include <span>
+#include <sstream>
 #include <string>
 
 #include <raftkit/core/configuration.hpp>
@@ -16,6 +18,7 @@ template <class Tag>
 std::string words(ordinal<Tag> value) {
     return std::to_string(value.value);
 }
+std::string words(std::unsigned_integral auto value) { return std::to_string(value); }
 inline std::string words(log_id at) { return words(at.index) + "/" + words(at.term); }
 
 inline std::string words(const configuration& of) {
@@ -80,23 +83,35 @@ inline std::string words(const append_reply& of) {
 }
 
 inline std::string words(const message& of, bool bodies = false) {
-    if (const auto* it = std::get_if<vote_request>(&of)) return words(*it);
-    if (const auto* it = std::get_if<vote_reply>(&of)) return words(*it);
-    if (const auto* it = std::get_if<append_request>(&of)) return words(*it, bodies);
-    if (const auto* it = std::get_if<append_reply>(&of)) return words(*it);
-    if (const auto* it = std::get_if<timeout_now>(&of))
-        return "timeout_now term=" + words(it->term);
-    if (const auto* it = std::get_if<introduce>(&of)) {
-        return "introduce term=" + words(it->term) +
-               (it->answer ? " answer last=" + words(it->last) : "") +
-               (it->lacks ? " lacks=" + words(it->lacks) : "");
-    }
-    if (const auto* it = std::get_if<snapshot_offer>(&of)) {
-        return "snapshot_offer term=" + words(it->term) + " at=" + words(it->id.at);
-    }
-    const auto* it = std::get_if<snapshot_done>(&of);
-    return "snapshot_done term=" + words(it->term) + " at=" + words(it->id.at) + " " +
-           words(it->status) + " match=" + words(it->match);
+    // A message type without a short form here is printed with all fields of its field list.
+    const raftkit::detail::overloaded print{
+        [](const vote_request& m) { return words(m); },
+        [](const vote_reply& m) { return words(m); },
+        [&](const append_request& m) { return words(m, bodies); },
+        [](const append_reply& m) { return words(m); },
+        [](const introduce& m) {
+            return "introduce term=" + words(m.term) +
+                   (m.answer ? " answer last=" + words(m.last) : "") +
+                   (m.lacks ? " lacks=" + words(m.lacks) : "");
+        },
+        [](const snapshot_offer& m) {
+            return "snapshot_offer term=" + words(m.term) + " at=" + words(m.id.at);
+        },
+        [](const snapshot_done& m) {
+            return "snapshot_done term=" + words(m.term) + " at=" + words(m.id.at) + " " +
+                   words(m.status) + " match=" + words(m.match);
+        },
+        []<class Body>(const Body& m) {
+            std::istringstream names(raftkit::detail::message_schema<Body>::names);
+            std::string text, name;
+            names >> text;
+            raftkit::detail::for_each_field(m, [&](const auto& field, auto...) {
+                names >> name;
+                text += " " + name + "=" + words(field);
+            });
+            return text;
+        }};
+    return raftkit::detail::dispatch(of, print);
 }
 
 inline std::string words(const persist_batch& of, bool bodies = false) {
@@ -125,16 +140,17 @@ inline std::string words(const persist_batch& of, bool bodies = false) {
 }
 
 inline std::string words(const snapshot_effect& of) {
-    if (const auto* it = std::get_if<ship_snapshot>(&of)) {
-        return "ship_snapshot to=" + words(it->to) + " at_least=" + words(it->at_least);
-    }
-    if (const auto* it = std::get_if<cancel_ship>(&of)) return "cancel_ship to=" + words(it->to);
-    if (const auto* it = std::get_if<accept_snapshot>(&of)) {
-        return "accept_snapshot from=" + words(it->from) + " at=" + words(it->meta.id.at);
-    }
-    if (const auto* it = std::get_if<cancel_accept>(&of))
-        return "cancel_accept at=" + words(it->id.at);
-    return "restore_snapshot at=" + words(std::get<restore_snapshot>(of).id.at);
+    const raftkit::detail::overloaded print{
+        [](const ship_snapshot& it) {
+            return "ship_snapshot to=" + words(it.to) + " at_least=" + words(it.at_least);
+        },
+        [](const cancel_ship& it) { return "cancel_ship to=" + words(it.to); },
+        [](const accept_snapshot& it) {
+            return "accept_snapshot from=" + words(it.from) + " at=" + words(it.meta.id.at);
+        },
+        [](const cancel_accept& it) { return "cancel_accept at=" + words(it.id.at); },
+        [](const restore_snapshot& it) { return "restore_snapshot at=" + words(it.id.at); }};
+    return raftkit::detail::dispatch(of, print);
 }
 
 }  // namespace testing

@@ -21,34 +21,39 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-// A message with what it points to, so that it can outlive send().
+// A field visitor that takes ownership of the bytes that a message borrows.
+struct bytes_keeper {
+    buffer& kept;
+    bytes_view* prefix = nullptr;
+
+    void operator()(run_view& entries) noexcept {
+        if (entries.empty()) return;
+        keep_block(entries.owner);
+        kept = buffer(entries.owner, entries.data(), entries.bytes);
+    }
+    void operator()(bytes_view& bytes, with_size) noexcept { prefix = &bytes; }
+    void operator()(bytes_view& bytes) noexcept {
+        if (prefix == nullptr) {
+            if (bytes.size != 0) bytes = bytes_view::of(kept = bytes.keep());
+            return;
+        }
+        kept = concatenate(*prefix, bytes);
+        if (!kept.valid()) return;
+        *prefix = {kept.owner(), kept.data(), prefix->size};
+        bytes = {kept.owner(), kept.data() + prefix->size, bytes.size};
+    }
+    void operator()(auto&, auto...) noexcept {}  // Other fields hold values.
+};
+
+// Returns a copy of the message that owns its bytes, so that it can outlive send().
 inline received own_mail(const envelope& mail) noexcept {
     received owned{mail, {}};
-    if (auto* append = std::get_if<append_request>(&owned.mail.body)) {
-        const run_view& entries = append->entries;
-        if (entries.empty()) return owned;
-        keep_block(entries.owner);
-        owned.keep = buffer(entries.owner, entries.data(), entries.bytes);
-    } else if (auto* offer = std::get_if<snapshot_offer>(&owned.mail.body)) {
-        buffer both = buffer::allocate(offer->meta.size + offer->manifest.size);
-        if (!both.valid()) return owned;
-        byte_writer into({both.data(), both.size()});
-        into.put_bytes(offer->meta.bytes());
-        into.put_bytes(offer->manifest.bytes());
-        const std::byte* data = both.bytes().data();
-        offer->manifest = {both.owner(), data + offer->meta.size, offer->manifest.size};
-        offer->meta = {both.owner(), data, offer->meta.size};
-        owned.keep = std::move(both);
-    }
+    for_each_field(owned.mail.body, bytes_keeper{owned.keep});
     return owned;
 }
 inline received_bulk own_mail(const bulk_envelope& mail) noexcept {
     received_bulk owned{mail, {}};
-    if (auto* piece = std::get_if<snapshot_piece>(&owned.mail.body);
-        piece != nullptr && piece->bytes.size != 0) {
-        owned.keep = piece->bytes.keep();
-        piece->bytes = bytes_view::of(owned.keep);
-    }
+    for_each_field(owned.mail.body, bytes_keeper{owned.keep});
     return owned;
 }
 struct received_note {
@@ -68,19 +73,19 @@ struct inproc_weight {
     inproc_lane lane;
     u64 bytes;
 };
-inline inproc_weight weight_of(const inproc_mail& mail) noexcept {
-    constexpr u64 itself = sizeof(inproc_mail);
-    if (const auto* one = std::get_if<received>(&mail))
-        return {inproc_lane::control, itself + one->keep.size()};
-    if (const auto* note = std::get_if<received_note>(&mail)) {
-        if (!std::holds_alternative<core::about>(note->mail.body))
-            return {inproc_lane::control, itself + note->keep.size()};
-    }
-    const auto* bulk = std::get_if<received_bulk>(&mail);
-    if (bulk == nullptr) return {inproc_lane::told, 0};
-    const bool piece = std::holds_alternative<snapshot_piece>(bulk->mail.body);
-    return {piece ? inproc_lane::bulk : inproc_lane::control, itself + bulk->keep.size()};
+inline inproc_weight weight_of(const received& one) noexcept {
+    return {inproc_lane::control, sizeof(inproc_mail) + one.keep.size()};
 }
+inline inproc_weight weight_of(const received_bulk& one) noexcept {
+    const bool chunk = std::holds_alternative<snapshot_piece>(one.mail.body);
+    return {chunk ? inproc_lane::bulk : inproc_lane::control,
+            sizeof(inproc_mail) + one.keep.size()};
+}
+inline inproc_weight weight_of(const received_note& one) noexcept {
+    if (std::holds_alternative<core::about>(one.mail.body)) return {inproc_lane::told, 0};
+    return {inproc_lane::control, sizeof(inproc_mail) + one.keep.size()};
+}
+inline inproc_weight weight_of(peer_state) noexcept { return {inproc_lane::told, 0}; }
 
 struct inproc_inbox : watcher {
     identity who;
@@ -96,14 +101,15 @@ struct inproc_inbox : watcher {
 
     void put(inproc_mail mail) {
         if (posting) {
-            if (auto* one = std::get_if<received>(&mail)) return port.post(std::move(*one));
-            if (auto* bulk = std::get_if<received_bulk>(&mail)) return port.post(std::move(*bulk));
-            if (auto* state = std::get_if<peer_state>(&mail)) port.post(*state);
-            return;
+            return dispatch(mail, overloaded{[&](received& one) { port.post(std::move(one)); },
+                                             [&](received_bulk& one) { port.post(std::move(one)); },
+                                             [&](peer_state state) { port.post(state); },
+                                             ignoring<received_note>{}});
         }
         {
             const std::lock_guard<std::mutex> hold(guard);
-            const inproc_weight weight = weight_of(mail);
+            const inproc_weight weight =
+                dispatch(mail, [](const auto& one) { return weight_of(one); });
             u64& taken = waiting_bytes[static_cast<std::size_t>(weight.lane)];
             if (taken + weight.bytes > lane_bytes_max) return;  // lost: it does not listen
             taken += weight.bytes;
@@ -291,15 +297,14 @@ public:
             if (std::exchange(announced_, false)) hub_->announce_program(*inbox_, {});
         }
         inbox_->take(turn_);
-        for (const detail::inproc_mail& each : turn_) {
-            if (const auto* one = std::get_if<received>(&each)) sink(one->mail);
-            if (const auto* bulk = std::get_if<received_bulk>(&each)) sink(bulk->mail);
-            if (const auto* state = std::get_if<peer_state>(&each)) sink(peer_state(*state));
-            if constexpr (core::note_sink<Sink>) {
-                if (const auto* note = std::get_if<detail::received_note>(&each))
-                    sink.take_note(note->mail);
-            }
-        }
+        const detail::overloaded deliver{[&](const received& one) { sink(one.mail); },
+                                         [&](const received_bulk& one) { sink(one.mail); },
+                                         [&](peer_state state) { sink(peer_state(state)); },
+                                         [&](const detail::received_note& one) {
+                                             if constexpr (core::note_sink<Sink>)
+                                                 sink.take_note(one.mail);
+                                         }};
+        for (const detail::inproc_mail& each : turn_) detail::dispatch(each, deliver);
         turn_.clear();
     }
     void close() noexcept {

@@ -1,17 +1,19 @@
 #pragma once
-// Messages as bytes. A frame is a header, a fixed part and a tail; the tail is borrowed as it is: a
-// run's records (which carry their own checksums), or snapshot bytes. Every decoder is total: any
-// bytes give a message or an error, nothing is believed before it is checked, and nothing is
-// reserved before its size is bounded. Little-endian:
+// The frame format of protocol version 1. wire/notes.hpp has the additions of version 2.
 //
-//   u32 head_crc      masked CRC32C of bytes 4 .. end of the fixed part
-//   u32 body_bytes    fixed part and tail
+// A frame is a header, a fixed part and a tail. The tail holds log records, which have their own
+// checksums, or snapshot bytes; it is borrowed rather than copied. All numbers are little-endian:
+//
+//   u32 head_crc      masked CRC32C from byte 4 to the end of the fixed part
+//   u32 body_bytes    size of the fixed part and the tail
 //   u8 version | u8 kind | u16 fixed_bytes
-//   u32 tail_crc      masked CRC32C of the tail; 0 for a run
+//   u32 tail_crc      masked CRC32C of the tail; 0 for log records and for a kind without a tail
 //   fixed part, a multiple of 8 bytes | tail
 //
-// Who sent a frame, and which incarnation, is not in it: the hello at the start of the connection
-// said so. This is version 1; what version 2 adds is in wire/notes.hpp.
+// A frame does not name its sender. The hello at the start of the connection does that.
+//
+// The decoders are safe on any input: they return a message or an error, and they check every size
+// before it is used. All functions here are stateless and may be called from any thread.
 
 #include <array>
 
@@ -21,47 +23,35 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+/// The protocol version in the header of every frame that encode() writes.
 inline constexpr u8 wire_version = 1;
-inline constexpr u64 wire_magic = 0x316b7466'61722e01ULL;  // in every hello
+/// The first field of every hello.
+inline constexpr u64 wire_magic = 0x316b7466'61722e01ULL;
+/// The size of a frame's header.
 inline constexpr u32 frame_header_bytes = 16;
+/// The maximum size of a frame's fixed part.
 inline constexpr u32 frame_fixed_max = 112;
+/// The maximum size of a frame's head, which is its header and its fixed part.
 inline constexpr u32 frame_head_max = frame_header_bytes + frame_fixed_max;
 static_assert(frame_head_max % 8 == 0);
-namespace detail {
-// Of any frame: one record may be as large as the log's format allows, whatever a node takes from
-// its own clients. The rest holds headers, and manifests beside a batch.
-inline constexpr u32 frame_body_max = record_payload_max + (128u << 10);
-}  // namespace detail
 
-enum class frame_kind : u8 {
-    hello = 1,
-    refusal,
-    vote_request,
-    vote_reply,
-    append_request,
-    append_reply,
-    timeout_now,
-    introduce,
-    snapshot_offer,
-    snapshot_done,
-    snapshot_want,
-    snapshot_piece
-};
-
-// Bulk has a connection of its own, so that a chunk never stands before a heartbeat.
+/// Snapshot chunks use a separate connection, the bulk lane, so that they never delay a heartbeat.
 enum class wire_lane : u8 { control, bulk };
 
-struct hello {  // the first frame in both directions
+/// The first frame of a connection, in both directions.
+struct hello {
     u64 cluster = 0, group = 0;
     node_id from, to;
     u64 incarnation = 0;
     wire_lane lane = wire_lane::control;
 };
 
-struct refusal {  // the last frame before the connection is closed
+/// The last frame of a rejected connection.
+struct refusal {
     refusal_reason reason{};
 };
 
+/// A decoded frame header.
 struct frame_head {
     u32 head_crc = 0, body_bytes = 0;
     frame_kind kind{};
@@ -71,10 +61,11 @@ struct frame_head {
     u32 frame_bytes() const noexcept { return frame_header_bytes + body_bytes; }
 };
 
+/// The decoded content of a frame.
 using wire_frame = std::variant<hello, refusal, envelope, bulk_envelope>;
 
-// What goes to writev: `head`, then `tail`. The tail is borrowed from the message, or owned by
-// `copied`.
+/// A frame that is ready to be sent: first head_span(), then `tail`. The tail is either borrowed
+/// from the message or owned by `copied`.
 struct encoded_frame {
     std::array<std::byte, frame_head_max> head;
     u32 head_bytes = 0;
@@ -85,31 +76,57 @@ struct encoded_frame {
     u64 size() const noexcept { return u64{head_bytes} + tail.size; }
 };
 
+namespace detail {
+
+// The maximum body size of any frame. One record may be as large as the log format allows,
+// regardless of the node's own limit for commands. The extra space is for headers and manifests.
+inline constexpr u32 frame_body_max = record_payload_max + (128u << 10);
+
+template <>
+struct message_schema<hello> : with_kind<frame_kind::hello> {
+    static void fields(auto& m, auto list) {
+        list(encoded{wire_magic, as_constant{}}, m.cluster, m.group, m.from, m.to, m.incarnation,
+             m.lane);
+    }
+};
+
+template <>
+struct message_schema<refusal> : with_kind<frame_kind::refusal> {
+    static void fields(auto& m, auto list) { list(m.reason); }
+};
+
+/// Verifies the checksum of a frame's head. `at` must point to head.head_bytes() bytes.
+bool head_is_sound(const frame_head& head, const std::byte* at) noexcept;
+
+}  // namespace detail
+
+/// Returns the lane on which a message travels. Only snapshot chunks use the bulk lane.
 constexpr wire_lane lane_of(const envelope&) noexcept { return wire_lane::control; }
 inline wire_lane lane_of(const bulk_envelope& mail) noexcept {
     return std::holds_alternative<snapshot_piece>(mail.body) ? wire_lane::bulk : wire_lane::control;
 }
 
-// Each overwrites `into`. An offer's two views are copied into one tail; busy when there is no
-// memory for that.
+/// Encodes one frame and overwrites `into`. A `snapshot_offer` needs a copy of its two byte strings,
+/// and fails with `busy` if there is no memory for it. No other message can fail.
 result<void> encode(const envelope& mail, encoded_frame& into) noexcept;
 result<void> encode(const bulk_envelope& mail, encoded_frame& into) noexcept;
 void encode(const hello& greeting, encoded_frame& into) noexcept;
 void encode(const refusal& last, encoded_frame& into) noexcept;
 
-// Judges a header alone, before anything is reserved for its frame. Requires: frame_header_bytes
-// bytes.
+/// Decodes a header, so that the caller knows the frame's size before it allocates memory. `at` must
+/// point to `frame_header_bytes` bytes. Fails with `incompatible` for another protocol version, with
+/// `too_large` if the body exceeds `body_bytes_max`, and otherwise with `corrupt`.
 result<frame_head> peek_frame(const std::byte* at, u32 body_bytes_max) noexcept;
-namespace detail {
-// Whether the header and the fixed part are what was sent. Requires: head.head_bytes() bytes.
-bool head_is_sound(const frame_head& head, const std::byte* at) noexcept;
-}  // namespace detail
-// The frame at `offset` of a block, all of whose bytes are there. What it points to is borrowed
-// from the block. The records of a run are not looked at: the core verifies them, once, before it
-// believes anything (check_run); whoever reads runs without the core verifies them himself.
+
+/// Decodes the frame at `offset` in `from`, which must hold all of it. `head` is the result of
+/// peek_frame(). The message borrows its bytes from the block. Fails with `corrupt`.
+///
+/// Log records are not verified here, because the core verifies them before it uses them. A caller
+/// that reads them without the core must call records_are_sound().
 result<wire_frame> decode_frame(const frame_head& head, block& from, u32 offset, node_id peer,
                                 u64 incarnation) noexcept;
-// The one check that decode_frame leaves out: an append's records are what its fields say.
+
+/// Returns false if the frame is an AppendEntries whose records are corrupt or contradict its fields.
 inline bool records_are_sound(const wire_frame& decoded) noexcept {
     const auto* mail = std::get_if<envelope>(&decoded);
     const auto* request = mail == nullptr ? nullptr : std::get_if<append_request>(&mail->body);

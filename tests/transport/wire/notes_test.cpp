@@ -43,7 +43,8 @@ bytes with_more(bytes frame, std::size_t fixed_more, const bytes& records_before
     frame.insert(tail_at(), records_before.begin(), records_before.end());
     store_le(frame.data() + 4, u32(frame.size() - frame_header_bytes));
     store_le(frame.data() + 10, u16(fixed));
-    if (detail::has_tail(detail::note_kind(frame[9])))
+    const auto kind = detail::note_kind(frame[9]);
+    if (kind != detail::note_kind::read_ask && kind != detail::note_kind::read_tell)
         store_le(frame.data() + 12, mask_crc(crc32c(byte_span(frame).subspan(16 + fixed))));
     store_le(frame.data(), mask_crc(crc32c({frame.data() + 4, 12 + fixed})));
     return frame;

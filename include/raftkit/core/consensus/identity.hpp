@@ -195,18 +195,12 @@ inline bool basic_consensus<Unused>::may_be_replacement(const envelope& mail) co
 template <class Unused>
 inline bool basic_consensus<Unused>::accepts_other_directory(const envelope& mail) noexcept {
     if (mail.peer == leader() && same_directory(mail.incarnation, unlisted_leader_)) return true;
-    if (!membership_is_current() && may_be_replacement(mail)) {
-        const auto* vote = std::get_if<vote_request>(&mail.body);
-        if (vote != nullptr && !at_least_as_new(log_.last(), vote->last)) return true;
-        const auto* append = std::get_if<append_request>(&mail.body);
-        const auto* offer = std::get_if<snapshot_offer>(&mail.body);
-        if ((append != nullptr && append->last > commit_) ||
-            (offer != nullptr && offer->id.at.index > commit_)) {
-            // A leader of an earlier term is not followed, but must learn this node's term.
-            const term_t term = append != nullptr ? append->term : offer->term;
-            if (term >= hard_.term) unlisted_leader_ = mail.incarnation;
-            return true;
-        }
+    if (!membership_is_current() && may_be_replacement(mail) && sender_is_ahead(mail.body)) {
+        // A leader of an earlier term is not followed, but must learn this node's term.
+        const bool from_leader = !std::holds_alternative<vote_request>(mail.body);
+        if (from_leader && detail::term_of(mail.body) >= hard_.term)
+            unlisted_leader_ = mail.incarnation;
+        return true;
     }
     const configuration& now = members_.latest();
     if (!may_vote()) return false;
@@ -270,8 +264,10 @@ inline void basic_consensus<Unused>::introduce_self() noexcept {
     if (recovers || !may_vote()) touch();
 }
 
+// Handles an introduction or its answer.
 template <class Unused>
-inline void basic_consensus<Unused>::on(node_id from, const introduce& who) noexcept {
+inline void basic_consensus<Unused>::handle_introduction(node_id from,
+                                                         const introduce& who) noexcept {
     if (!who.answer) return answer_introduction_of(from, who);
     const std::optional<verdict> outcome = verdict_of(who, who_.incarnation);
     const bool unexpected =

@@ -13,32 +13,48 @@ inline void basic_consensus<Unused>::receive(const envelope& mail) noexcept {
     if (!running() || is_superseded()) return;
     if (!mail.peer || mail.peer == who_.self) return reject();
     if (!accepts_sender(mail)) return reject();
-    // One after the other, the frequent ones first: a jump table would mispredict.
-    if (!take<append_request>(mail) && !take<append_reply>(mail)) receive_rare(mail);
-}
-
-template <class Unused>
-[[gnu::noinline]] inline void basic_consensus<Unused>::receive_rare(const envelope& mail) noexcept {
-    (void)(take<vote_request>(mail) || take<vote_reply>(mail) || take<timeout_now>(mail) ||
-           take<introduce>(mail) || take<snapshot_offer>(mail) || take<snapshot_done>(mail));
-}
-
-template <class Unused>
-template <class Body>
-bool basic_consensus<Unused>::take(const envelope& mail) noexcept {
-    const Body* body = std::get_if<Body>(&mail.body);
-    if (body == nullptr) return false;
     status_stale_ = true;
-    if (body->term >= term_max) {
-        reject();  // scenario A17: it would exhaust the terms
-    } else {
-        on(mail.peer, *body);
-    }
-    return true;
+    // Scenario A17: such a term would leave no room for further elections.
+    if (detail::term_of(mail.body) >= term_max) return reject();
+    // The two frequent messages are tested directly, because a jump table would mispredict.
+    if (const auto* request = std::get_if<append_request>(&mail.body))
+        return handle_append_entries(mail.peer, *request);
+    if (const auto* reply = std::get_if<append_reply>(&mail.body))
+        return handle_append_entries_reply(mail.peer, *reply);
+    receive_rare(mail.peer, mail.body);
 }
 
 template <class Unused>
-inline void basic_consensus<Unused>::on(node_id from, const vote_request& asked) noexcept {
+[[gnu::noinline]] inline void basic_consensus<Unused>::receive_rare(node_id from,
+                                                                    const message& body) noexcept {
+    const detail::overloaded handlers{
+        [&](const vote_request& m) { handle_request_vote(from, m); },
+        [&](const vote_reply& m) { handle_request_vote_reply(from, m); },
+        [&](const timeout_now& m) { handle_timeout_now(from, m); },
+        [&](const introduce& m) { handle_introduction(from, m); },
+        [&](const snapshot_offer& m) { handle_install_snapshot(from, m); },
+        [&](const snapshot_done& m) { handle_install_snapshot_reply(from, m); },
+        detail::ignoring<append_request, append_reply>{}};  // receive() handles these itself.
+    detail::dispatch(body, handlers);
+}
+
+// Whether the message comes from a candidate or leader whose log is ahead of this node's log.
+template <class Unused>
+inline bool basic_consensus<Unused>::sender_is_ahead(const message& body) const noexcept {
+    bool ahead = false;
+    const detail::overloaded compare{
+        [&](const vote_request& m) { ahead = !at_least_as_new(log_.last(), m.last); },
+        [&](const append_request& m) { ahead = m.last > commit_; },
+        [&](const snapshot_offer& m) { ahead = m.id.at.index > commit_; },
+        detail::ignoring<vote_reply, append_reply, timeout_now, introduce, snapshot_done>{}};
+    detail::dispatch(body, compare);
+    return ahead;
+}
+
+// Handles RequestVote (Raft §5.2) and PreVote (thesis §9.6).
+template <class Unused>
+inline void basic_consensus<Unused>::handle_request_vote(node_id from,
+                                                         const vote_request& asked) noexcept {
     note_campaign(from);
     vote_reply reply;
     reply.round = asked.round;
@@ -76,8 +92,10 @@ inline void basic_consensus<Unused>::on(node_id from, const vote_request& asked)
     send_held(from, now_stamp(), reply);
 }
 
+// Handles the reply to RequestVote or PreVote.
 template <class Unused>
-inline void basic_consensus<Unused>::on(node_id from, const vote_reply& answer) noexcept {
+inline void basic_consensus<Unused>::handle_request_vote_reply(node_id from,
+                                                               const vote_reply& answer) noexcept {
     candidate_state* running_for = campaigning();
     // A refusal from a later term ends any campaign: the term is taken over, the vote is not (known
     // bugs 5, 6).
@@ -127,8 +145,10 @@ template <class Unused>
     return true;
 }
 
+// Handles AppendEntries (Raft §5.3). flush_reply() sends the reply.
 template <class Unused>
-inline void basic_consensus<Unused>::on(node_id from, const append_request& request) noexcept {
+inline void basic_consensus<Unused>::handle_append_entries(node_id from,
+                                                           const append_request& request) noexcept {
     if (request.term < hard_.term) {
         append_reply stale;  // tells an old leader that its term is over
         stale.term = hard_.term;
@@ -301,8 +321,10 @@ inline void basic_consensus<Unused>::flush_reply() noexcept {
     reply_.due = reply_.refuses = false;
 }
 
+// Handles the reply to AppendEntries, which also confirms a ReadIndex round (thesis §6.4).
 template <class Unused>
-inline void basic_consensus<Unused>::on(node_id from, const append_reply& reply) noexcept {
+inline void basic_consensus<Unused>::handle_append_entries_reply(
+    node_id from, const append_reply& reply) noexcept {
     if (reply.term > hard_.term) return become_follower(reply.term, {});
     leader_state* office = leading();
     if (office == nullptr || reply.term < hard_.term) return;
@@ -342,8 +364,10 @@ inline void basic_consensus<Unused>::on(node_id from, const append_reply& reply)
     if (office->transfer) advance_transfer();
 }
 
+// Handles TimeoutNow, with which the leader transfers leadership (thesis §3.10).
 template <class Unused>
-inline void basic_consensus<Unused>::on(node_id from, const timeout_now& order) noexcept {
+inline void basic_consensus<Unused>::handle_timeout_now(node_id from,
+                                                        const timeout_now& order) noexcept {
     if (order.term != hard_.term || from != leader()) return;
     if (!may_campaign()) return;  // a learner never leaves follower by any door (known bug 9)
     campaign(true);

@@ -35,8 +35,10 @@ inline index_t basic_consensus<Unused>::install_floor() const noexcept {
     return flow_.machine_lost ? log_.base().index.previous() : commit_;
 }
 
+// Handles InstallSnapshot (Raft §7). The host fetches the chunks if the offer is accepted.
 template <class Unused>
-inline void basic_consensus<Unused>::on(node_id from, const snapshot_offer& offer) noexcept {
+inline void basic_consensus<Unused>::handle_install_snapshot(node_id from,
+                                                             const snapshot_offer& offer) noexcept {
     if (offer.term < hard_.term) {
         append_reply stale;
         stale.term = hard_.term;
@@ -94,8 +96,10 @@ inline void basic_consensus<Unused>::take_early_offer() noexcept {
     if (offer.term == hard_.term && offer.from == leader()) weigh_offer(std::move(offer));
 }
 
+// Handles the reply to InstallSnapshot.
 template <class Unused>
-inline void basic_consensus<Unused>::on(node_id from, const snapshot_done& done) noexcept {
+inline void basic_consensus<Unused>::handle_install_snapshot_reply(
+    node_id from, const snapshot_done& done) noexcept {
     if (done.term > hard_.term) return become_follower(done.term, {});
     if (leading() == nullptr || done.term < hard_.term) return;
     progress* each = peer(from);

@@ -2,6 +2,7 @@
 // Lines of a script as words and name=value pairs, and what can be made of them: clusters, nodes
 // with a history, and messages that no honest node would send now.
 
+#include <concepts>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -165,58 +166,75 @@ inline run forge_run(const std::string& list) {
                run::adopt_t{});
 }
 
+namespace detail {
+
+// Sets a field from the `key=value` pair of a script line.
+struct field_parser {
+    const script_line& line;
+    forged& made;
+    const std::string& key;
+
+    template <std::integral Number>
+    void operator()(Number& into) const {
+        into = static_cast<Number>(line.number(key, 0));
+    }
+    template <class Tag>
+    void operator()(ordinal<Tag>& into) const {
+        into = {line.number(key, 0)};
+    }
+    void operator()(bool& into) const { into = line.has(key); }
+    void operator()(log_id& into) const { into = line.position(key); }
+    void operator()(snapshot_id& into) const {
+        into = {line.position(key), line.number("nonce", 1)};
+    }
+    void operator()(install_status& into) const { into = install_status_of(line.value(key)); }
+    void operator()(run_view& into) const {
+        made.entries = forge_run(line.value(key));
+        into = made.entries.view();
+        into.count = static_cast<u32>(line.number("count", into.count));
+        // This corrupts the first byte of the first command.
+        if (line.has("damaged")) into.owner->bytes()[record_header_bytes] ^= std::byte{1};
+    }
+    void operator()(bytes_view&) const {}  // A script cannot spell bytes.
+};
+
+// Parses the message and returns true if `type` is the name of `Body`.
+template <class Body>
+bool parse_if_named(const std::string& type, const script_line& line, forged& made) {
+    const std::vector<std::string> names = split(raftkit::detail::message_schema<Body>::names, ' ');
+    if (names.front() != type) return false;
+    std::size_t at = 0;
+    raftkit::detail::for_each_field(made.mail.body.emplace<Body>(), [&](auto& field, auto...) {
+        field_parser{line, made, names.at(++at)}(field);
+    });
+    return true;
+}
+
+}  // namespace detail
+
+/// Builds the message of a `receive` line. The fourth word names its type, and the other words set
+/// its fields, with the names of its `message_schema`. "prevote" is short for "vote pre". Any
+/// unknown type, such as "offer", stands for `snapshot_offer`.
 inline forged forge(const script_line& line) {
     forged made;
     const u64 from = line.number("from", 1);
-    made.mail.peer = {from};
-    made.mail.incarnation = line.number("incarnation", from << 16 | 1);
-    const term_t term{line.number("term", 0)};
-    const u64 round = line.number("round", 0);
-    const std::string kind = line.word(3);
-    if (kind == "append") {
-        append_request body{term,
-                            line.position("prev"),
-                            {line.number("commit", 0)},
-                            {line.number("last", 0)},
-                            round,
-                            {}};
-        made.entries = forge_run(line.value("entries"));
-        body.entries = made.entries.view();
-        if (line.has("count")) body.entries.count = static_cast<u32>(line.number("count", 0));
-        if (line.has("damaged")) {  // the first byte of the first command
-            made.entries.view().owner->bytes()[record_header_bytes] ^= std::byte{1};
-        }
-        made.mail.body = body;
-    } else if (kind == "append_reply") {
-        made.mail.body = append_reply{term,
-                                      {line.number("match", 0)},
-                                      {line.number("rejected", 0)},
-                                      line.position("conflict"),
-                                      round};
-    } else if (kind == "vote" || kind == "prevote") {
-        made.mail.body =
-            vote_request{term, line.position("last"), round, kind == "prevote", line.has("forced")};
-    } else if (kind == "vote_reply" || kind == "prevote_reply") {
-        made.mail.body = vote_reply{term, round, kind == "prevote_reply", line.has("granted")};
-    } else if (kind == "timeout_now") {
-        made.mail.body = timeout_now{term};
-    } else if (kind == "introduce") {
-        made.mail.body = introduce{term,
-                                   line.has("answer"),
-                                   line.number("asker", 0),
-                                   {line.number("last", 0)},
-                                   {line.number("lacks", 0)}};
-    } else if (kind == "snapshot_done") {
-        made.mail.body = snapshot_done{term,
-                                       {line.position("at"), line.number("nonce", 1)},
-                                       install_status_of(line.value("status")),
-                                       {line.number("match", 0)}};
-    } else {
+    made.mail = {{from}, line.number("incarnation", from << 16 | 1), {}};
+    std::string type = line.word(3);
+    script_line fields = line;
+    if (type.starts_with("prevote")) {
+        type.erase(0, 3);
+        fields.words.emplace_back("pre");
+    }
+    const auto parse = [&]<class... Bodies>(const std::variant<Bodies...>&) {
+        return (detail::parse_if_named<Bodies>(type, fields, made) || ...);
+    };
+    if (!parse(message{})) detail::parse_if_named<snapshot_offer>("snapshot_offer", fields, made);
+    if (auto* offer = std::get_if<snapshot_offer>(&made.mail.body)) {
         snapshot_meta meta;
-        meta.id = {line.position("at"), line.number("nonce", 1)};
+        meta.id = offer->id;
         meta.members = members_of(line);
         encode(meta, made.meta);
-        made.mail.body = snapshot_offer{term, meta.id, bytes_view::of(byte_span(made.meta)), {}};
+        offer->meta = bytes_view::of(byte_span(made.meta));
     }
     return made;
 }

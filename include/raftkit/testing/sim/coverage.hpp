@@ -110,25 +110,22 @@ inline void mark_install(install_status status) {
 }
 
 inline void mark_sent(const message& of) {
-    if (const auto* vote = std::get_if<vote_reply>(&of); vote != nullptr && !vote->granted) {
-        if (vote->pre) {
-            RAFTKIT_MARK(sim_prevote_refused);
-        } else {
-            RAFTKIT_MARK(sim_vote_refused);
-        }
-    } else if (const auto* reply = std::get_if<append_reply>(&of)) {
-        if (reply->rejected) RAFTKIT_MARK(sim_append_rejected);
-        if (reply->conflict.index) RAFTKIT_MARK(sim_append_conflict);
-        if (reply->read_round != 0) RAFTKIT_MARK(sim_read_round);
-    } else if (std::holds_alternative<timeout_now>(of)) {
-        RAFTKIT_MARK(sim_timeout_now);
-    } else if (std::holds_alternative<introduce>(of)) {
-        RAFTKIT_MARK(sim_introduced);
-    } else if (std::holds_alternative<snapshot_offer>(of)) {
-        RAFTKIT_MARK(sim_offer);
-    } else if (const auto* done = std::get_if<snapshot_done>(&of)) {
-        mark_install(done->status);
-    }
+    const raftkit::detail::overloaded mark{
+        [](const vote_reply& vote) {
+            if (!vote.granted && vote.pre) RAFTKIT_MARK(sim_prevote_refused);
+            if (!vote.granted && !vote.pre) RAFTKIT_MARK(sim_vote_refused);
+        },
+        [](const append_reply& reply) {
+            if (reply.rejected) RAFTKIT_MARK(sim_append_rejected);
+            if (reply.conflict.index) RAFTKIT_MARK(sim_append_conflict);
+            if (reply.read_round != 0) RAFTKIT_MARK(sim_read_round);
+        },
+        [](const timeout_now&) { RAFTKIT_MARK(sim_timeout_now); },
+        [](const introduce&) { RAFTKIT_MARK(sim_introduced); },
+        [](const snapshot_offer&) { RAFTKIT_MARK(sim_offer); },
+        [](const snapshot_done& done) { mark_install(done.status); },
+        raftkit::detail::ignoring<vote_request, append_request>{}};
+    raftkit::detail::dispatch(of, mark);
 }
 inline void mark_sent(const bulk_message& of) {
     const auto* piece = std::get_if<snapshot_piece>(&of);

@@ -1,10 +1,8 @@
 #pragma once
-// Whether two messages say the same, wherever what they point to lies. Fields are taken by their
-// place: a message that gets one more does not compile here until it is compared as well, and then
-// a codec that leaves it out is noticed.
+// Compares messages by content, regardless of where their borrowed bytes are stored.
 
-#include <algorithm>
-#include <tuple>
+#include <array>
+#include <string_view>
 #include <variant>
 
 #include <raftkit/core/message.hpp>
@@ -15,78 +13,51 @@ namespace testing {
 
 namespace detail {
 
-inline auto fields_of(const vote_request& of) noexcept {
-    const auto& [a, b, c, d, e] = of;
-    return std::tie(a, b, c, d, e);
-}
-inline auto fields_of(const vote_reply& of) noexcept {
-    const auto& [a, b, c, d] = of;
-    return std::tie(a, b, c, d);
-}
-inline auto fields_of(const append_request& of) noexcept {
-    const auto& [a, b, c, d, e, f] = of;
-    return std::tie(a, b, c, d, e, f);
-}
-inline auto fields_of(const append_reply& of) noexcept {
-    const auto& [a, b, c, d, e] = of;
-    return std::tie(a, b, c, d, e);
-}
-inline auto fields_of(const timeout_now& of) noexcept {
-    const auto& [a] = of;
-    return std::tie(a);
-}
-inline auto fields_of(const introduce& of) noexcept {
-    const auto& [a, b, c, d, e] = of;
-    return std::tie(a, b, c, d, e);
-}
-inline auto fields_of(const snapshot_offer& of) noexcept {
-    const auto& [a, b, c, d, e, f] = of;
-    return std::tie(a, b, c, d, e, f);
-}
-inline auto fields_of(const snapshot_done& of) noexcept {
-    const auto& [a, b, c, d, e] = of;
-    return std::tie(a, b, c, d, e);
-}
-inline auto fields_of(const snapshot_want& of) noexcept {
-    const auto& [a, b, c, d, e, f] = of;
-    return std::tie(a, b, c, d, e, f);
-}
-inline auto fields_of(const snapshot_piece& of) noexcept {
-    const auto& [a, b, c, d, e, f, g] = of;
-    return std::tie(a, b, c, d, e, f, g);
-}
+/// The type and the fields of a message, flattened into numbers and borrowed byte strings.
+struct message_content {
+    std::array<u64, 16> numbers{};
+    std::array<std::string_view, 2> strings{};
+    std::size_t number_count = 0, string_count = 0;
 
-template <class Field>
-bool same_field(const Field& one, const Field& other) noexcept {
-    return one == other;
-}
-inline bool same_field(const bytes_view& one, const bytes_view& other) noexcept {
-    return as_text(one.bytes()) == as_text(other.bytes());
-}
-inline bool same_field(const run_view& one, const run_view& other) noexcept {
-    return one.first == other.first && one.term == other.term && one.count == other.count &&
-           as_text(one.span()) == as_text(other.span());
-}
+    template <class Variant>
+    explicit message_content(const Variant& body) noexcept {
+        add(body.index());
+        raftkit::detail::for_each_field(body,
+                                        [this](const auto& field, auto...) { this->add(field); });
+    }
+    friend bool operator==(const message_content&, const message_content&) = default;
+
+private:
+    template <class Number>
+    void add(Number value) noexcept {
+        numbers.at(number_count++) = static_cast<u64>(value);
+    }
+    template <class Tag>
+    void add(ordinal<Tag> value) noexcept {
+        add(value.value);
+    }
+    void add(log_id at) noexcept {
+        add(at.index);
+        add(at.term);
+    }
+    void add(snapshot_id id) noexcept {
+        add(id.at);
+        add(id.nonce);
+    }
+    void add(bytes_view bytes) noexcept { strings.at(string_count++) = as_text(bytes.bytes()); }
+    void add(run_view entries) noexcept {
+        add(log_id{entries.first, entries.term});
+        add(entries.count);
+        add(bytes_view::of(entries.span()));
+    }
+};
 
 }  // namespace detail
 
+/// Whether two messages have the same type, equal fields and equal borrowed bytes.
 template <class... Kinds>
 bool same_message(const std::variant<Kinds...>& one, const std::variant<Kinds...>& other) noexcept {
-    if (one.index() != other.index()) return false;
-    return std::visit(
-        [&other](const auto& mine) {
-            const auto& its = std::get<std::decay_t<decltype(mine)>>(other);
-            return std::apply(
-                [&its](const auto&... of_one) {
-                    return std::apply(
-                        [&](const auto&... of_other) {
-                            return (detail::same_field(of_one, of_other) && ...);
-                        },
-                        detail::fields_of(its));
-                },
-                detail::fields_of(mine));
-        },
-        one);
+    return detail::message_content(one) == detail::message_content(other);
 }
 
 }  // namespace testing

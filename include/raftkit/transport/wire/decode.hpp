@@ -1,6 +1,9 @@
 #pragma once
-// The decoders of wire.hpp, one a kind. Each is total: it says whether all fields were there, known
-// and in range, and whether nothing but zero padding was left over.
+// The decoder of wire.hpp. It reads the fields of a message in the order of its `message_schema`.
+// A frame is valid if all fields are present and in range, and only zero padding follows them.
+
+#include <algorithm>
+#include <concepts>
 
 #include <raftkit/base/checksum.hpp>
 #include <raftkit/transport/wire.hpp>
@@ -12,184 +15,126 @@ namespace detail {
     return {errc::corrupt, 0, where, detail};
 }
 
+/// A field visitor that reverses `frame_writer`. It is safe on any input: an invalid field only
+/// makes complete() return false, so the caller must check that before it uses the message.
 class frame_reader {
 public:
-    frame_reader(byte_span fixed, bytes_view tail) noexcept : fields_(fixed), tail_(tail) {}
+    /// `at` points to a whole frame. `owner` is the block that holds it, or null.
+    frame_reader(const frame_head& head, const std::byte* at, block* owner) noexcept
+        : fixed_({at + frame_header_bytes, head.fixed_bytes}),
+          tail_{owner, at + head.head_bytes(), head.body_bytes - head.fixed_bytes} {}
 
-    byte_reader& fields() noexcept { return fields_; }
-    bytes_view tail() const noexcept { return tail_; }
+    template <std::integral Number>
+    void operator()(Number& into) noexcept {
+        into = fixed_.take<Number>();
+    }
+    void operator()(u32& into, as_byte) noexcept { into = fixed_.take_u8(); }
+    void operator()(u64 expected, as_constant) noexcept {
+        if (fixed_.take_u64() != expected) fail();
+    }
     template <class Tag>
-    void take(ordinal<Tag>& into) noexcept {
-        fields_.take(into);
+    void operator()(ordinal<Tag>& into) noexcept {
+        fixed_.take(into);
     }
-    void take(log_id& into) noexcept {
-        fields_.take(into.index);
-        fields_.take(into.term);
+    void operator()(log_id& into) noexcept {
+        fixed_.take(into.index);
+        fixed_.take(into.term);
     }
-    void take(snapshot_id& into) noexcept {
-        take(into.at);
-        into.nonce = fields_.take_u64();
+    void operator()(snapshot_id& into) noexcept {
+        (*this)(into.at);
+        into.nonce = fixed_.take_u64();
     }
-    // A number that must be at most `last`; else the frame is bad.
-    u64 take_at_most(u64 value, u64 last) noexcept {
-        if (value > last) sound_ = false;
-        return value;
+    void operator()(bool& into) noexcept {
+        if (!std::exchange(has_flags_, true)) unread_flags_ = fixed_.take_u8();
+        into = (unread_flags_ & 1) != 0;
+        unread_flags_ >>= 1;
     }
-    u8 take_flags(u8 known) noexcept {
-        const u8 flags = fields_.take_u8();
-        if ((flags & ~known) != 0) sound_ = false;
-        return flags;
+    void operator()(install_status& into) noexcept {
+        into = take_at_most(install_status::cancelled);
     }
-    // All fields were there, what follows them is padding.
+    void operator()(errc& into) noexcept { into = take_at_most(errc::unauthentic); }
+    void operator()(wire_lane& into) noexcept { into = take_at_most(wire_lane::bulk); }
+    /// Any reason is accepted, because later versions have more.
+    void operator()(refusal_reason& into) noexcept { into = fixed_.take<refusal_reason>(); }
+    void operator()(run_view& entries) noexcept {
+        fixed_.take(entries.first);
+        fixed_.take(entries.term);
+        entries.count = fixed_.take_u32();
+        // The count bounds every later walk over the records, so their headers must fit.
+        if (entries.count > tail_.size / record_header_bytes) fail();
+        if (entries.count == 0) return;
+        entries.owner = tail_.owner;
+        entries.offset = static_cast<u32>(tail_.data - tail_.owner->bytes());
+        entries.bytes = tail_used_ = tail_.size;
+    }
+    void operator()(bytes_view& into, with_size) noexcept {
+        const u32 size = fixed_.take_u32();
+        if (size > tail_.size) fail();
+        tail_used_ = std::min(size, tail_.size);
+        into = {tail_.owner, tail_.data, tail_used_};
+    }
+    void operator()(bytes_view& into) noexcept {
+        into = {tail_.owner, tail_.data + tail_used_, tail_.size - tail_used_};
+        tail_used_ = tail_.size;
+        tail_has_checksum_ = true;
+    }
+
+    /// The value that the header's `tail_crc` must have, given the fields that were read.
+    u32 expected_tail_crc() const noexcept {
+        return tail_has_checksum_ ? mask_crc(crc32c(tail_.bytes())) : 0;
+    }
+    /// Whether all fields were present and in range.
+    bool fields_are_valid() const noexcept { return valid_ && fixed_.ok(); }
+    bool tail_is_used() const noexcept { return tail_used_ == tail_.size; }
+    /// Whether the fields were valid and the frame holds nothing else, except for zero padding.
     bool complete() noexcept {
-        if (!fields_.ok() || !sound_ || fields_.left() >= 8) return false;
-        for (const std::byte each : fields_.take_bytes(fields_.left())) {
+        if (unread_flags_ != 0) return false;
+        if (!fields_are_valid() || !tail_is_used() || fixed_.left() >= 8) return false;
+        for (const std::byte each : fixed_.take_bytes(fixed_.left())) {
             if (each != std::byte{0}) return false;
         }
         return true;
     }
 
+protected:
+    void fail() noexcept { valid_ = false; }
+
 private:
-    byte_reader fields_;
+    template <class Enum>
+    Enum take_at_most(Enum last) noexcept {
+        const auto value = fixed_.take<Enum>();
+        if (value > last) fail();
+        return value;
+    }
+
+    byte_reader fixed_;
     bytes_view tail_;
-    bool sound_ = true;
+    u32 tail_used_ = 0;
+    u8 unread_flags_ = 0;
+    bool has_flags_ = false, tail_has_checksum_ = false, valid_ = true;
 };
 
-inline bool decode_body(frame_reader& from, vote_request& m) noexcept {
-    from.take(m.term);
-    from.take(m.last);
-    m.round = from.fields().take_u64();
-    const u8 flags = from.take_flags(3);
-    m.pre = (flags & 1) != 0;
-    m.forced = (flags & 2) != 0;
-    return from.complete() && from.tail().size == 0;
-}
-inline bool decode_body(frame_reader& from, vote_reply& m) noexcept {
-    from.take(m.term);
-    m.round = from.fields().take_u64();
-    const u8 flags = from.take_flags(3);
-    m.pre = (flags & 1) != 0;
-    m.granted = (flags & 2) != 0;
-    return from.complete() && from.tail().size == 0;
-}
-inline bool decode_body(frame_reader& from, append_request& m) noexcept {
-    from.take(m.term);
-    from.take(m.previous);
-    from.take(m.commit);
-    from.take(m.last);
-    m.read_round = from.fields().take_u64();
-    from.take(m.entries.first);
-    from.take(m.entries.term);
-    m.entries.count = from.fields().take_u32();
-    if (!from.complete()) return false;
-    const bytes_view records = from.tail();
-    if (m.entries.count > records.size / record_header_bytes) return false;  // bounds the walk
-    if (m.entries.count == 0) return records.size == 0;
-    m.entries.owner = records.owner;
-    m.entries.offset = static_cast<u32>(records.data - records.owner->bytes());
-    m.entries.bytes = records.size;
-    return true;
-}
-inline bool decode_body(frame_reader& from, append_reply& m) noexcept {
-    from.take(m.term);
-    from.take(m.match);
-    from.take(m.rejected);
-    from.take(m.conflict);
-    m.read_round = from.fields().take_u64();
-    return from.complete() && from.tail().size == 0;
-}
-inline bool decode_body(frame_reader& from, timeout_now& m) noexcept {
-    from.take(m.term);
-    return from.complete() && from.tail().size == 0;
-}
-inline bool decode_body(frame_reader& from, introduce& m) noexcept {
-    from.take(m.term);
-    m.asker = from.fields().take_u64();
-    from.take(m.last);
-    from.take(m.lacks);
-    m.answer = from.take_flags(1) != 0;
-    return from.complete() && from.tail().size == 0;
-}
-inline bool decode_body(frame_reader& from, snapshot_offer& m) noexcept {
-    from.take(m.term);
-    from.take(m.id);
-    from.take(m.first);
-    const u32 meta_bytes = from.fields().take_u32();
-    m.credit = from.fields().take_u8();
-    const bytes_view tail = from.tail();
-    if (!from.complete() || meta_bytes > tail.size) return false;
-    m.meta = {tail.owner, tail.data, meta_bytes};
-    m.manifest = {tail.owner, tail.data + meta_bytes, tail.size - meta_bytes};
-    return true;
-}
-inline bool decode_body(frame_reader& from, snapshot_done& m) noexcept {
-    from.take(m.term);
-    from.take(m.id);
-    from.take(m.match);
-    const u64 status =
-        from.take_at_most(from.fields().take_u8(), static_cast<u64>(install_status::cancelled));
-    m.status = static_cast<install_status>(status);
-    m.steps = from.fields().take_u32();
-    return from.complete() && from.tail().size == 0;
-}
-inline bool decode_body(frame_reader& from, snapshot_want& m) noexcept {
-    from.take(m.term);
-    from.take(m.id);
-    m.offset = from.fields().take_u64();
-    m.bytes = from.fields().take_u64();
-    m.section = from.fields().take_u32();
-    m.digests = from.take_flags(1) != 0;
-    return from.complete() && from.tail().size == 0;
-}
-inline bool decode_body(frame_reader& from, snapshot_piece& m) noexcept {
-    from.take(m.term);
-    from.take(m.id);
-    m.offset = from.fields().take_u64();
-    m.section = from.fields().take_u32();
-    const u64 status =
-        from.take_at_most(from.fields().take_u16(), static_cast<u64>(errc::unauthentic));
-    m.status = static_cast<errc>(status);
-    m.digests = from.take_flags(1) != 0;
-    m.bytes = from.tail();
-    return from.complete();
-}
-inline bool decode_body(frame_reader& from, hello& m) noexcept {
-    const bool ours = from.fields().take_u64() == wire_magic;
-    m.cluster = from.fields().take_u64();
-    m.group = from.fields().take_u64();
-    from.take(m.from);
-    from.take(m.to);
-    m.incarnation = from.fields().take_u64();
-    m.lane = static_cast<wire_lane>(
-        from.take_at_most(from.fields().take_u8(), static_cast<u64>(wire_lane::bulk)));
-    return from.complete() && ours && from.tail().size == 0;
-}
-inline bool decode_body(frame_reader& from, refusal& m) noexcept {
-    m.reason =
-        static_cast<refusal_reason>(from.fields().take_u8());  // any: later versions have more
-    return from.complete() && from.tail().size == 0;
+/// Decodes a frame whose head has been verified. `Frame` is either `Body` itself, or an envelope
+/// that is made of `address` and the body.
+template <class Frame, class Body, class... Address>
+result<wire_frame> decode_body(Body body, const frame_head& head, const std::byte* at, block& owner,
+                               Address... address) noexcept {
+    frame_reader reader(head, at, &owner);
+    for_each_field(body, reader);
+    if (head.tail_crc != reader.expected_tail_crc())
+        return bad_frame("transport/wire.tail_checksum");
+    if (reader.complete()) return wire_frame(Frame{address..., body});
+    if constexpr (std::is_same_v<Frame, Body>) return bad_frame("transport/wire.control");
+    return bad_frame("transport/wire.message");
 }
 
-template <class Body>
-result<wire_frame> decode_as(frame_reader& from) noexcept {
-    Body body;
-    if (!decode_body(from, body)) return bad_frame("transport/wire.control");
-    return wire_frame(body);
-}
-template <class Mail, class Body>
-result<wire_frame> decode_mail(frame_reader& from, node_id peer, u64 incarnation) noexcept {
-    Body body;
-    if (!decode_body(from, body)) return bad_frame("transport/wire.message");
-    return wire_frame(Mail{peer, incarnation, body});
-}
-
-// What the headers of all versions share.
-inline result<frame_head> peek_head(const std::byte* at, u32 body_bytes_max, u8 kind_min,
-                                    u8 kind_max) noexcept {
+/// Checks the part of a header that all protocol versions share.
+inline result<frame_head> peek_head(const std::byte* at, u32 body_bytes_max,
+                                    bool kind_is_known) noexcept {
     const u8 kind = load_le<u8>(at + 9);
     const frame_head head{load_le<u32>(at), load_le<u32>(at + 4), static_cast<frame_kind>(kind),
                           load_le<u16>(at + 10), load_le<u32>(at + 12)};
-    if (kind < kind_min || kind > kind_max) return bad_frame("transport/wire.kind", kind);
+    if (!kind_is_known) return bad_frame("transport/wire.kind", kind);
     if (head.body_bytes > body_bytes_max)
         return error{errc::too_large, 0, "transport/wire.length", head.body_bytes};
     if (head.fixed_bytes > frame_fixed_max || head.fixed_bytes > head.body_bytes ||
@@ -204,8 +149,10 @@ inline result<frame_head> peek_head(const std::byte* at, u32 body_bytes_max, u8 
 inline result<frame_head> peek_frame(const std::byte* at, u32 body_bytes_max) noexcept {
     if (load_le<u8>(at + 8) != wire_version)
         return error{errc::incompatible, 0, "transport/wire.version"};
-    return detail::peek_head(at, body_bytes_max, static_cast<u8>(frame_kind::hello),
-                             static_cast<u8>(frame_kind::snapshot_piece));
+    const u8 kind = load_le<u8>(at + 9);
+    const bool known = detail::has_kind<message>(kind) || detail::has_kind<bulk_message>(kind) ||
+                       kind == detail::kind_of<hello> || kind == detail::kind_of<refusal>;
+    return detail::peek_head(at, body_bytes_max, known);
 }
 
 inline bool detail::head_is_sound(const frame_head& head, const std::byte* at) noexcept {
@@ -216,39 +163,20 @@ inline result<wire_frame> decode_frame(const frame_head& head, block& from, u32 
                                        node_id peer, u64 incarnation) noexcept {
     const std::byte* at = from.bytes() + offset;
     if (!detail::head_is_sound(head, at)) return detail::bad_frame("transport/wire.head_checksum");
-    const bytes_view tail{&from, at + head.head_bytes(), head.body_bytes - head.fixed_bytes};
-    const bool summed =
-        head.kind == frame_kind::snapshot_offer || head.kind == frame_kind::snapshot_piece;
-    if (head.tail_crc != (summed ? mask_crc(crc32c(tail.bytes())) : 0)) {
-        return detail::bad_frame("transport/wire.tail_checksum");
+    const auto kind = static_cast<u8>(head.kind);
+    if (detail::has_kind<message>(kind)) {
+        return detail::dispatch_on_kind<message>(kind, [&](auto body) {
+            return detail::decode_body<envelope>(body, head, at, from, peer, incarnation);
+        });
     }
-    detail::frame_reader fields({at + frame_header_bytes, head.fixed_bytes}, tail);
-    using namespace detail;
-    switch (head.kind) {
-        case frame_kind::hello: return decode_as<hello>(fields);
-        case frame_kind::refusal: return decode_as<refusal>(fields);
-        case frame_kind::vote_request:
-            return decode_mail<envelope, vote_request>(fields, peer, incarnation);
-        case frame_kind::vote_reply:
-            return decode_mail<envelope, vote_reply>(fields, peer, incarnation);
-        case frame_kind::append_request:
-            return decode_mail<envelope, append_request>(fields, peer, incarnation);
-        case frame_kind::append_reply:
-            return decode_mail<envelope, append_reply>(fields, peer, incarnation);
-        case frame_kind::timeout_now:
-            return decode_mail<envelope, timeout_now>(fields, peer, incarnation);
-        case frame_kind::introduce:
-            return decode_mail<envelope, introduce>(fields, peer, incarnation);
-        case frame_kind::snapshot_offer:
-            return decode_mail<envelope, snapshot_offer>(fields, peer, incarnation);
-        case frame_kind::snapshot_done:
-            return decode_mail<envelope, snapshot_done>(fields, peer, incarnation);
-        case frame_kind::snapshot_want:
-            return decode_mail<bulk_envelope, snapshot_want>(fields, peer, incarnation);
-        case frame_kind::snapshot_piece:
-            return decode_mail<bulk_envelope, snapshot_piece>(fields, peer, incarnation);
+    if (detail::has_kind<bulk_message>(kind)) {
+        return detail::dispatch_on_kind<bulk_message>(kind, [&](auto body) {
+            return detail::decode_body<bulk_envelope>(body, head, at, from, peer, incarnation);
+        });
     }
-    return bad_frame("transport/wire.kind");
+    if (head.kind == frame_kind::hello) return detail::decode_body<hello>(hello{}, head, at, from);
+    if (head.kind != frame_kind::refusal) return detail::bad_frame("transport/wire.kind");
+    return detail::decode_body<refusal>(refusal{}, head, at, from);
 }
 
 RAFTKIT_NAMESPACE_END

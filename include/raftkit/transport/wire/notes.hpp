@@ -1,20 +1,14 @@
 #pragma once
-// Wire 2: how a connection agrees on it, and notes as bytes.
+// Protocol version 2: the marker that negotiates it, and the encoding of extension messages. Their
+// field lists are in core/note.hpp.
 //
-// The marker is a frame of version 1, an `introduce` whose `asker` is a magic number: who speaks
-// only that answers it like any other question. Frames of version 2 have the same header, and go
-// only where a marker came from. Their fixed part may be longer than a decoder knows; what must not
-// be skipped gets a new kind.
+// The marker is a frame of version 1: an `introduce` whose `asker` is a magic number. A peer that
+// supports only version 1 answers it like any other introduction. Frames of version 2 have the same
+// header, and are sent only to a peer that has sent a marker.
 //
-//   13 about      u8 speaks_max | u8 speaks_min | u16 level_max | u16 level_min | u16 traits
-//                 u32 commands_max | u32 commands_min | u64 process
-//                 tail: records u16 tag | u16 bytes | value, padded to 8; unknown tags are skipped
-//                 1: u8 priority, if not 100; u8 1 in 2: it wants to vote; in 4: it takes no lease;
-//                 in 5: it wants its traits agreed
-//   14 read_ask   u64 number | u8 lease_allowed
-//   15 read_tell  u64 number | u64 index | u64 leader | u16 errc
-//   16 pass_ask   u64 number | u32 patience_ms; tail: frame and command (port/request_key.hpp)
-//   17 pass_tell  as read_tell; tail: the reply
+// A later software version may extend a message in two ways, which this decoder skips: it may
+// append fields to the fixed part, and it may add tagged records to the tail of `about`. A record is
+// u16 tag | u16 size | value, padded to 8 bytes. Anything that must not be skipped needs a new kind.
 
 #include <algorithm>
 #include <optional>
@@ -27,181 +21,146 @@ namespace detail {
 
 inline constexpr u64 marker_magic = 0x6b616570736b7472;  // "rtkspeak"
 inline constexpr u8 note_version = 2;
-inline constexpr u32 note_body_max = 4096;
-enum class note_kind : u8 { about = 13, read_ask, read_tell, pass_ask, pass_tell };
-enum class about_tag : u16 { priority = 1, wants_vote, takes_no_lease = 4, wants_traits };
+inline constexpr u32 note_body_max = 4096;  // Excludes a forwarded command or its reply.
 
-constexpr bool has_tail(note_kind kind) noexcept {
-    return kind != note_kind::read_ask && kind != note_kind::read_tell;
-}
-
-struct spoken_versions {
+/// The range of protocol versions that a marker offers.
+struct version_range {
     u8 max = core::wire_newest, min = wire_version;
 };
 
-inline void encode_marker(spoken_versions spoken, encoded_frame& into) noexcept {
+inline void encode_marker(version_range versions, encoded_frame& into) noexcept {
     introduce marker;
     marker.asker = marker_magic;
-    marker.last = {u64{spoken.max} | u64{spoken.min} << 8};
-    frame_writer to(into);
-    encode_body(marker, to);
+    marker.last = {u64{versions.max} | u64{versions.min} << 8};
+    (void)encode_body(marker, into);  // Only a message with two byte strings can fail.
 }
 
-// No question has an `asker`, so none is taken for a marker.
-inline std::optional<spoken_versions> marker_in(const envelope& mail) noexcept {
-    const auto* said = std::get_if<introduce>(&mail.body);
-    if (said == nullptr || said->answer || said->asker != marker_magic) return std::nullopt;
-    return spoken_versions{static_cast<u8>(said->last.value),
-                           static_cast<u8>(said->last.value >> 8)};
+/// Returns the offered versions if `mail` is a marker. An ordinary introduction is never mistaken
+/// for one, because only answers set `asker`.
+inline std::optional<version_range> marker_in(const envelope& mail) noexcept {
+    const auto* marker = std::get_if<introduce>(&mail.body);
+    if (marker == nullptr || marker->answer || marker->asker != marker_magic) return std::nullopt;
+    return version_range{static_cast<u8>(marker->last.value),
+                         static_cast<u8>(marker->last.value >> 8)};
 }
 
-inline void seal_note(frame_writer& to, note_kind kind, bytes_view tail = {}) noexcept {
-    to.seal(static_cast<frame_kind>(kind), tail, has_tail(kind), note_version);
-}
+/// A `frame_writer` that also collects tagged records, which encode_note() makes the tail.
+struct note_writer : frame_writer {
+    using frame_writer::frame_writer;
+    using frame_writer::operator();
 
-inline result<void> encode_about(const core::about& m, frame_writer& to,
-                                 encoded_frame& into) noexcept {
-    std::array<std::byte, 32> records;
-    byte_writer tail(records);
-    const auto put_record = [&](about_tag tag, u8 value) {
-        tail.put_u16(static_cast<u16>(tag));
-        tail.put_u16(1);
-        tail.put_u32(value);
-    };
-    if (m.priority != core::about{}.priority) put_record(about_tag::priority, m.priority);
-    if (m.wants_vote) put_record(about_tag::wants_vote, 1);
-    if (m.takes_no_lease) put_record(about_tag::takes_no_lease, 1);
-    if (m.wants_traits) put_record(about_tag::wants_traits, 1);
-    buffer kept;
-    if (tail.position() != 0) {
-        kept = buffer::copy_of(tail.written());
-        if (!kept.valid()) return error{errc::busy, 0, "transport/wire.about: out of memory"};
+    /// Each flag has a byte of its own.
+    void operator()(bool flag) noexcept { (*this)(u8{flag}); }
+    void operator()(u8 value, as_record record) noexcept {
+        has_records = true;
+        if (value == record.default_value) return;
+        records.put_u16(record.tag);
+        records.put_u16(1);
+        records.put_u32(value);  // The value and its padding.
     }
-    to.fields().put_u8(m.speaks_max);
-    to.fields().put_u8(m.speaks_min);
-    to.fields().put_u16(m.level_max);
-    to.fields().put_u16(m.level_min);
-    to.fields().put_u16(m.traits);
-    to.fields().put_u32(m.commands_max);
-    to.fields().put_u32(m.commands_min);
-    to.fields().put_u64(m.process);
-    seal_note(to, note_kind::about, kept.valid() ? bytes_view::of(kept) : bytes_view{});
-    into.copied = std::move(kept);
+
+    std::array<std::byte, 32> record_space{};  // Each record takes 8 bytes.
+    byte_writer records{record_space};
+    bool has_records = false;
+};
+
+/// Encodes an extension message and overwrites `into`. Fails with `busy` if memory is exhausted.
+inline result<void> encode_note(const core::note& body, encoded_frame& into) noexcept {
+    note_writer writer(into);
+    for_each_field(body, writer);
+    if (writer.records.position() != 0) {
+        into.copied = buffer::copy_of(writer.records.written());
+        if (!into.copied.valid())
+            return error{errc::busy, 0, "transport/wire.about: out of memory"};
+    }
+    if (writer.has_records) writer(bytes_view::of(into.copied));
+    writer.seal(dispatch(body, []<class Body>(const Body&) { return kind_of<Body>; }),
+                note_version);
     return {};
 }
 
-template <class Tell>
-void put_tell(const Tell& m, frame_writer& to) noexcept {
-    to.fields().put_u64(m.number);
-    to.fields().put(m.index);
-    to.fields().put(m.leader);
-    to.fields().put_u16(static_cast<u16>(m.status));
-}
-
-inline result<void> encode_note(const core::note& body, encoded_frame& into) noexcept {
-    frame_writer to(into);
-    if (const auto* m = std::get_if<core::read_ask>(&body)) {
-        to.fields().put_u64(m->number);
-        to.fields().put_u8(m->lease_allowed ? 1 : 0);
-        return seal_note(to, note_kind::read_ask), result<void>();
-    }
-    if (const auto* m = std::get_if<core::read_tell>(&body)) {
-        put_tell(*m, to);
-        return seal_note(to, note_kind::read_tell), result<void>();
-    }
-    if (const auto* m = std::get_if<core::pass_ask>(&body)) {
-        to.fields().put_u64(m->number);
-        to.fields().put_u32(m->patience_ms);
-        return seal_note(to, note_kind::pass_ask, m->entry), result<void>();
-    }
-    if (const auto* m = std::get_if<core::pass_tell>(&body)) {
-        put_tell(*m, to);
-        return seal_note(to, note_kind::pass_tell, m->reply), result<void>();
-    }
-    return encode_about(*std::get_if<core::about>(&body), to, into);
-}
-
-// Requires: frame_header_bytes bytes.
+/// `at` must point to `frame_header_bytes` bytes.
 inline bool is_note_frame(const std::byte* at) noexcept {
     return load_le<u8>(at + 8) == note_version;
 }
 
-// As peek_frame().
+/// Decodes the header of an extension message, with the same contract as peek_frame().
 inline result<frame_head> peek_note(const std::byte* at) noexcept {
-    const bool passes = load_le<u8>(at + 9) >= static_cast<u8>(note_kind::pass_ask);
-    return peek_head(at, note_body_max + (passes ? core::passed_bytes_max : 0),
-                     static_cast<u8>(note_kind::about), static_cast<u8>(note_kind::pass_tell));
+    const u8 kind = load_le<u8>(at + 9);
+    const bool forwarded = kind == kind_of<core::pass_ask> || kind == kind_of<core::pass_tell>;
+    return peek_head(at, note_body_max + (forwarded ? core::passed_bytes_max : 0),
+                     has_kind<core::note>(kind));
 }
 
-inline result<core::note> decode_about(byte_reader& fields, byte_span tail) noexcept {
-    core::about m;
-    m.speaks_max = fields.take_u8();
-    m.speaks_min = fields.take_u8();
-    m.level_max = fields.take_u16();
-    m.level_min = fields.take_u16();
-    m.traits = fields.take_u16();
-    m.commands_max = fields.take_u32();
-    m.commands_min = fields.take_u32();
-    m.process = fields.take_u64();
-    const bool ordered = m.speaks_min <= m.speaks_max && m.level_min <= m.level_max &&
-                         m.commands_min <= m.commands_max;
-    if (!fields.ok() || !ordered || m.speaks_max < note_version)
-        return bad_frame("transport/wire.about");
-    for (byte_reader records(tail); !records.at_end();) {
-        const auto tag = static_cast<about_tag>(records.take_u16());
-        const u16 bytes = records.take_u16();
-        const byte_span value =
-            records.take_bytes(static_cast<std::size_t>(round_up(bytes + 4u, 8)) - 4);
-        if (!records.ok()) return bad_frame("transport/wire.about");
-        const u8 first = bytes == 0 ? u8{0} : load_le<u8>(value.data());
-        if (tag == about_tag::priority) m.priority = std::min(first, core::about{}.priority);
-        if (tag == about_tag::takes_no_lease) m.takes_no_lease = first == 1;
-        if (tag == about_tag::wants_vote) m.wants_vote = first == 1;
-        if (tag == about_tag::wants_traits) m.wants_traits = first == 1;
+/// A `frame_reader` that tolerates the values of later software versions, and reads tagged records.
+class note_reader : public frame_reader {
+public:
+    using frame_reader::frame_reader;
+    using frame_reader::operator();
+
+    /// An unknown error code still means that the request was rejected.
+    void operator()(errc& into) noexcept {
+        u16 code = 0;
+        (*this)(code);
+        into = code <= static_cast<u16>(errc::unauthentic) ? static_cast<errc>(code) : errc::busy;
     }
-    return core::note(m);
-}
+    /// Each flag has a byte of its own, and any value other than 1 means false.
+    void operator()(bool& into) noexcept {
+        u8 value = 0;
+        (*this)(value);
+        into = value == 1;
+    }
+    void operator()(index_t& into) noexcept {
+        (*this)(into.value);
+        if (into >= index_max) fail();
+    }
+    void operator()(u8& into, as_record record) noexcept { into = find(record); }
+    void operator()(bool& into, as_record record) noexcept { into = find(record) == 1; }
 
-template <class Tell>
-result<core::note> take_tell(Tell m, byte_reader& fields) noexcept {
-    m.number = fields.take_u64();
-    fields.take(m.index);
-    fields.take(m.leader);
-    // A refusal that a later version has thought of is a refusal.
-    const u16 status = fields.take_u16();
-    m.status =
-        status <= static_cast<u16>(errc::unauthentic) ? static_cast<errc>(status) : errc::busy;
-    const bool sound = fields.ok() && m.index < index_max;
-    return sound ? result<core::note>(m) : bad_frame("transport/wire.message");
-}
+private:
+    // Returns the first byte of the last record that has the tag.
+    u8 find(as_record wanted) noexcept {
+        if (records_.data == nullptr) (*this)(records_);
+        u8 found = wanted.default_value;
+        byte_reader in(records_.bytes());
+        while (in.ok() && !in.at_end()) {
+            const u16 tag = in.take_u16();
+            const u16 size = in.take_u16();
+            const byte_span value = in.take_bytes(round_up(size + 4u, 8) - 4);
+            if (in.ok() && tag == wanted.tag) found = size == 0 ? u8{0} : load_le<u8>(value.data());
+        }
+        if (!in.ok()) fail();
+        return found;
+    }
 
-// Requires: `head` is what peek_note() said, and all bytes of the frame are there. The note borrows
-// from them.
+    bytes_view records_;
+};
+
+/// Decodes an extension message, which borrows its bytes from the frame. `head` is the result of
+/// peek_note(), and `at` must point to the whole frame. Fails with `corrupt`.
 inline result<core::note> decode_note(const frame_head& head, const std::byte* at) noexcept {
     if (!head_is_sound(head, at)) return bad_frame("transport/wire.head_checksum");
-    const auto kind = static_cast<note_kind>(head.kind);
-    const byte_span tail{at + head.head_bytes(), head.body_bytes - head.fixed_bytes};
-    const bool summed = has_tail(kind);
-    if (head.tail_crc != (summed ? mask_crc(crc32c(tail)) : 0) || (!summed && !tail.empty()))
+    core::note body = dispatch_on_kind<core::note>(static_cast<u8>(head.kind),
+                                                   [](auto empty) { return core::note(empty); });
+    note_reader reader(head, at, nullptr);
+    for_each_field(body, reader);
+    if (head.tail_crc != reader.expected_tail_crc() || !reader.tail_is_used())
         return bad_frame("transport/wire.tail_checksum");
-    byte_reader fields({at + frame_header_bytes, head.fixed_bytes});
-    const core::passed_bytes passed{bytes_view::of(tail)};
-    if (kind == note_kind::about) return decode_about(fields, tail);
-    if (kind == note_kind::read_tell) return take_tell(core::read_tell{}, fields);
-    if (kind == note_kind::pass_tell)
-        return take_tell(core::pass_tell{0, {}, {}, {}, passed}, fields);
-    const u64 number = fields.take_u64();
-    const core::note asked = kind == note_kind::read_ask
-                                 ? core::note(core::read_ask{number, fields.take_u8() == 1})
-                                 : core::note(core::pass_ask{number, fields.take_u32(), passed});
-    return fields.ok() ? result<core::note>(asked) : bad_frame("transport/wire.message");
+    if (auto* m = std::get_if<core::about>(&body)) {
+        m->priority = std::min(m->priority, core::about{}.priority);
+        const bool ordered = m->speaks_min <= m->speaks_max && m->level_min <= m->level_max &&
+                             m->commands_min <= m->commands_max;
+        if (!reader.fields_are_valid() || !ordered || m->speaks_max < note_version)
+            return bad_frame("transport/wire.about");
+    }
+    if (!reader.fields_are_valid()) return bad_frame("transport/wire.message");
+    return body;
 }
 
-// The header of a hello in a version that nobody knows yet; anything else there is noise.
+/// Whether the header belongs to a hello of a later protocol version, rather than to garbage.
 inline bool is_foreign_hello(const std::byte* at) noexcept {
-    constexpr auto hello_kind = static_cast<u8>(frame_kind::hello);
     return load_le<u8>(at + 8) > wire_version &&
-           peek_head(at, note_body_max, hello_kind, hello_kind);
+           peek_head(at, note_body_max, load_le<u8>(at + 9) == kind_of<hello>);
 }
 
 }  // namespace detail

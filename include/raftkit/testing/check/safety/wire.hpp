@@ -11,25 +11,29 @@ inline void safety::sending(node_id from, const envelope& mail) {
     const ghost_node& node = nodes_[from];
     if (!node.up) broken(raft_rule::silence, from, "sends a message while it is down");
     if (node.failed) broken(raft_rule::silence, from, "sends a message after a failed write");
-    if (const auto* ask = std::get_if<vote_request>(&mail.body); ask != nullptr && !ask->pre) {
-        asks_for_votes(from, ask->term);
-    } else if (const auto* vote = std::get_if<vote_reply>(&mail.body);
-               vote != nullptr && !vote->pre) {
-        check_term_kept(from, vote->term, "answers RequestVote");
-        if (vote->granted) grants(from, mail.peer, vote->term);
-    } else if (const auto* append = std::get_if<append_request>(&mail.body)) {
-        check_append(from, *append);
-    } else if (const auto* reply = std::get_if<append_reply>(&mail.body)) {
-        check_term_kept(from, reply->term, "answers AppendEntries");
-        if (!reply->rejected && reply->match)
-            acknowledges(from, mail.peer, reply->term, reply->match);
-    } else if (const auto* now = std::get_if<timeout_now>(&mail.body)) {
-        if (!leads(from, now->term))
+    const raftkit::detail::overloaded check{
+        [&](const vote_request& request) {
+            if (!request.pre) asks_for_votes(from, request.term);
+        },
+        [&](const vote_reply& vote) {
+            if (vote.pre) return;
+            check_term_kept(from, vote.term, "answers RequestVote");
+            if (vote.granted) grants(from, mail.peer, vote.term);
+        },
+        [&](const append_request& append) { check_append(from, append); },
+        [&](const append_reply& reply) {
+            check_term_kept(from, reply.term, "answers AppendEntries");
+            if (!reply.rejected && reply.match)
+                acknowledges(from, mail.peer, reply.term, reply.match);
+        },
+        [&](const timeout_now& now) {
+            if (leads(from, now.term)) return;
             broken(raft_rule::one_leader, from, "sends TimeoutNow without being the leader",
-                   now->term);
-    } else if (const auto* done = std::get_if<snapshot_done>(&mail.body)) {
-        check_done(from, *done);
-    }
+                   now.term);
+        },
+        [&](const snapshot_done& done) { check_done(from, done); },
+        raftkit::detail::ignoring<introduce, snapshot_offer>{}};
+    raftkit::detail::dispatch(mail.body, check);
 }
 
 inline void safety::check_append(node_id from, const append_request& append) {

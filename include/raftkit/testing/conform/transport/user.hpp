@@ -12,68 +12,26 @@
 #include <raftkit/base/prng.hpp>
 #include <raftkit/concepts/transport.hpp>
 #include <raftkit/port/mailbox.hpp>
+#include <raftkit/testing/sim/same_message.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace conform {
 
-// Everything that a message says, as bytes: two that are equal here are the same message.
+/// Serializes messages for comparison: two messages are equal if their strings are.
 class mail_words {
 public:
-    static std::string of(const message& body) {
-        static_assert(std::variant_size_v<message> == 8);
-        mail_words out(body.index());
-        if (const auto* m = std::get_if<vote_request>(&body))
-            out.put(m->term, m->last, m->round, m->pre, m->forced);
-        if (const auto* m = std::get_if<vote_reply>(&body))
-            out.put(m->term, m->round, m->pre, m->granted);
-        if (const auto* m = std::get_if<append_request>(&body)) {
-            out.put(m->term, m->previous, m->commit, m->last, m->read_round, m->entries.count);
-            if (!m->entries.empty()) out.put(m->entries.first, m->entries.term, m->entries.span());
-        }
-        if (const auto* m = std::get_if<append_reply>(&body))
-            out.put(m->term, m->match, m->rejected, m->conflict, m->read_round);
-        if (const auto* m = std::get_if<timeout_now>(&body)) out.put(m->term);
-        if (const auto* m = std::get_if<introduce>(&body))
-            out.put(m->term, m->answer, m->asker, m->last, m->lacks);
-        if (const auto* m = std::get_if<snapshot_offer>(&body))
-            out.put(m->term, m->id, m->meta.bytes(), m->manifest.bytes(), m->first);
-        if (const auto* m = std::get_if<snapshot_done>(&body))
-            out.put(m->term, m->id, static_cast<u64>(m->status), m->match);
-        return out.text_;
-    }
-    static std::string of(const bulk_message& body) {
-        static_assert(std::variant_size_v<bulk_message> == 2);
-        mail_words out(100 + body.index());
-        if (const auto* m = std::get_if<snapshot_want>(&body))
-            out.put(m->term, m->id, m->section, m->offset, m->bytes);
-        if (const auto* m = std::get_if<snapshot_piece>(&body))
-            out.put(m->term, m->id, m->section, m->offset, m->bytes.bytes(),
-                    static_cast<u64>(m->status));
-        return out.text_;
-    }
+    static std::string of(const message& body) { return serialize("control", body); }
+    static std::string of(const bulk_message& body) { return serialize("bulk", body); }
 
 private:
-    explicit mail_words(u64 kind) { put(kind); }
-    template <class... Parts>
-    void put(const Parts&... parts) {
-        (put_one(parts), ...);
+    static std::string serialize(std::string text, const auto& body) {
+        const testing::detail::message_content content(body);
+        text.append(as_text(std::as_bytes(std::span(content.numbers))));
+        for (const std::string_view each : content.strings)
+            text.append(std::to_string(each.size())).append(":").append(each);
+        return text;
     }
-    void put_one(u64 number) {
-        text_.append(reinterpret_cast<const char*>(&number), sizeof number);
-    }
-    template <class Tag>
-    void put_one(ordinal<Tag> number) {
-        put_one(number.value);
-    }
-    void put_one(log_id at) { put(at.index, at.term); }
-    void put_one(snapshot_id id) { put(id.at, id.nonce); }
-    void put_one(byte_span bytes) {
-        put_one(u64{bytes.size()});
-        text_.append(as_text(bytes));
-    }
-
-    std::string text_;
 };
 
 // A message that owns what it points to, so that it can be sent, and spoilt afterwards.

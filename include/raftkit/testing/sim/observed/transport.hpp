@@ -27,18 +27,22 @@ inline bool names_level_2(const envelope& mail) {
 
 /// Returns a short description of an extension message for the simulation's log.
 inline std::string note_words(const core::note& said) {
-    if (const auto* ask = std::get_if<core::read_ask>(&said))
-        return "read_ask " + std::to_string(ask->number % 1000);
-    if (const auto* ask = std::get_if<core::pass_ask>(&said))
-        return "pass_ask " + std::to_string(ask->number % 1000);
-    if (const auto* told = std::get_if<core::pass_tell>(&said)) {
-        return "pass_tell " + std::to_string(told->number % 1000) + " " + words(told->index) + " " +
-               name_of(told->status);
-    }
-    const auto* answer = std::get_if<core::read_tell>(&said);
-    if (answer == nullptr) return "about";
-    return "read_tell " + std::to_string(answer->number % 1000) + " " +
-           (answer->status == errc::ok ? words(answer->index) : name_of(answer->status));
+    const auto numbered = [](const char* name, u64 number) {
+        return name + std::to_string(number % 1000);
+    };
+    const raftkit::detail::overloaded print{
+        [](const core::about&) { return std::string("about"); },
+        [&](const core::read_ask& m) { return numbered("read_ask ", m.number); },
+        [&](const core::read_tell& m) {
+            return numbered("read_tell ", m.number) + " " +
+                   (m.status == errc::ok ? words(m.index) : name_of(m.status));
+        },
+        [&](const core::pass_ask& m) { return numbered("pass_ask ", m.number); },
+        [&](const core::pass_tell& m) {
+            return numbered("pass_tell ", m.number) + " " + words(m.index) + " " +
+                   name_of(m.status);
+        }};
+    return raftkit::detail::dispatch(said, print);
 }
 
 /// Connects a simulated node to the simulated network.

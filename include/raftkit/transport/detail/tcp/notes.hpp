@@ -28,7 +28,7 @@ void tcp_state<Stream>::send_marker(tcp_connection& over) noexcept {
 }
 
 template <class Stream>
-void tcp_state<Stream>::take_marker(tcp_connection& from, spoken_versions theirs) noexcept {
+void tcp_state<Stream>::take_marker(tcp_connection& from, version_range theirs) noexcept {
     if (from.speaks != 0 || theirs.min > theirs.max || theirs.max == 0)
         return end_for_garbage(from);
     const u8 ours = from.marked ? core::wire_newest : wire_version;
@@ -69,10 +69,11 @@ void tcp_state<Stream>::send_note(const core::note_envelope& mail) noexcept {
     const tcp_peer* peer = open_ ? peers_.find(mail.peer) : nullptr;
     if (peer == nullptr) return void(++counters_.frames_dropped);
     const tcp_link& link = peer->control;
-    const bool asks = std::holds_alternative<core::read_ask>(mail.body) ||
-                      std::holds_alternative<core::pass_ask>(mail.body);
-    for (tcp_connection* over :
-         {asks ? link.answerer() : link.sender(), link.dialled, link.accepted}) {
+    tcp_connection* preferred = link.sender();
+    dispatch(mail.body, overloaded{[&](const core::read_ask&) { preferred = link.answerer(); },
+                                   [&](const core::pass_ask&) { preferred = link.answerer(); },
+                                   ignoring<core::about, core::read_tell, core::pass_tell>{}});
+    for (tcp_connection* over : {preferred, link.dialled, link.accepted}) {
         if (over != nullptr && over->speaks >= note_version) return write_note(*over, mail.body);
     }
     ++counters_.frames_dropped;

@@ -58,31 +58,45 @@ void tcp_state<Stream>::read_from(tcp_connection& from, Sink& sink) noexcept {
 template <class Stream>
 template <class Sink>
 void tcp_state<Stream>::take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept {
-    if (const auto* refused = std::get_if<refusal>(&frame); refused != nullptr && from.peer) {
-        ++counters_.refused;
-        const bool said = refused->reason != refusal_reason::garbage;  // by no version so far
-        const char* place = said ? place_of(refused->reason, true) : unknown_refusal;
-        refusals_.push_back(
-            {from.peer, refused->reason, true,
-             about_peer(errc::foreign, place, from.peer, address_of(from.peer, from))});
-        return end(from);
-    }
-    if (from.phase == connection_phase::greeting) {
-        // One that is derived from this transport inherits announce_program(), and may drop notes.
-        if constexpr (!core::note_sink<Sink>) own_program_.reset();
-        if (const auto* greeting = std::get_if<hello>(&frame)) return take_hello(from, *greeting);
-    } else if (const auto* mail = std::get_if<envelope>(&frame);
-               mail != nullptr && from.lane == wire_lane::control) {
-        if (const auto theirs = marker_in(*mail)) return take_marker(from, *theirs);
-        if (from.speaks == 0) take_marker(from, {wire_version, wire_version});
-        ++counters_.frames_received;
-        if (std::holds_alternative<append_request>(mail->body)) choose_answerer(from);
-        return sink(*mail);
-    } else if (const auto* bulk = std::get_if<bulk_envelope>(&frame)) {
-        ++counters_.frames_received;
-        return sink(*bulk);
-    }
-    end_for_garbage(from);  // a sound frame in the wrong place
+    const bool awaits_hello = from.phase == connection_phase::greeting;
+    // A valid frame in the wrong phase or lane counts as garbage.
+    const overloaded handlers{
+        [&](const hello& greeting) {
+            if (!awaits_hello) return end_for_garbage(from);
+            // A derived transport inherits announce_program() even if its sink drops extension
+            // messages. Such a transport must not negotiate protocol version 2.
+            if constexpr (!core::note_sink<Sink>) own_program_.reset();
+            take_hello(from, greeting);
+        },
+        [&](const refusal& refused) {
+            if (!from.peer) return end_for_garbage(from);
+            take_refusal(from, refused.reason);
+        },
+        [&](const envelope& mail) {
+            if (awaits_hello || from.lane != wire_lane::control) return end_for_garbage(from);
+            if (const auto theirs = marker_in(mail)) return take_marker(from, *theirs);
+            if (from.speaks == 0) take_marker(from, {wire_version, wire_version});
+            ++counters_.frames_received;
+            if (std::holds_alternative<append_request>(mail.body)) choose_answerer(from);
+            sink(mail);
+        },
+        [&](const bulk_envelope& mail) {
+            if (awaits_hello) return end_for_garbage(from);
+            ++counters_.frames_received;
+            sink(mail);
+        }};
+    dispatch(frame, handlers);
+}
+
+template <class Stream>
+void tcp_state<Stream>::take_refusal(tcp_connection& from, refusal_reason reason) noexcept {
+    ++counters_.refused;
+    // No version sends `garbage` as a reason, so its meaning on the wire is unknown.
+    const char* place =
+        reason != refusal_reason::garbage ? place_of(reason, true) : unknown_refusal;
+    refusals_.push_back({from.peer, reason, true,
+                         about_peer(errc::foreign, place, from.peer, address_of(from.peer, from))});
+    end(from);
 }
 
 template <class Stream>

@@ -138,7 +138,7 @@ private:
 
     // ---- notes.hpp
     void send_marker(tcp_connection& over) noexcept;
-    [[gnu::cold]] void take_marker(tcp_connection& from, spoken_versions theirs) noexcept;
+    [[gnu::cold]] void take_marker(tcp_connection& from, version_range theirs) noexcept;
     [[gnu::cold]] void take_about(tcp_connection& from, const core::about& theirs) noexcept;
     void report_program(node_id id, tcp_peer& peer) noexcept;
     void write_note(tcp_connection& over, const core::note& body) noexcept;
@@ -162,6 +162,7 @@ private:
     void take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept;
     template <class Sink>
     void take_note(tcp_connection& from, const core::note& body, Sink& sink) noexcept;
+    void take_refusal(tcp_connection& from, refusal_reason reason) noexcept;
     void choose_answerer(tcp_connection& from) noexcept;
     template <class Sink>
     void report(Sink& sink) noexcept;

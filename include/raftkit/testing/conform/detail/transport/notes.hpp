@@ -59,10 +59,7 @@ private:
     // Sends an extension message and then overwrites its payload, which the transport may borrow
     // only during the call.
     void send_and_overwrite(core::note what) {
-        bytes_view* tail = nullptr;
-        if (auto* ask = std::get_if<core::pass_ask>(&what)) tail = &ask->entry;
-        if (auto* tell = std::get_if<core::pass_tell>(&what)) tail = &tell->reply;
-        if (tail != nullptr) {
+        if (bytes_view* tail = raftkit::detail::borrowed_bytes(what)) {
             lent_.assign(as_text(tail->bytes()));
             *tail = bytes_view::of(as_bytes(lent_));
         }
