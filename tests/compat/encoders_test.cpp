@@ -51,6 +51,7 @@ constexpr encoder_row encoder_rows[] = {
     {"core/configuration.hpp", 1, released_bytes, "declares that of lists"},
     {"core/consensus/replicate.hpp", 2, released_bytes,
      "records of the released kinds, and their stamps"},
+    {"core/detail/message_schema.hpp", 2, released_bytes, "joins the two byte strings of an offer"},
     {"core/impl/configuration.hpp", 13, released_bytes,
      "a list of version 1; version 2 from level 2 on"},
     {"core/record.hpp", 6, released_bytes, "a record's header"},
@@ -92,11 +93,10 @@ constexpr encoder_row encoder_rows[] = {
     {"storage/wal/jobs.hpp", 1, released_bytes, "a base or a reset, with a list of version 1"},
     {"storage/wal/segment.hpp", 8, released_at_rest,
      "headers of version 1; a crash may leave a placeholder, which the first release refuses"},
-    {"transport/inproc.hpp", 9, no_format, "copies messages within a process"},
     {"transport/wire.hpp", 4, released_bytes, "declares those of wire 1"},
-    {"transport/wire/encode.hpp", 86, released_bytes,
+    {"transport/wire/encode.hpp", 25, released_bytes,
      "wire 1, which wire_test.cpp compares byte by byte"},
-    {"transport/wire/notes.hpp", 22, by_the_peer,
+    {"transport/wire/notes.hpp", 5, by_the_peer,
      "the marker is a frame of wire 1; notes go to who has sent one"},
 };
 
