@@ -22,7 +22,7 @@ std::string_view without_blanks(std::string_view text) {
     return text;
 }
 
-// Without its port, and without the dot that ends a full name: "DB1.lan.:6101" is db1.lan.
+// Returns the host in lower case, without port and trailing dot: "DB1.lan.:6101" gives "db1.lan".
 std::string host_of_authority(std::string_view authority) {
     const std::size_t end = authority.starts_with('[') ? authority.find(']') : authority.find(':');
     const bool bracket = end != std::string_view::npos && authority[end] == ']';
@@ -31,7 +31,7 @@ std::string host_of_authority(std::string_view authority) {
     return host;
 }
 
-// "null" has none: a page may hide where it is from.
+// Returns "" for the origin "null", which a page can use to hide where it comes from.
 std::string host_of_origin(std::string_view origin) {
     const std::size_t scheme = origin.find("://");
     return scheme == std::string_view::npos ? "" : host_of_authority(origin.substr(scheme + 3));
@@ -44,7 +44,7 @@ bool is_ip_address(const std::string& host) {
     return ::inet_pton(AF_INET, host.c_str(), &ignored) == 1;
 }
 
-// Nobody can register a name below these, or one without a dot, for all the world.
+// Names under these suffixes, like names without a dot, cannot be registered in the public DNS.
 constexpr std::string_view private_names[] = {".local", ".lan", ".internal", ".svc",
                                               ".cluster.local"};
 
@@ -59,7 +59,7 @@ bool is_known(const std::string& host, const std::vector<std::string>& names) {
 }
 
 // Browsers send Sec-Fetch-Mode and Sec-Fetch-Site together or not at all. The fetch() of Node.js
-// sends the first alone, and a language.
+// sends only Sec-Fetch-Mode, together with Accept-Language.
 bool is_browser(const sender& by) {
     if (by.has_origin || !by.site.empty()) return true;
     return !by.has_mode && (by.has_language || by.has_mozilla);
@@ -74,7 +74,7 @@ void sender::note(std::string_view name, std::string_view value) {
         host = value;
         ++hosts;
     } else if (known == "origin") {
-        // Of several the first that is foreign would count: there is never more than one.
+        // A browser sends at most one Origin, so a repeated header is treated as a foreign origin.
         origin = has_origin ? "several" : std::string(value);
         has_origin = true;
     } else if (known == "sec-fetch-site") {

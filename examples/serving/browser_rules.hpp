@@ -1,11 +1,13 @@
 #pragma once
-// Any web page can have its reader's browser send a request here, be it to 127.0.0.1. What a
-// browser sends from elsewhere is refused, and nothing else: programs pass by any name.
+// Any web page can make a visitor's browser send a request to this server, even on 127.0.0.1. These
+// rules reject cross-site requests from browsers. They never reject a client that is not a browser,
+// whichever host name it uses.
 //
-// A page is known by what it can't forge: `Origin` (Fetch standard) and `Sec-Fetch-*` (Fetch
-// Metadata). A page whose own name was made to lead here (DNS rebinding) is of the same origin for
-// its browser, and reads over plain HTTP without either: so a browser must also ask for a name that
-// is known to be this server's.
+// A request from a page is recognized by headers that the page cannot forge: `Origin` (Fetch
+// standard) and `Sec-Fetch-*` (Fetch Metadata). With DNS rebinding, however, the page's own host
+// name resolves to this server. The browser then treats the request as same-origin, and sends
+// neither header over plain HTTP. A browser must therefore also use a host name that is known to
+// belong to this server.
 
 #include <string>
 #include <string_view>
@@ -13,26 +15,27 @@
 
 namespace serving {
 
-// What the headers of a request say about its sender.
+/// The headers of a request that identify its sender.
 struct sender {
     std::string host, origin, site;  // Host, Origin, Sec-Fetch-Site
-    int hosts = 0;                   // lines of Host
+    int hosts = 0;                   // the number of Host headers
     bool has_origin = false, has_mode = false, has_language = false, has_mozilla = false;
 
-    // A header that was read. `value` may be cut at header_bytes_kept.
+    /// Records one header. The caller may truncate `value` to `header_bytes_kept`.
     void note(std::string_view name, std::string_view value);
 };
-// No name of a header that counts is longer, and no host.
+/// An upper bound on the length of the relevant header names and of a host name.
 inline constexpr std::size_t header_bytes_kept = 512;
 
 struct refusal {
-    int status = 0;  // 0: none
+    int status = 0;  ///< The HTTP status, or 0 if the request is accepted.
     std::string why;
 };
-// `names`: as known_name() made them.
+/// Checks a request against the rules. `names` are the allowed hosts, normalized by known_name().
 refusal refusal_of(const sender& by, bool asks_for_status, const std::vector<std::string>& names);
 
-// A name, or with a dot before it one and all below it, as it is compared; empty if it is none.
+/// Normalizes an allowed host name, or returns "" if it is invalid. A leading dot allows the domain
+/// and all of its subdomains.
 std::string known_name(std::string_view text);
 
 }  // namespace serving

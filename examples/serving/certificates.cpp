@@ -16,7 +16,7 @@ namespace {
 namespace tls = raftkit::tls;
 constexpr raftkit::i64 day = 86'400;
 
-// Others can read a process's environment for as long as it runs.
+// Erases the passphrase from the environment, which other processes can read while this one runs.
 tls::secret take_passphrase() {
     char* const text = std::getenv("TLS_KEY_FILE_PASS");
     if (text == nullptr) return {};
@@ -89,7 +89,8 @@ peer_transport certificates::transport(const raftkit::tcp_options& numbers) cons
     return peer_transport(numbers, setup);
 }
 
-// Files that both use are refused for both, or a node would show its clients what its peers refuse.
+// A file that serves both peers and clients is rejected for both. Otherwise the node would present
+// to its clients a certificate that its peers reject.
 std::string certificates::load() {
     std::string why;
     const protection_options& of = state_->of->protection;

@@ -1,6 +1,7 @@
 #pragma once
-// All that a server does with OpenSSL beside reading and writing: its files for peers and for
-// clients, the handshakes of clients, and what is told of both. Built without OpenSSL it has none.
+// A server's use of OpenSSL, apart from reading and writing data: the certificate files for peers
+// and clients, the clients' handshakes, and reports about them. A build without OpenSSL uses the
+// stubs in no_certificates.cpp.
 
 #include <functional>
 #include <memory>
@@ -19,11 +20,13 @@ namespace serving {
 struct certificate_facts {
     struct peer {
         raftkit::node_id id;
-        bool secured = true;         // all connections with it
-        raftkit::i64 not_after = 0;  // of the certificate that they began with; 0: none
+        bool secured = true;  ///< Whether all connections with the peer use TLS.
+        /// Expiry of the peer's certificate in Unix time, or 0 if it has none.
+        raftkit::i64 not_after = 0;
     };
-    std::vector<peer> peers;                                  // that are connected
-    std::vector<std::pair<std::string, raftkit::i64>> files;  // when each ends
+    std::vector<peer> peers;  ///< The connected peers.
+    /// Each certificate file and its expiry.
+    std::vector<std::pair<std::string, raftkit::i64>> files;
     std::vector<std::pair<const char*, raftkit::u64>> refused;
 };
 
@@ -33,9 +36,11 @@ public:
     ~certificates();
 
     peer_transport transport(const raftkit::tcp_options& numbers) const;
-    // Blocks; any thread. Why some files are not taken, or nothing.
+    /// Loads or reloads the files. Blocks, and may be called on any thread. Returns why a file was
+    /// rejected, or "".
     std::string load();
-    raftkit::u64 generation() const;  // rises whenever other files are in force
+    /// Returns a number that increases whenever new files take effect.
+    raftkit::u64 generation() const;
 
     struct concern {
         std::string text;
@@ -44,15 +49,16 @@ public:
     std::vector<concern> concerns() const;
     certificate_facts facts(const peer_transport& wire) const;
 
-    // `welcome` gets each client whose handshake has ended well. One that speaks plain TCP is told
-    // `when_plain`.
+    /// Prepares for TLS clients. `welcome` receives each client whose handshake succeeds. A client
+    /// that uses plain TCP receives the text `when_plain`. Returns false on a system error.
     bool open(const loop_calls& loop, strangers& among, const char* when_plain,
               const std::function<void(channel)>& welcome);
     void shake_hands(raftkit::tcp_socket with);
     void turn_end();
 
 #if defined(SERVING_TLS)
-    const raftkit::tls::credentials& for_clients() const;  // loaded if there is a --tls-port
+    /// Returns the credentials for clients, which are loaded only if --tls-port is set.
+    const raftkit::tls::credentials& for_clients() const;
 #endif
 
 private:

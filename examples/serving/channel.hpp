@@ -1,5 +1,5 @@
 #pragma once
-// A client's socket, with TLS or without: the calls of io/socket.hpp, and their meanings.
+// A client's connection, with or without TLS. Reads and writes behave like those of io/socket.hpp.
 
 #include <memory>
 
@@ -12,22 +12,30 @@ struct client_tls;
 class channel {
 public:
     explicit channel(raftkit::tcp_socket socket);
-    channel(raftkit::tcp_socket socket, std::unique_ptr<client_tls> tls);  // after the handshake
+    /// Requires that the handshake is complete.
+    channel(raftkit::tcp_socket socket, std::unique_ptr<client_tls> tls);
     channel(channel&&) noexcept;
-    ~channel();  // with close_notify, or curl takes the end for a cut
+    /// Sends close_notify, without which curl reports a truncated response.
+    ~channel();
 
     const raftkit::tcp_socket& socket() const { return socket_; }
     bool secured() const { return tls_ != nullptr; }
 
-    // Leaves no byte where the poller can't see it. Requires: room for 32 KiB.
+    /// Reads whole TLS records, so that no input stays in a buffer that the poller cannot see.
+    /// `into` must have space for 32 KiB.
     raftkit::result<raftkit::u64> read(raftkit::mutable_byte_span into);
-    bool ended() const;  // right behind what was read; the poller may never tell
+    /// Returns whether the stream ended right after the last read. The poller may never report
+    /// this.
+    bool ended() const;
     raftkit::result<raftkit::u64> write(raftkit::byte_span bytes);
-    // It took bytes that the socket did not: write nothing when that has room again.
+    /// Returns whether TLS holds output that the socket has not accepted. To send that output, call
+    /// write() with an empty span when the socket is writable.
     bool unsent() const;
 
-    std::size_t memory() const;  // of what is unsent
-    bool still_trusted();        // its certificate, by the CAs of now
+    /// Returns the size of the buffer for unsent output.
+    std::size_t memory() const;
+    /// Returns whether the client's certificate is still valid under the current CA certificates.
+    bool still_trusted();
 
 private:
     raftkit::tcp_socket socket_;

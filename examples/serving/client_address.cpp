@@ -17,7 +17,7 @@ bool stands_for_all(const raftkit::socket_address& of) {
     return IN6_IS_ADDR_UNSPECIFIED(&v6.sin6_addr);
 }
 
-// "10.0.0.1:6101" or "[fd00::1]:6101", up to the last colon and from there on.
+// An address such as "[fd00::1]:6101", split at its last colon. `port` includes the colon.
 struct parts {
     std::string host, port;
 };
@@ -26,7 +26,7 @@ parts parts_of(const std::string& text) {
     return {text.substr(0, colon), text.substr(colon)};
 }
 
-// A client that came by IPv4 to a socket for both families knows nothing of [::ffff:10.0.0.1].
+// A dual-stack socket reports IPv4 addresses as [::ffff:10.0.0.1], which an IPv4 client cannot use.
 std::string without_mapping(const std::string& host) {
     const std::string mapped = "[::ffff:";
     if (!host.starts_with(mapped) || host.find('.') == std::string::npos) return host;
@@ -37,7 +37,7 @@ std::string without_mapping(const std::string& host) {
 
 std::string address_for(const raftkit::tcp_socket& client, const std::string& listed) {
     const auto at = raftkit::parse_address(listed);
-    if (!at) return listed;  // a name
+    if (!at) return listed;  // `listed` has a host name
     const bool any_host = stands_for_all(*at), any_port = listed.ends_with(":0");
     const auto found = raftkit::local_address(client);
     if ((!any_host && !any_port) || !found) return listed;
@@ -50,7 +50,8 @@ std::string tls_listen_address(const options& told) {
     return parts_of(told.client).host + ":" + std::to_string(told.protection.tls_port);
 }
 
-// Where this node has one port for clients, so have the others, each its own.
+// If this node serves only TLS clients, the other members are assumed to do so as well, each on its
+// own client port.
 std::string tls_address_of(const options& told, raftkit::node_id member) {
     const auto given = told.protection.client_peers.find(member);
     if (given != told.protection.client_peers.end()) return given->second;

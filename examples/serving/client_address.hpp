@@ -1,6 +1,7 @@
 #pragma once
-// The address that a client is told. Nodes often listen on every address of their machine, and
-// no client can connect to 0.0.0.0: but the one that asks has found an address that works.
+// Computes the addresses to which a server redirects its clients. A node often listens on 0.0.0.0,
+// to which no client can connect. The address that the client's own connection uses is then the
+// best substitute.
 
 #include <string>
 
@@ -10,14 +11,15 @@
 
 namespace serving {
 
-// `listed` as an option has it. If its host stands for all of a machine, or its port for any, they
-// are those to which `client` is connected.
+/// Returns the configured address `listed`, with a wildcard host or port 0 replaced by the local
+/// host or port of the connection `client`.
 std::string address_for(const raftkit::tcp_socket& client, const std::string& listed);
 
-// As the options have it, for a client with TLS; empty: they don't say.
+/// Returns the configured address of `member` for TLS clients, or "" if the options have none.
 std::string tls_address_of(const options& told, raftkit::node_id member);
-// Where this node listens for those.
+/// Returns the address on which this node listens for TLS clients.
 std::string tls_listen_address(const options& told);
-std::string host_in(const std::string& address);  // without brackets
+/// Returns the host of HOST:PORT, without the brackets of an IPv6 address.
+std::string host_in(const std::string& address);
 
 }  // namespace serving

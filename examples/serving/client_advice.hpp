@@ -1,5 +1,5 @@
 #pragma once
-// What a server adds to its answer when it can't send a client to the leader.
+// Advice that a server adds to a reply when it cannot redirect the client to the leader.
 
 #include <string>
 
@@ -34,8 +34,8 @@ inline std::string first_start_note(const options& of, const raftkit::node_statu
     return text.empty() ? text : " (" + text + ")";
 }
 
-// A sentence that follows the advice to add `member` to --client-peers, where that alone would make
-// the next start fail; else empty.
+/// Returns a sentence to append to the advice to add `member` to --client-peers, if that change
+/// alone would make the next start fail. Otherwise returns "".
 inline std::string cluster_note(const options& of, raftkit::node_id member,
                                 const std::string& peer_address) {
     if (of.cluster.contains(member)) return {};

@@ -11,13 +11,13 @@ namespace serving {
 
 namespace {
 
-// An eighth of the usual 1024. Strangers at the port for peers may have 64; the rest is for new log
-// files, snapshots on their way to peers, and theirs.
+// The maximum number of reserved descriptors, an eighth of the usual limit. Unauthenticated
+// connections on the peer port may use 64. The rest is for log files and snapshot transfers.
 constexpr int kept_max = 128;
 
-// Linux doubles its table of descriptors when that is full, and in a process with threads the call
-// that caused it sleeps for about 10 ms: on the loop, just when a crowd comes. An entry
-// costs eight bytes.
+// Linux doubles a process's descriptor table when it is full, which blocks a multi-threaded
+// process's call for about 10 ms. That would stall the event loop just when many clients connect,
+// so the table is grown in advance. Each entry costs eight bytes.
 void grow_descriptor_table(int count) noexcept {
     const int any = ::open("/", O_RDONLY | O_CLOEXEC);
     if (any < 0) return;

@@ -1,7 +1,7 @@
 #pragma once
-// File descriptors are shared by clients and by what a node can't do without: its log, its
-// snapshots, its peers. The system always gives the lowest free number, so a node whose clients
-// stop at one has all numbers above for itself, whatever it has open already.
+// Reserves file descriptors for the node's log, snapshots and peers, so that clients cannot use
+// them all. The system always assigns the lowest free number. Rejecting clients from a certain
+// descriptor number on therefore reserves all higher numbers, however many files are open already.
 
 #include <array>
 #include <string_view>
@@ -12,16 +12,19 @@ namespace serving {
 
 class client_limit {
 public:
-    // Raises the process's limit as far as it may: the usual one, 1024, is made for programs that
-    // have few files.
+    /// Raises the process's limit on open files to the hard limit. The usual 1024 is too low for a
+    /// server.
     void open() noexcept;
 
+    /// Returns whether `client` has a reserved descriptor and must be rejected.
     bool passed_by(const raftkit::tcp_socket& client) const noexcept { return client.fd() >= end_; }
-    // `words` in the client's protocol say why. The newest ones stay open: a close would take the
-    // words back from who is still sending a request.
+    /// Sends the error message `words` and shuts down the sending side. The most recently rejected
+    /// sockets stay open, because closing a socket on which a request still arrives would reset the
+    /// connection and discard the message.
     void refuse(raftkit::tcp_socket client, std::string_view words) noexcept;
 
-    int limit() const noexcept { return limit_; }  // of all descriptors
+    /// Returns the process's limit on open files.
+    int limit() const noexcept { return limit_; }
     int clients_max() const noexcept { return end_; }
 
 private:

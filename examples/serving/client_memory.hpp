@@ -1,6 +1,7 @@
 #pragma once
-// What clients hold in buffers, all together. Beyond the limit large requests and replies wait, so
-// that it shrinks as clients read. If that does not help, some do not read at all, and have to go.
+// Accounts for the total size of the clients' buffers. Above the limit, large requests and replies
+// wait, so the total shrinks as clients read their replies. If it does not shrink, the server
+// disconnects the clients that do not read.
 
 #if defined(__linux__)
 #include <malloc.h>
@@ -15,26 +16,29 @@ public:
     explicit client_memory(raftkit::u64 limit) noexcept : limit_(limit) {}
 
     raftkit::u64 bytes() const noexcept { return bytes_; }
+    /// Returns whether the total exceeds the limit. A limit of 0 means no limit.
     bool crowded() const noexcept { return limit_ != 0 && bytes_ > limit_; }
+    /// Changes one client's share of the total from `counted` to `now`, and updates `counted`.
     void change(raftkit::u64& counted, raftkit::u64 now) noexcept {
         bytes_ += now - counted;
         if (now < counted) freed_ += counted - now;
         counted = now;
     }
 
-    // Whether to look now for buffers that nobody needs: that is not free with many clients.
+    /// Returns whether the caller should release idle buffers now. That is expensive with many
+    /// clients, so it is requested at most every 100 ms.
     bool wants_room(raftkit::instant now) noexcept {
         if (!crowded() || now < next_look_) return false;
         next_look_ = now + raftkit::milliseconds(100);
         return true;
     }
-    // Whether it has been crowded for too long. Asked now and then.
+    /// Returns whether the total has exceeded the limit for five seconds. Call it periodically.
     bool is_stuck(raftkit::instant now) noexcept {
         if (!crowded()) crowded_since_ = raftkit::never;
         if (crowded() && crowded_since_ == raftkit::never) crowded_since_ = now;
         return crowded() && now - crowded_since_ >= raftkit::seconds(5);
     }
-    // The C library keeps what was freed, for buffers that may never come again.
+    /// Returns freed memory to the operating system. The C library would otherwise keep it.
     void give_back(raftkit::instant now) noexcept {
         if (freed_ < (64u << 20) || now < next_) return;
         freed_ = 0;

@@ -1,5 +1,5 @@
 #pragma once
-// Sockets and buffers of clients, as every server wants them.
+// Helpers for the sockets and buffers of clients.
 
 #include <cerrno>
 
@@ -7,9 +7,9 @@
 
 namespace serving {
 
-// A client that vanished (a cut cable, a machine without power) never says so. One that is silent
-// is asked after `seconds`, and is gone after three questions without an answer; 0: never. Unlike
-// set_silence_limit() this leaves a client in peace that lives and does not read its replies.
+/// Enables TCP keepalive, to detect a client that vanished without closing its connection. Probing
+/// starts after `seconds` of silence, and three unanswered probes break the connection. 0 disables
+/// it. Unlike set_silence_limit(), it does not affect a live client that does not read its replies.
 inline void keep_alive(const raftkit::tcp_socket& client, raftkit::u64 seconds) noexcept {
     if (seconds == 0) return;
     const auto set = [&](int level, int name, int value) {
@@ -24,7 +24,7 @@ inline void keep_alive(const raftkit::tcp_socket& client, raftkit::u64 seconds) 
 #endif
 }
 
-// Whether something waits to be read.
+/// Returns whether the socket has unread input.
 inline bool has_input(const raftkit::tcp_socket& client) noexcept {
     char first = 0;
     return ::recv(client.fd(), &first, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
@@ -37,13 +37,13 @@ inline bool has_hung_up(const raftkit::tcp_socket& peer) noexcept {
     return got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR);
 }
 
-// To assign an empty string or vector keeps the memory.
+/// Frees a buffer's memory, which assigning an empty string or vector would not do.
 template <class Buffer>
 void release(Buffer& what) noexcept {
     Buffer().swap(what);
 }
 
-// What a buffer that is empty for the moment may keep for the next request.
+/// The capacity that an empty buffer may keep for the next request.
 inline constexpr std::size_t buffer_kept = 64 * 1024;
 template <class Buffer>
 void release_if_large(Buffer& what) noexcept {

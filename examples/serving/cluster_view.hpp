@@ -1,6 +1,6 @@
 #pragma once
-// What a node sees of the others, leader or not. Only a leader hears all members; a follower knows
-// whether its connections to them stand.
+// An observer that tracks what this node knows about the other members. Only a leader receives
+// messages from all members. A follower knows only whether it is connected to them.
 
 #include <algorithm>
 #include <string_view>
@@ -31,21 +31,24 @@ public:
         leader_ = now.leader;
     }
 
-    // Who came back without its data, this node included; 0: nobody new.
+    /// Returns a member, possibly this node, that has restarted without its data. Returns 0 if
+    /// there is none, or if it is the member that was returned last.
     raftkit::node_id take_lost_member(raftkit::node_id self) {
         const raftkit::node_id who = lost_here_ ? self : lost_data_;
         lost_data_ = {};
         lost_here_ = false;
         return who == std::exchange(lost_told_, who ? who : lost_told_) ? raftkit::node_id{} : who;
     }
-    // Who hangs up on what this node's clients may write; 0: nobody new.
+    /// Returns a member that disconnects because this node's entries exceed its size limit. Returns
+    /// 0 if there is none, or if it is the member that was returned last.
     raftkit::node_id take_small_limit() {
         const raftkit::node_id who = std::exchange(small_limit_, {});
         return who == std::exchange(small_limit_told_, who ? who : small_limit_told_)
                    ? raftkit::node_id{}
                    : who;
     }
-    // A list without this node may also be an old one, while it catches up: then entries arrive.
+    /// Returns whether this node was removed from the cluster. A node that is catching up may pass
+    /// through old configurations that omit it, so its log must also have stopped growing.
     bool is_removed(const raftkit::configuration* members, const raftkit::node_status& now,
                     raftkit::instant clock) {
         const bool outside = members != nullptr && !members->members.empty() && !members->joint &&
@@ -54,28 +57,30 @@ public:
         outside_at_ = outside ? now.last : raftkit::index_t{};
         return outside && clock - outside_since_ > patience * 2;
     }
-    raftkit::duration since_leader_changed() const {  // or since there is none
+    /// Returns the time since the current leader became known, or since the last one was lost.
+    raftkit::duration since_leader_changed() const {
         return raftkit::monotonic_now() - leader_since_;
     }
     bool is_silent(raftkit::node_id member, const raftkit::node_status& now) const {
         if (member == now.self || member == now.leader) return false;
         for (raftkit::u32 at = 0; at < now.peer_count; ++at) {
             const auto& peer = now.peers[at];
-            // A new leader has not heard from everybody yet, and must not say that they are gone.
+            // A new leader has not yet received replies from all members, so it does not report
+            // them as silent.
             if (peer.id == member && since_leader_changed() > patience)
                 return !peer.reachable || !peer.active;
         }
         return std::find(connected_.begin(), connected_.end(), member) == connected_.end();
     }
 
-    raftkit::duration patience{};  // the longest election timeout
+    raftkit::duration patience{};  ///< The maximum election timeout.
 
 private:
     std::vector<raftkit::node_id> connected_;
     raftkit::node_id leader_, lost_data_, lost_told_, small_limit_, small_limit_told_;
     bool lost_here_ = false;
     raftkit::instant leader_since_ = raftkit::monotonic_now(), outside_since_{};
-    raftkit::index_t outside_at_;  // the end of the log then
+    raftkit::index_t outside_at_;  // the last log index at `outside_since_`
 };
 
 }  // namespace serving

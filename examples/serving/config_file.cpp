@@ -34,7 +34,7 @@ bool begins_comment(letter_span rest) {
            (rest[0].bytes == "#" || rest[0].bytes == ";" || text_of(rest).substr(0, 2) == "//");
 }
 
-// Without a comment: from a # on that follows a blank.
+// Removes a trailing comment, which starts at a # that follows a blank.
 letter_span without_comment(letter_span of) {
     for (std::size_t at = 1; at < of.size(); ++at) {
         if (of[at].bytes == "#" && of[at - 1].is_space()) return of.first(at);
@@ -42,8 +42,8 @@ letter_span without_comment(letter_span of) {
     return of;
 }
 
-// A spreadsheet puts a line that has a comma or a quote in quotes, and doubles those that it has.
-// Empty: that is not such a line.
+// A spreadsheet exports a line that contains a comma or a quote inside quotes, and doubles the
+// inner quotes. Returns the original line, or "" if the line does not have that form.
 std::string without_cell_quotes(std::string_view line) {
     std::string made;
     if (line.substr(0, 1) != "\"") return made;
@@ -60,7 +60,8 @@ std::string without_cell_quotes(std::string_view line) {
     return {};
 }
 
-// The text between quotes, whatever is in it. They end where the line does, or before a comment.
+// Reads a quoted value verbatim. The closing quote is the one at the end of the line or before a
+// comment.
 void take_quoted(letter_span value, config_line& into) {
     for (std::size_t at = 1; at < value.size(); ++at) {
         if (value[at].kind != value[0].kind) continue;
@@ -74,7 +75,7 @@ void take_quoted(letter_span value, config_line& into) {
         shown(text_of(value));
 }
 
-// All of it up to a comment, with quotes and no-break spaces.
+// Returns the text before any comment, including its quotes and no-break spaces.
 std::string_view as_written(std::string_view text) {
     constexpr const char* blanks = " \t";
     for (std::size_t at = text.find('#', 1); at < text.size(); at = text.find('#', at + 1)) {
@@ -84,7 +85,7 @@ std::string_view as_written(std::string_view text) {
     return text.substr(first, text.find_last_not_of(blanks) + 1 - first);
 }
 
-// `written`: all that follows the =, blanks included.
+// `written` is everything after the equals sign, including blanks.
 void take_value(letter_span written, config_line& into) {
     into.as_written = as_written(text_of(written));
     letter_span value = trimmed(written);
@@ -103,7 +104,7 @@ void take_value(letter_span written, config_line& into) {
             into.why = "remove the '" + std::string(last) +
                        "' at the end of the line, or put the value in quotes if that character "
                        "belongs to it";
-        // A dash stays as it is: it may be a part of a name.
+        // A typographic dash is kept, because it may be part of a name.
         for (const letter& each : value) {
             if (each.kind == letter_kind::invisible) continue;
             into.value += each.kind == letter_kind::blank ? plain(each.bytes) : each.bytes;
@@ -117,7 +118,7 @@ void take_value(letter_span written, config_line& into) {
     }
 }
 
-// Names as they are written elsewhere, too: --client-peers, Client_Peers.
+// Normalizes an option name, so that spellings such as --client-peers and Client_Peers work too.
 std::string option_name_of(letter_span written) {
     written = trimmed(written);
     if (written.size() > 1 && written.front().is_quote() && written.back().is_quote())
@@ -130,7 +131,7 @@ std::string option_name_of(letter_span written) {
     return name.erase(0, std::min(name.find_first_not_of('-'), name.size()));
 }
 
-// Why not, or empty. A line without an option adds none.
+// Parses one line and appends its option, if it has one. Returns an error message or "".
 std::string take_line(std::string_view text, int number, std::vector<config_line>& into) {
     const std::vector<letter> all = letters_of(text);
     const letter_span line = trimmed(all);
@@ -155,7 +156,7 @@ std::string take_line(std::string_view text, int number, std::vector<config_line
     return {};
 }
 
-// Half of the bytes of plain text are zero there.
+// Detects UTF-16 by its byte order mark, or by the zero byte in a leading ASCII character.
 bool is_utf16(std::string_view text) {
     if (text.size() < 2) return false;
     const std::string_view mark = text.substr(0, 2);
@@ -193,7 +194,7 @@ config_file read_config(const std::string& path) {
         const std::size_t end = std::min(all.find_first_of("\r\n", at), all.size());
         const std::string_view line = all.substr(at, end - at);
         const std::string where = path + ":" + std::to_string(++number) + ": ";
-        // A path would end there for the system, and go on in every message.
+        // A zero byte would truncate a path in system calls, while messages would show all of it.
         const std::string why = line.find('\0') != std::string_view::npos
                                     ? "the line contains a zero byte: is this a text file?"
                                     : take_line(line, number, made.lines);

@@ -1,6 +1,5 @@
 #pragma once
-// A configuration file as text: its lines of `name = value`. What the names mean is up to the table
-// of options.
+// Parses a configuration file into its `name = value` lines. The table of options interprets them.
 
 #include <string>
 #include <vector>
@@ -8,15 +7,15 @@
 namespace serving {
 
 struct config_line {
-    int number = 0;  // from 1 on
+    int number = 0;  ///< The line number, starting at 1.
     std::string name, value;
-    std::string as_written;  // the value with its quotes, as earlier versions read it
-    std::string why;         // the value can't be read; empty: it can
+    std::string as_written;  ///< The value including its quotes, as earlier versions read it.
+    std::string why;         ///< Why the value is invalid, or empty.
 };
 
 struct config_file {
     std::vector<config_line> lines;
-    std::string why;  // it can't be read, with its path and line; empty: it can
+    std::string why;  ///< Why the file is invalid, with its path and line number, or empty.
 };
 
 config_file read_config(const std::string& path);

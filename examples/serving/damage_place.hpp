@@ -1,5 +1,5 @@
 #pragma once
-// Where something is damaged, for the last line of a server and for inspect.
+// Formats the location of corruption, for a server's last log line and for inspect.
 
 #include <filesystem>
 #include <string>
@@ -9,8 +9,9 @@
 
 namespace serving {
 
-// "PATH", or "PATH at offset N". The kit reports 0 where there is no offset, so that counts only of
-// what can lie at the start of a file; and the number that comes with a missing file is none.
+/// Returns "PATH" or "PATH at offset N". The library reports offset 0 when it has no offset, so 0
+/// is shown only for a header or a chunk, which can be at the start of a file. No offset is shown
+/// for a missing file.
 inline std::string damage_place(const std::string& path, raftkit::u64 offset,
                                 std::string_view what) {
     const auto is_of = [&](std::string_view part) {

@@ -1,6 +1,7 @@
 #pragma once
-// Where a new node must not be created. It would start empty, although whoever named that place
-// most likely wanted the data that is there.
+// Detects a --data path that is probably a mistake, such as a snapshot or a folder inside another
+// node's directory. A node would start empty there, although the operator expects the existing
+// data.
 
 #include <filesystem>
 #include <string>
@@ -9,7 +10,8 @@
 
 namespace serving {
 
-// Why not, and what to give instead; empty: go ahead. A directory that has a node is never refused.
+/// Returns why `data` is unsuitable and what to use instead, or "". A directory that already
+/// belongs to a node is always accepted.
 inline std::string why_no_data_directory(const std::string& data) {
     namespace fs = std::filesystem;
     namespace layout = raftkit::snapshot_disk;
@@ -28,7 +30,7 @@ inline std::string why_no_data_directory(const std::string& data) {
 
     for (fs::path inner = place; inner.has_relative_path(); inner = inner.parent_path()) {
         const fs::path outer = inner.parent_path();
-        // Any other folder that exists there was made or mounted on purpose.
+        // Any other existing folder inside a data directory was created or mounted on purpose.
         const bool its_own = inner.filename() == "snap" || inner.filename() == "sqlite";
         if (!has_node(outer) || (!its_own && fs::exists(inner, unreadable))) continue;
         return "this path is inside the data directory of a node. Give --data " + outer.string() +

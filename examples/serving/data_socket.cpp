@@ -16,13 +16,13 @@ using raftkit::error;
 
 struct place {
     sockaddr_un address{};
-    raftkit::posix_file directory;  // open for as long as the address is used
+    raftkit::posix_file directory;  // stays open while the address is in use
 
     const sockaddr* get() const { return reinterpret_cast<const sockaddr*>(&address); }
 };
 
-// An address holds about a hundred bytes, and a directory's path may have thousands: then the
-// directory is named by a descriptor.
+// A socket address holds only about 100 bytes. A longer path is reached through a descriptor of the
+// directory, under /proc/self/fd.
 raftkit::result<place> place_in(const std::string& directory) {
     place made;
     made.address.sun_family = AF_UNIX;
@@ -57,12 +57,12 @@ raftkit::result<raftkit::tcp_socket> listen_in(const std::string& directory) {
     auto made = open_socket();
     if (!made) return made;
     remove_socket(directory);
-    // On Linux the file is made with the mode of its socket.
+    // On Linux, bind() creates the file with the mode of the socket.
     (void)::fchmod(made->fd(), 0600);
     if (::bind(made->fd(), at->get(), sizeof at->address) != 0)
         return error{errc::io, errno, "bind"};
 #if !defined(__linux__)
-    // Nobody can connect before listen().
+    // No client can connect before listen(), so setting the mode after bind() is safe.
     if (::chmod(at->address.sun_path, 0600) != 0) return error{errc::io, errno, "chmod"};
 #endif
     if (::listen(made->fd(), 8) != 0) return error{errc::io, errno, "listen"};

@@ -1,16 +1,15 @@
 #pragma once
-// The Unix socket in a server's data directory: programs on the same machine ask there for the
-// state as it is now. Only the server's own user may (mode 0600).
+// The Unix socket in a server's data directory, through which local programs request a snapshot of
+// the current state. Only the user that runs the server can connect (mode 0600).
 //
 //   client                    server
-//   "snapshot\n"      ──▶     a round with the majority, then a save
-//                     ◀──     "saving BYTES TOTAL\n": ask again
-//                     ◀──     "snapshot NAME REMARK\n": it is DIR/snap/NAME, and can be read until
-//                     the
-//                             client closes; REMARK says what may be missing, and is mostly empty
-//                     ◀──     "refused TEXT\n": why, and what to do
+//   "snapshot\n"      ──▶     confirms leadership with a quorum, then saves a snapshot
+//                     ◀──     "saving BYTES TOTAL\n": the client must repeat the request
+//                     ◀──     "snapshot NAME REMARK\n": DIR/snap/NAME is readable until the client
+//                             disconnects; REMARK, usually empty, says which writes may be missing
+//                     ◀──     "refused TEXT\n": TEXT gives the cause and the remedy
 //
-// Each request has one answer, at once. So who waits in vain for one knows that the server hangs.
+// The server answers each request immediately, so a missing answer means that the server hangs.
 
 #include <string>
 
@@ -19,14 +18,15 @@
 namespace serving {
 
 inline constexpr const char* data_socket_name = "node.sock";
-inline constexpr std::size_t request_bytes_max = 64, answer_bytes_max = 512;  // with their ends
+// The limits include the newline.
+inline constexpr std::size_t request_bytes_max = 64, answer_bytes_max = 512;
 
-// Requires: no other process serves the directory. What a dead one left is replaced; any other file
-// of that name stays, and is an error.
+/// Listens on the socket in `directory`, which no other process may be serving. A socket left by a
+/// dead process is replaced. Any other file of that name is kept and causes an error.
 raftkit::result<raftkit::tcp_socket> listen_in(const std::string& directory);
-// Requires: as above.
+/// Removes the socket from `directory`, which no other process may be serving.
 void remove_socket(const std::string& directory);
-// Connected, and as all sockets here it does not block. `not_found`: nobody listens.
+/// Returns a connected, non-blocking socket. Fails with `not_found` if no server is listening.
 raftkit::result<raftkit::tcp_socket> connect_in(const std::string& directory);
 
 }  // namespace serving

@@ -1,6 +1,6 @@
 #pragma once
-// Work that must not stop the loop, one piece at a time: it runs on a thread, and what follows it
-// on the loop again.
+// Runs blocking work on a background thread, one job at a time, and then runs a continuation on the
+// event loop.
 
 #include <pthread.h>
 
@@ -17,7 +17,7 @@ namespace serving {
 
 class errand : raftkit::operation {
 public:
-    // `name`: of the thread, as top -H shows it; up to 15 letters.
+    /// `name` is the thread's name as `top -H` shows it, and has at most 15 characters.
     explicit errand(const char* name) : name_(name) {}
 
     bool open(const loop_calls& loop) {
@@ -30,7 +30,7 @@ public:
         finish = [](raftkit::operation& self, raftkit::error why, raftkit::byte_span) noexcept {
             auto& mine = static_cast<errand&>(self);
             if (!why) (void)::pthread_setname_np(::pthread_self(), mine.name_);
-            // Without a thread the loop has to wait for it.
+            // If no thread could be started, the work runs here and blocks the event loop.
             if (why.code != raftkit::errc::stopped) std::exchange(mine.work_, nullptr)();
             mine.over_ = true;
             mine.back_.wake();
@@ -38,7 +38,7 @@ public:
         return loop.watch(hears_, raftkit::poll_in);
     }
     bool busy() const { return then_ != nullptr; }
-    // Requires: not busy.
+    /// Runs `work` on the thread and then `then` on the event loop. Requires `!busy()`.
     void run(std::function<void()> work, std::function<void()> then) {
         work_ = std::move(work);
         then_ = std::move(then);
@@ -51,7 +51,7 @@ private:
     std::atomic<bool> over_{false};
     raftkit::waker back_;
     calling_watcher hears_;
-    raftkit::thread_executor thread_;  // ends first, and waits for what runs
+    raftkit::thread_executor thread_;  // destroyed first, which waits for a running job
 };
 
 }  // namespace serving

@@ -16,7 +16,7 @@ namespace serving {
 
 namespace {
 
-// Nobody else wants this one, and debuggers pass it on in silence.
+// The server has no other use for SIGURG, and debuggers pass it through silently.
 constexpr int nudge = SIGURG;
 
 thread_local timer_t timer;
@@ -28,7 +28,8 @@ void nudge_in(long microseconds) noexcept {
     ::timer_settime(timer, 0, &once, nullptr);
 }
 
-// No fixed period: under a tracer a signal takes longer than that, and nothing else would run.
+// The handler re-arms a one-shot timer. Under a tracer, handling a signal takes longer than the
+// period, so a periodic timer would prevent all progress.
 void offer(int) noexcept {
     const int was = errno;
     const raftkit::duration worked = thread_cpu_time() - worked_before;
@@ -66,7 +67,8 @@ giving_way::giving_way() noexcept {
 
 giving_way::~giving_way() {
     if (!made_) return;
-    mask_nudges(SIG_BLOCK);  // a late one must not arm a timer that has become another's
+    // A late signal must not arm a timer id that another thread has reused.
+    mask_nudges(SIG_BLOCK);
     ::timer_delete(timer);
 }
 

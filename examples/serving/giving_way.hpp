@@ -1,8 +1,8 @@
 #pragma once
-// While one lives, its thread offers the processor to others every 100 us. For a long computation
-// of a library that can't be cut into pieces: the loop and the log's thread, woken on the same
-// processor, would each wait for the scheduler's tick of up to 10 ms. A low priority would do the
-// same, but could starve the thread while it holds a lock of the process.
+// While this object exists, its thread yields the CPU every 100 us. It is meant for a long library
+// call that cannot be split. Without it, the event loop and the log's thread could wait up to 10 ms
+// for the scheduler's tick when they wake on the same CPU. A low priority would also work, but
+// could starve the thread while it holds a process-wide lock.
 
 #include <raftkit/base/instant.hpp>
 
@@ -10,12 +10,14 @@ namespace serving {
 
 class giving_way {
 public:
-    // Without a timer of the system it does nothing. Requires: this thread has no other.
+    /// Does nothing if no system timer is available. A thread may have only one such object at a
+    /// time.
     giving_way() noexcept;
     giving_way(giving_way&&) = delete;
     ~giving_way();
 
-    // Who takes the offer may keep the processor for a whole tick, so the offers have a price.
+    /// Returns whether the thread should still yield. Each yield can cost a whole scheduler tick,
+    /// so the time spent waiting is limited to about twice the time spent working.
     static constexpr bool can_afford(raftkit::duration waited, raftkit::duration worked) noexcept {
         return waited < worked * 2 + raftkit::milliseconds(2);
     }

@@ -1,6 +1,6 @@
 #pragma once
-// Addresses from which many wrong passwords have come of late. Nobody is locked out by that: their
-// logins only wait behind those of others.
+// Tracks the addresses that have recently sent many wrong passwords. Such an address is not locked
+// out. Its logins only wait behind those from other addresses.
 
 #include <algorithm>
 #include <map>
@@ -12,7 +12,7 @@ namespace serving {
 
 class guessers {
 public:
-    static constexpr raftkit::u32 wrong_max = 8;  // more than a person mistypes
+    static constexpr raftkit::u32 wrong_max = 8;  // more than a person would mistype
     static constexpr std::size_t hosts_max = 1024;
     static constexpr raftkit::duration memory = raftkit::minutes(1);
 

@@ -40,12 +40,13 @@ void handshakes::begin(raftkit::tcp_socket with) {
 void handshakes::on_ready(caller& who) {
     if (paused_.empty() && next_step_at() <= monotonic_now()) return step(who);
     who.place.queue(monotonic_now());
-    loop_->unwatch(who);  // its step also finds an error, and the alert before it
+    // The next step will detect a socket error, and any TLS alert that preceded it.
+    loop_->unwatch(who);
     paused_.push_back(&who);
     timer_.arm(next_step_at());
 }
 
-// One a turn.
+// Resumes at most one handshake per event-loop iteration.
 void handshakes::resume() {
     timer_.drain();
     if (!paused_.empty() && next_step_at() <= monotonic_now()) {
@@ -75,7 +76,7 @@ void handshakes::refuse(caller& who) {
         who.tls->fail({raftkit::tls::fault::plain,
                        "the client used plain TCP on the --tls-port: configure the client for TLS "
                        "(redis-cli --tls, https://)"});
-        // A close with input unread would take the words back.
+        // Closing a socket with unread input would reset the connection and discard the message.
         std::array<std::byte, 16384> unwanted{};
         (void)raftkit::receive_some(who.socket, unwanted);
         const raftkit::byte_span words = raftkit::as_bytes(std::string_view(when_plain_));

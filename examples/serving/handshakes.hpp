@@ -1,6 +1,6 @@
 #pragma once
-// Clients between their connection and the end of their handshake. That is work for the loop which
-// anybody can ask for, so all of them together get a part of its time, in small pieces.
+// Runs the TLS handshakes of clients. Any unauthenticated connection can cause this work, so all
+// handshakes together get a limited share of the event loop's time, in small steps.
 
 #include <deque>
 #include <list>
@@ -27,7 +27,7 @@ public:
 private:
     struct caller : calling_watcher {
         raftkit::tcp_socket socket;
-        std::string host;  // which a socket that was reset does not tell
+        std::string host;  // saved, because a reset socket no longer reports its peer
         std::unique_ptr<client_tls> tls;
         strangers::place place;
         std::list<caller>::iterator at;
@@ -50,7 +50,9 @@ private:
     strangers* among_ = nullptr;
     const char* when_plain_ = "";
     std::function<void(channel)> welcome_;
-    std::list<caller> going_, over_;  // the second until the turn ends: it may be on the stack
+    // Finished handshakes stay in `over_` until the iteration ends, because their callbacks may
+    // still be on the stack.
+    std::list<caller> going_, over_;
     std::deque<caller*> paused_;
     // Each step moves this time forward by twice its CPU time, which limits the handshakes to half
     // of the event loop's time.

@@ -26,17 +26,18 @@ void logins::use(std::shared_ptr<const users> now) {
         return next == nullptr || next->hash != users_->find(each.first)->hash;
     });
     users_ = std::move(now);
-    // They were right by the old file, and must be so by this one before they are let in.
+    // These attempts passed with the old users file, and must be checked against the new one.
     quick_.insert(quick_.begin(), admitted_.begin(), admitted_.end());
     admitted_.clear();
     go_on();
 }
 
 void logins::ask(const std::shared_ptr<attempt>& one) {
-    // Who hangs up leaves nothing here, however fast others come.
+    // Drop the attempts of disconnected clients, so that rapid reconnects cannot grow the queues.
     const auto gone = [](const std::weak_ptr<attempt>& waits) { return waits.expired(); };
     std::erase_if(quick_, gone);
-    // The delay told them: a wrong guess.
+    // A client that left a slow queue learned from the delay that its guess was wrong, so it counts
+    // as a failed login.
     refused += std::erase_if(slow_, gone) + std::erase_if(last_, gone);
     quick_.push_back(one);
     go_on();
@@ -63,7 +64,8 @@ void logins::go_on() {
     }
 }
 
-// A name that nobody has takes the same way, and as long.
+// An unknown user name is hashed like a known one, so that timing does not reveal which names
+// exist.
 void logins::hash(const std::shared_ptr<attempt>& one, bool quickly) {
     const user* const named = users_->find(one->given.name);
     const user& stand_in = users_->stand_in_for(one->given.name);
@@ -90,14 +92,15 @@ void logins::judge_quickly(const std::weak_ptr<attempt>& waits, const std::strin
     wait_for_slow(one);
 }
 
-// Also for who has lost its place meanwhile: it comes again, and must not begin anew each time.
+// A correct password is remembered even if its client was disconnected in the meantime. Otherwise a
+// client that reconnects would start over each time.
 void logins::judge_slowly(const claim& asked, const std::weak_ptr<attempt>& waits,
                           const std::string& made) {
-    const user* const now = users_->find(asked.given.name);  // the file may be another
+    const user* const now = users_->find(asked.given.name);  // the file may have been reloaded
     if (now != nullptr && constant_time_equal(now->hash, made)) return accept(asked, waits);
     ++refused;
     guessers_.was_wrong(asked.host, raftkit::monotonic_now());
-    // That host may just have become a guesser, and its other attempts go behind.
+    // The host may just have reached the limit of wrong passwords, so requeue its other attempts.
     for (const std::weak_ptr<attempt>& each : std::exchange(slow_, {})) {
         const std::shared_ptr<attempt> other = each.lock();
         other != nullptr ? wait_for_slow(other) : void(++refused);

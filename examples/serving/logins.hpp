@@ -1,11 +1,12 @@
 #pragma once
-// Passwords are checked beside the loop, for a hash takes tens of milliseconds. After a failover a
-// thousand clients come at once, so who was right before is known by a quick hash, and goes first.
+// Checks passwords on a background thread, because a hash takes tens of milliseconds. A failover
+// can bring a thousand clients at once, so a password that was correct before is recognized by a
+// quick hash and takes priority.
 //
-//   ask ─▶ quick hash ─┬─ as last time ─────────────▶ right, as are all who wait with the same
-//                      └─ else ─▶ the user's hash ─▶ right and remembered, or wrong
+//   ask ─▶ quick hash ─┬─ matches the cache ─▶ accept, with all waiting attempts that are equal
+//                      └─ otherwise ─▶ slow hash ─▶ accept and cache, or reject
 //
-// Those who are right are told so in small groups; addresses that guess get their hashes last.
+// Successful logins complete in small groups. Addresses that guess passwords are served last.
 
 #include <deque>
 #include <map>
@@ -21,24 +22,29 @@ namespace serving {
 
 class logins {
 public:
-    // What is judged; a copy of it outlives a caller that hangs up.
+    /// The credentials to check. The hashing job has a copy, which outlives a disconnected client.
     struct claim {
         login given;
         std::string host;
-        std::string quick;  // the quick hash of its password, once that is made
+        std::string quick;  ///< The quick hash of the password, once it has been computed.
     };
     struct attempt : claim {
-        std::function<void(const user* right)> then;  // null: wrong
-        std::function<void(bool)> stands_last;  // true: it waits behind all others, as a guess
+        /// Receives the user, or null if the login failed.
+        std::function<void(const user* right)> then;
+        /// Called with true when the attempt is queued last as a likely guess, and with false when
+        /// it is accepted.
+        std::function<void(bool)> stands_last;
     };
 
     bool open(const loop_calls& loop);
     void use(std::shared_ptr<const users> now);
-    const users* known() const { return users_.get(); }  // null: everybody may do everything
-    // It is given up when the caller lets go of it. Requires: there are users.
+    /// Returns the users, or null if the server requires no login.
+    const users* known() const { return users_.get(); }
+    /// Queues an attempt. Releasing the pointer cancels it. Requires that known() is not null.
     void ask(const std::shared_ptr<attempt>& one);
 
-    // With those that left when their password was not the one of last time.
+    /// The number of failed logins, including clients that disconnected while they waited for the
+    /// slow hash.
     raftkit::u64 refused = 0;
 
 private:
@@ -46,7 +52,8 @@ private:
 
     static constexpr raftkit::duration quick_run_max = raftkit::milliseconds(20);
 
-    // Each brings its first requests along, and those who are served go on in between.
+    // Each login is followed by the client's first requests. The pauses between groups leave time
+    // for the established clients.
     static constexpr int group_max = 4;
     static constexpr raftkit::duration between_groups = raftkit::milliseconds(1);
 
@@ -63,11 +70,11 @@ private:
 
     std::shared_ptr<const users> users_;
     std::string quick_setting_;
-    std::map<std::string, std::string> right_;  // by name: the quick hash of its password
-    queue quick_, slow_, last_, admitted_;      // `last_` has its turn when `slow_` is empty
+    std::map<std::string, std::string> right_;  // user name -> quick hash of the correct password
+    queue quick_, slow_, last_, admitted_;      // `last_` is served only when `slow_` is empty
     guessers guessers_;
     bool last_was_quick_ = false;
-    raftkit::instant quick_since_{};  // while slow ones wait
+    raftkit::instant quick_since_{};  // since when quick hashes have delayed slow ones
     raftkit::timer next_group_;
     calling_watcher admits_;
     errand hashing_{"passwords"};

@@ -1,5 +1,5 @@
 #pragma once
-// The node's loop and log, for parts of a server that don't know the node's type.
+// Access to the node's event loop and log, for server code that does not know the node's type.
 
 #include <functional>
 #include <string>
@@ -12,7 +12,8 @@ struct loop_calls {
     std::function<bool(raftkit::watcher&, raftkit::u32 events)> watch;
     std::function<void(raftkit::watcher&, raftkit::u32 events)> change;
     std::function<void(raftkit::watcher&)> unwatch;
-    std::function<void(const std::string& line)> warn;  // also for the status page
+    /// Also shown on the status page.
+    std::function<void(const std::string& line)> warn;
     std::function<void(const std::string& line)> tell;
 };
 

@@ -1,5 +1,5 @@
 #pragma once
-// Adding, promoting and removing one member, whatever protocol the operator uses for it.
+// Adds, promotes and removes single members, independently of the server's client protocol.
 
 #include <algorithm>
 #include <cstdio>
@@ -13,14 +13,15 @@ namespace serving {
 
 enum class member_change : raftkit::u8 { add, add_voter, promote, remove };
 
-// As --join takes it.
+/// Formats a cluster id as --join expects it.
 inline std::string cluster_id_text(raftkit::u64 cluster) {
     char text[20];
     std::snprintf(text, sizeof text, "%llx", static_cast<unsigned long long>(cluster));
     return text;
 }
 
-inline std::string member_ids(const raftkit::configuration& of) {  // 1,2,3
+/// Formats the members' ids as "1,2,3".
+inline std::string member_ids(const raftkit::configuration& of) {
     std::string ids;
     for (const raftkit::member& each : of.members)
         ids += (ids.empty() ? "" : ",") + std::to_string(each.id.value);
@@ -32,7 +33,7 @@ inline bool is_peer_address(const std::string& text) {
            text.size() <= raftkit::address_bytes_max;
 }
 
-// Changes `list`, or says why not. Only who is added needs the address.
+/// Applies the change to `list`. Returns an error message or "". Only an addition uses `address`.
 inline std::string edit_members(raftkit::configuration& list, member_change how,
                                 raftkit::node_id id, const std::string& address) {
     using raftkit::member_role;
@@ -58,15 +59,17 @@ inline std::string edit_members(raftkit::configuration& list, member_change how,
     return {};
 }
 
-// Why that is no replacement, or empty. Only a node that is no member yet needs the address.
+/// Checks the address of a replacement node, which may be empty if the node is already a member.
+/// Returns an error message or "".
 inline std::string check_replacement(const raftkit::configuration& list, raftkit::node_id fresh,
                                      const std::string& address) {
     if (address.empty() ? list.find(fresh) != nullptr : is_peer_address(address)) return {};
     return "give the peer address of node " + std::to_string(fresh.value) + " as HOST:PORT";
 }
 
-// Whoever removes a living member while another one is dead means the dead one, as a rule.
-// `status` and `force`: how this server is asked for them.
+/// Returns the error message for a change that would leave no quorum. An operator who removes a
+/// live member while another is dead has usually picked the wrong one. `status` and `force` are
+/// this server's spellings of the status command and the force option.
 inline std::string no_majority_text(raftkit::u64 missing, const char* status, const char* force) {
     return "refused: the change would leave no quorum, which would block all writes and membership "
            "changes. " +

@@ -35,10 +35,10 @@ raftkit::result<void> metrics_port::open(const loop_calls& loop, const std::stri
     return raftkit::error{raftkit::errc::io, errno, "io/poller"};
 }
 
-// One a turn: each may ask for all metrics.
+// Accepts one connection per event-loop iteration, because each may request all metrics.
 void metrics_port::accept() {
     auto next = raftkit::accept_tcp(listener_);
-    if (!next) {  // descriptors ran out
+    if (!next) {  // out of file descriptors
         loop_->change(accepts_, 0);
         accept_again_ = raftkit::monotonic_now() + raftkit::milliseconds(100);
     }
@@ -80,7 +80,7 @@ std::string metrics_port::answer(std::string_view request) const {
                      "other requests\n");
 }
 
-// It stays in the list until the turn ends: it may be on the stack.
+// The entry stays in the list until the iteration ends, because its callback may be on the stack.
 void metrics_port::end(caller& who) {
     if (!who.socket.is_open()) return;
     loop_->unwatch(who);

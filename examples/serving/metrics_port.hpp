@@ -1,6 +1,7 @@
 #pragma once
-// --metrics: a port for Prometheus and for probes, which have no secrets. It answers GET /metrics
-// and GET /readyz, one request a connection, to a few callers at a time.
+// The --metrics port, for Prometheus and readiness probes, which have no credentials. It answers
+// GET /metrics and GET /readyz. It serves one request per connection, and few connections at a
+// time.
 
 #include <functional>
 #include <list>
@@ -14,7 +15,7 @@
 
 namespace serving {
 
-// A whole answer, after which the connection ends.
+/// Returns a complete HTTP response that closes the connection.
 std::string http_text(const char* status, const char* type, const std::string& body,
                       const std::string& more_headers = "");
 std::string ready_text(const readiness_report& now);
@@ -37,7 +38,7 @@ private:
     };
 
     void accept();
-    bool serve(caller& who);  // false: it is over
+    bool serve(caller& who);  // returns false when the connection should be closed
     std::string answer(std::string_view request) const;
     void end(caller& who);
 

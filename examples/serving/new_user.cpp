@@ -16,7 +16,8 @@ namespace {
 
 termios terminal_before;
 
-// Byte by byte, so that no buffer of stdio has it. A longer one is cut just above the limit.
+// Reads byte by byte, so that the password never enters a stdio buffer. An overlong line is
+// truncated to just above the limit.
 secret read_line() {
     secret line = secret::with_room(users::password_bytes_max + 5);
     for (char next = 0; !line.room().empty() && ::read(0, &next, 1) == 1 && next != '\n';)

@@ -1,12 +1,12 @@
 #pragma once
-// --new-user and --new-token: a line for the users file, on stdout.
+// Implements --new-user and --new-token, which print a line for the users file.
 
 #include <string>
 
 namespace serving {
 
-// `asked`: NAME:ROLE. A password comes from the terminal or from stdin; a token is drawn, and told
-// on stderr. Returns the exit code.
+/// Prints the line for `asked` (NAME:ROLE) on stdout, and returns the exit code. A password is read
+/// from the terminal or from stdin. A token is generated and printed on stderr.
 int print_new_user(const char* program, const std::string& asked, bool token);
 
 }  // namespace serving

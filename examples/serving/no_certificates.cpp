@@ -1,5 +1,5 @@
-// In the place of certificates.cpp where OpenSSL was not found: a server has no TLS, and says so to
-// who asks for it.
+// Replaces certificates.cpp in a build without OpenSSL. A server that is given TLS options then
+// fails to start, with an explanation.
 #include "certificates.hpp"
 
 namespace serving {

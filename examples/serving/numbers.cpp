@@ -51,7 +51,7 @@ raftkit::node_options node_numbers(const options& of, raftkit::u64 command_bytes
     made.apply_slice = std::min(made.apply_slice, of.heartbeat);
     made.command_bytes_max =
         std::max(made.command_bytes_max, static_cast<raftkit::u32>(command_bytes_max));
-    made.progress_interval = raftkit::seconds(1);  // for the status page; the log has fewer lines
+    made.progress_interval = raftkit::seconds(1);  // for the status page; server_lines logs fewer
     return made;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-// The kit's own options, made of those that people give. Whatever those allow must be valid here:
-// numbers that depend on others follow them.
+// Derives the library's options from the server's. Every accepted command line must give valid
+// options, so options that depend on others are adjusted here.
 
 #include <raftkit/node/options.hpp>
 #include <raftkit/storage/wal/options.hpp>
@@ -10,7 +10,7 @@
 
 namespace serving {
 
-// Whether the node's directory, or the cluster that it joins, was made with that name.
+/// Returns whether the node's data directory, or the cluster that it joins, has this cluster name.
 bool belongs_to(const options& of, const std::string& cluster_name);
 
 raftkit::node_options node_numbers(const options& of, raftkit::u64 command_bytes_max);

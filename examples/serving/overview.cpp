@@ -29,7 +29,7 @@ std::string list_of(const std::vector<u64>& ids) {
     return text;
 }
 
-// As alerts.yml has it: room for two snapshots and the log.
+// Uses the threshold of alerts.yml, which requires space for two snapshots and the log.
 bool disk_is_nearly_full(const overview& of) {
     return of.free_bytes != raftkit::unmeasured &&
            of.free_bytes < 2 * of.now.snapshot_bytes + of.now.log_bytes + 1'000'000'000;
@@ -47,7 +47,8 @@ std::string start_text(const raftkit::node_status& now) {
     return text;
 }
 
-// A member with another list does answer, and waiting for it would not help.
+// A member that was started with a different configuration does respond, so it is reported
+// separately. Waiting for it would not help.
 std::string founding_text(const overview& of) {
     const raftkit::node_status& now = of.now;
     std::vector<u64> missing;
@@ -92,14 +93,14 @@ std::string isolation_text(const overview& of) {
            " s, so it cannot accept writes. ";
 }
 
-// What a leader knows of the votes that are left.
+// Describes how many more voters may fail. Only a leader knows this.
 std::string spare_text(const raftkit::node_status& now) {
     if (now.spare_voters == 0) return "If one more voter fails, writes will stop. ";
     return "The cluster can tolerate " + json_number(now.spare_voters) +
            (now.spare_voters == 1 ? " more voter failure. " : " more voter failures. ");
 }
 
-// What a leader knows of an upgrade that is under way.
+// Names the members that still run version 0.1. Only a leader knows them.
 std::string release_text(const raftkit::node_status& now) {
     std::string ids;
     u64 count = 0;
@@ -126,7 +127,8 @@ public:
         text += bracket;
         return *this;
     }
-    json_writer& add(const char* name, const std::string& plain) {  // a number, true, null
+    // `plain` is a JSON literal, such as a number, true or null.
+    json_writer& add(const char* name, const std::string& plain) {
         begin(name);
         text += plain;
         return *this;
@@ -178,7 +180,7 @@ void overview::add_progress(const snapshot_sends& sends) {
         if (const raftkit::snapshot_progress* so_far = sends.find(peer.id)) {
             transfers.push_back({"send", peer.id, so_far->id.at.index.value, so_far->bytes,
                                  so_far->bytes_total, so_far->waits});
-        } else {  // it is the newest one, unless that was saved a moment ago
+        } else {  // no progress report yet; assume that the newest snapshot is being sent
             transfers.push_back(
                 {"send", peer.id, now.newest_snapshot.at.index.value, 0, now.snapshot_bytes});
         }
@@ -236,7 +238,8 @@ verdict judge(const overview& of) {
     std::vector<u64> silent, late;
     std::string waiting;
     bool installs = false;
-    // Who is waited for to catch up may never come; every other wait explains the silence.
+    // The autopilot's message already explains why its member is silent. The exception is a member
+    // that should be catching up, which may never respond.
     const bool explained = now.care.waits_for != raftkit::member_care::wait::catching_up;
     for (const overview::member& each : of.members) {
         if (each.silent && !(explained && each.id == now.care.id)) silent.push_back(each.id.value);
@@ -325,7 +328,8 @@ std::string json_text(std::string_view text) {
         const auto byte = static_cast<unsigned char>(each.bytes[0]);
         if (each.kind == letter_kind::not_utf8) {
             made += "\\ufffd";
-        } else if (byte < 0x20 || byte == 0x7f || byte == '<') {  // the last one for HTML around it
+            // '<' is escaped for embedding in HTML
+        } else if (byte < 0x20 || byte == 0x7f || byte == '<') {
             char code[8];
             std::snprintf(code, sizeof code, "\\u%04x", byte);
             made += code;

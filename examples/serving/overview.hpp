@@ -1,6 +1,6 @@
 #pragma once
-// What one node knows of itself and of its cluster at a moment, for people (overview_page.hpp) and
-// for programs (overview_json). What its users named stays text in both.
+// A node's view of itself and its cluster at one moment, for the status page (overview_page.hpp)
+// and for overview_json(). Both outputs escape all names that users supplied.
 
 #include <string>
 #include <string_view>
@@ -18,18 +18,19 @@ namespace serving {
 struct overview {
     struct member {
         raftkit::node_id id;
-        std::string address, client_address;  // of the second: empty if this node was not told
+        /// `client_address` is empty if it is not configured.
+        std::string address, client_address;
         bool voter = true;
-        bool silent = false;  // as far as this node can tell
-        // Entries of the log; only a leader knows them of the others.
+        bool silent = false;  ///< Whether the member is unresponsive, as far as this node can tell.
+        /// The match index and the lag in entries. Only a leader knows them for other members.
         raftkit::u64 match = raftkit::unmeasured, lag = raftkit::unmeasured;
     };
-    struct transfer {  // a snapshot on its way
+    struct transfer {  ///< A snapshot that is being saved, transferred or restored.
         const char* what = "";
-        raftkit::node_id peer;  // send and receive: the other side
+        raftkit::node_id peer;  ///< The other node of a transfer.
         raftkit::u64 index = 0, bytes = 0;
-        raftkit::u64 bytes_total = 0;  // 0: not known yet
-        raftkit::error waits{};        // not ok: why it has not started
+        raftkit::u64 bytes_total = 0;  ///< 0 if it is not known yet.
+        raftkit::error waits{};        ///< Why the transfer has not started, if it is waiting.
     };
 
     std::string program, cluster_name, directory;
@@ -39,19 +40,21 @@ struct overview {
     raftkit::u64 free_bytes = raftkit::unmeasured;
     raftkit::duration uptime{}, without_leader{};
     raftkit::i64 unix_ms = 0;
-    std::vector<std::string> warnings;  // lines of the log, the newest first
-    bool removed = false;               // this node is no member any more
-    bool secured = false;               // who asks came with TLS
+    std::vector<std::string> warnings;  ///< Log lines, newest first.
+    bool removed = false;               ///< Whether this node was removed from the cluster.
+    bool secured = false;               ///< Whether the requesting client uses TLS.
     struct protected_by {
         std::string peers, clients;
-        std::vector<std::pair<std::string, std::string>> certificates;  // file, and its end
-        std::vector<std::string> open;                                  // ports, a sentence each
-        std::vector<std::string> pressing;  // what will shut somebody out
+        /// Each file and its expiry.
+        std::vector<std::pair<std::string, std::string>> certificates;
+        std::vector<std::string> open;      ///< One sentence for each unprotected port.
+        std::vector<std::string> pressing;  ///< Problems that will soon lock out peers or clients.
     } protection;
     raftkit::server_tools::join_steps join;  ///< How this node would join a cluster.
 
     const member* find(raftkit::node_id id) const;
-    // How far logs and snapshots are: of `now`, the members that are known, and the reports.
+    /// Fills in the replication progress and `transfers`. Requires that `now` and `members` are
+    /// set.
     void add_progress(const snapshot_sends& sends);
 };
 
@@ -61,18 +64,19 @@ constexpr const char* name_of(health how) {
 }
 struct verdict {
     health how = health::ok;
-    std::string text;  // sentences: what is wrong, and what it means
+    std::string text;  ///< Sentences that describe the problems and their consequences.
 };
+/// Assesses the health of the node and its cluster.
 verdict judge(const overview& of);
 
-// What the care of the members waits for, in sentences; empty: for nothing.
+/// Describes what the autopilot is waiting for, or returns "" if it is not waiting.
 std::string care_text(const raftkit::node_status& now);
 bool needs_operator(const raftkit::member_care::status& care);
 
 const char* role_of(const overview& of, const overview::member& who);
 
 std::string overview_json(const overview& of);
-// Within quotes. Bytes that are no UTF-8 become U+FFFD.
+/// Escapes text for a JSON string, without adding quotes. Invalid UTF-8 becomes U+FFFD.
 std::string json_text(std::string_view text);
 
 }  // namespace serving

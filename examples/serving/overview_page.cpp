@@ -15,7 +15,8 @@ using raftkit::u64;
 
 namespace {
 
-// Colour says nothing that a word does not say, too. Contrast is 4.5 to 1 or more in both schemes.
+// No information is conveyed by colour alone. The contrast is at least 4.5:1 in both colour
+// schemes.
 constexpr std::string_view style = R"css(
 :root { color-scheme: light dark; --page: #fff; --text: #1b1b1b; --quiet: #595959; --line: #d4d4d4;
   --link: #0b57c2; --ok: #13672f; --warning: #8a4b00; --problem: #b3141c; --on: #fff; }
@@ -69,7 +70,8 @@ footer { display: flex; flex-wrap: wrap; gap: 4px 20px; margin-top: 20px;
   td[data-name]::before { content: attr(data-name) ": "; } }
 )css";
 
-// Only what changed is touched, so that focus, selection and screen readers stay where they are.
+// The script updates only the changed elements, which preserves the focus, the selection and the
+// position of a screen reader.
 constexpr std::string_view script = R"js(
 const seconds = 2, page = document.getElementById('page'), goes = document.getElementById('goes');
 const icon = document.querySelector('link[rel=icon]');
@@ -122,7 +124,7 @@ goes.parentNode.hidden = false;
 setTimeout(again, seconds * 1000);
 )js";
 
-// Its shape says it as well as its colour.
+// The icon shows the health by its shape as well as by its colour.
 constexpr const char* icon_of(health how) {
     switch (how) {
         case health::ok: return "%3Ccircle cx='8' cy='8' r='6' fill='%232e9e4f'/%3E";
@@ -146,7 +148,7 @@ std::string fact(const char* name, const std::string& html, const char* kind = "
     return "<div" + std::string(kind) + "><dt>" + name + "</dt><dd>" + html + "</dd></div>\n";
 }
 
-// From node to node: a click away.
+// Returns the member's name, as a link to its status page if its address is known.
 std::string link_to(const overview& of, const overview::member& who) {
     std::string name = "node " + number(who.id.value);
     if (who.id == of.now.self) return name + " (this node)";
@@ -164,7 +166,7 @@ std::string members_part(const overview& of) {
         "scope=\"col\">Peer address</th><th scope=\"col\">Client "
         "address</th></tr></thead>\n<tbody>\n";
     for (const overview::member& each : of.members) {
-        // Of itself a node knows that it asks for votes. "precandidate" is too wide for a phone.
+        // A pre-candidate is shown as "candidate", because the longer word is too wide for a phone.
         const bool asks = of.now.role == raftkit::role_kind::candidate ||
                           of.now.role == raftkit::role_kind::pre_candidate;
         const char* const role = asks && each.id == of.now.self ? "candidate" : role_of(of, each);

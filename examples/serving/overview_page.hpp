@@ -1,7 +1,6 @@
 #pragma once
-// The status page that servers show where they serve metrics, and its data beside it. The page is
-// one file that asks for nothing else; its script asks for the page again, and takes over what
-// changed.
+// The HTML status page and its JSON form. The page is one self-contained file. Its script fetches
+// the page again periodically, and applies the differences.
 
 #include <string>
 #include <string_view>
@@ -16,16 +15,16 @@ inline constexpr std::string_view overview_data_path = "/overview.json";
 
 struct web_answer {
     const char* type = "";
-    std::string headers;  // more of them, each with its end
+    std::string headers;  ///< Additional headers, each terminated by CRLF.
     std::string body;
 };
-// `path`: one of the two above.
+/// Returns the response for `overview_path` or `overview_data_path`.
 web_answer answer_overview(const overview& of, std::string_view path);
 
-// `nonce`: what the browser must find at styles and scripts to take them for this page's.
+/// Renders the page. `nonce` is the Content-Security-Policy nonce of its style and script.
 std::string overview_page(const overview& of, const std::string& nonce);
 
-// For a text or an attribute in double quotes. What can't be shown becomes \xNN.
+/// Escapes text for HTML content or a double-quoted attribute. Unprintable bytes become \xNN.
 std::string html_text(std::string_view text);
 
 }  // namespace serving

@@ -100,7 +100,7 @@ void protection::say_at_start() {
     say_concerns(true);
 }
 
-// Once a day, and what is pressing each hour.
+// Logs all certificate warnings once a day, and the urgent ones every hour.
 void protection::say_concerns(bool all) {
     const instant now = monotonic_now();
     concerns_ = tls.concerns();
@@ -113,7 +113,7 @@ void protection::say_concerns(bool all) {
     }
 }
 
-// It also turns the loop, so that strangers leave in time.
+// The timer also wakes the event loop, so that unauthenticated connections time out promptly.
 void protection::tick() {
     timer_.drain();
     const instant now = monotonic_now();

@@ -1,9 +1,9 @@
 #pragma once
-// What keeps others out of a server, kept up to date and told to its operator: certificates and
-// users are read again beside the loop, and what is wrong or open is said.
+// Manages a server's certificates and users. It reloads their files on a background thread, and
+// warns the operator about invalid files and unprotected ports.
 //
-//   time, SIGHUP, a command ─▶ the files, on a thread ─┬─ good: in force; sessions are judged again
-//                                                      └─ bad: a line; what was in force stays
+//   timer, SIGHUP or command ─▶ read the files ─┬─ valid: use them, and recheck the sessions
+//                                               └─ invalid: log a warning, and keep the old ones
 
 #include <functional>
 #include <string>
@@ -25,18 +25,20 @@ public:
     protection(protection&&) = delete;
     ~protection();
 
-    // At the start: why not, or nothing.
+    /// Loads the files at startup. Returns an error message or "".
     std::string load();
-    // `users_changed`: each session is to be asked whether it still has its user.
+    /// Starts the periodic reloads. `users_changed` is called after the users have changed, and
+    /// must check each session's login again. Returns false on a system error.
     bool open(const loop_calls& loop, std::function<void()> users_changed);
     void say_at_start();
 
-    // `then` gets why not, or nothing, when the files were read after this call.
+    /// The callback of reload(). It receives an error message or "", after a read of the files that
+    /// began after the call.
     using reloaded = std::function<void(const std::string& why)>;
     void reload(reloaded then);
 
     std::string metrics(const std::string& labels, const peer_transport& wire) const;
-    // For an operator: name and value a line.
+    /// Returns the security status as pairs of name and value, for an operator.
     std::vector<std::pair<std::string, std::string>> facts(const peer_transport& wire) const;
     void describe(const peer_transport& wire, overview& into) const;
 
@@ -46,7 +48,7 @@ public:
 private:
     struct findings {
         std::string why;
-        std::shared_ptr<const users> people;  // null: as they were
+        std::shared_ptr<const users> people;  // null if the users are unchanged
     };
 
     findings read_files();
@@ -57,18 +59,19 @@ private:
     const options* options_;
     const loop_calls* loop_ = nullptr;
     std::function<void()> users_changed_;
-    raftkit::server_tools::secret_file users_file_;  // the reading thread's, as is the next
+    // Only the reloading thread uses `users_file_` and `users_taken_`.
+    raftkit::server_tools::secret_file users_file_;
     secret users_taken_;
     bool asked_ = false;
     raftkit::u64 generation_ = 0;           // of the certificates
-    std::vector<reloaded> next_, waiting_;  // for the reading after this one, and for this one
-    std::string failed_;                    // why the last one was refused
+    std::vector<reloaded> next_, waiting_;  // the callbacks of the next and of the running reload
+    std::string failed_;                    // why the last reload failed
     raftkit::instant reload_at_{}, failure_said_{}, all_said_{}, pressing_said_{};
     std::vector<certificates::concern> concerns_;
     raftkit::timer timer_;
     raftkit::waker hangups_;
     calling_watcher alarm_, hung_up_;
-    errand reading_{"reload"};  // ends first
+    errand reading_{"reload"};  // destroyed first, because its job uses the members above
 };
 
 }  // namespace serving

@@ -1,5 +1,4 @@
-// The options that keep others out, what only all of them together can say, and which ports they
-// leave open.
+// The security options, the checks of their combinations, and the detection of unprotected ports.
 
 #include <cstring>
 
@@ -110,7 +109,8 @@ bool is_label(std::string_view text) {
                "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-") == text.npos;
 }
 
-// The default name is the program's: a cluster for tests, of the same CA, would pass for this one.
+// Derives the name that peers' certificates must contain. The default cluster name is not accepted,
+// because a test cluster with the same CA and that name could then impersonate this one.
 std::string settle_peer_name(options& values) {
     protection_options& told = values.protection;
     if (told.tls_cluster == "no" || !told.cluster_secret_file.empty()) return {};
@@ -133,7 +133,7 @@ std::string settle_peer_name(options& values) {
     return {};
 }
 
-// A name stands for all addresses of the machine (listen_at).
+// A host name does not count as loopback, because listen_at() then listens on all addresses.
 bool is_loopback(const std::string& text) {
     const auto at = raftkit::parse_address(text);
     if (!at) return false;

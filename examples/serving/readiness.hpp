@@ -1,5 +1,5 @@
 #pragma once
-// The library's readiness (raftkit/node/readiness.hpp) in words, for /readyz and the status page.
+// Describes a node's readiness in words, for /readyz and the status page.
 
 #include <string>
 

@@ -1,5 +1,6 @@
 #pragma once
-// The newest problems of the node's log, for who can't read its file. On the loop's thread.
+// Keeps the most recent warnings of the node's log for the status page. Use it only on the event
+// loop.
 
 #include <deque>
 #include <string>
@@ -11,7 +12,7 @@ class recent_lines {
 public:
     static constexpr std::size_t count_max = 20;
 
-    // For presets::log_lines::keep.
+    /// The callback for `presets::log_lines::keep`. `with` points to a `recent_lines`.
     static void take(void* with, std::string_view line) noexcept {
         std::deque<std::string>& all = static_cast<recent_lines*>(with)->all_;
         if (all.size() == count_max) all.pop_front();

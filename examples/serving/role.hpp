@@ -1,5 +1,5 @@
 #pragma once
-// What a user may do. Each role has all that the one before it has.
+// The permissions of a user. Each role includes the permissions of the roles before it.
 
 namespace serving {
 

@@ -1,14 +1,14 @@
 #pragma once
-// When a server saves by itself: every --snapshot-entries entries, as the option says, and before
-// that when the log has outgrown the state, or is old. A few large values must neither fill the
-// disk nor make the next start long.
+// The servers' snapshot trigger. It fires every --snapshot-entries entries, or earlier if the log
+// has outgrown the state or is old. A few large values therefore cannot fill the disk or slow down
+// the next start.
 
 #include <raftkit/policy/defaults.hpp>
 
 namespace serving {
 
 struct save_trigger {
-    raftkit::trigger::entries by_option{};  // by_hand: nothing else saves either
+    raftkit::trigger::entries by_option{};  ///< A count of `by_hand` also disables `by_growth`.
     raftkit::trigger::standard by_growth{};
 
     raftkit::result<void> validate() const noexcept {
@@ -17,10 +17,11 @@ struct save_trigger {
     }
     raftkit::trigger_verdict due(const raftkit::growth& since, raftkit::instant now) noexcept {
         if (by_hand()) return {};
-        const raftkit::trigger_verdict grown = by_growth.due(since, now);  // it remembers
+        // Always call `by_growth`, because it keeps state between calls.
+        const raftkit::trigger_verdict grown = by_growth.due(since, now);
         const raftkit::trigger_verdict asked = by_option.due(since, now);
         if (asked || since.closing)
-            return asked;  // whoever stops a server does not wait for a save
+            return asked;  // at shutdown, growth alone does not justify the delay of a snapshot
         return grown;
     }
     raftkit::instant wake_at(const raftkit::growth& since) const noexcept {

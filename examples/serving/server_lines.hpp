@@ -1,6 +1,6 @@
 #pragma once
-// The log of a server. Its node reports every second how far a snapshot is, for the status page;
-// the log has a line of that every ten.
+// A server's log. The node reports snapshot progress every second for the status page, and this
+// observer logs it only every ten seconds.
 
 #include <algorithm>
 #include <vector>
@@ -13,7 +13,7 @@ class server_lines : public raftkit::presets::log_lines {
 public:
     using log_lines::on;
     void on(const raftkit::snapshot_progress& now) noexcept {
-        if (now.waits) return log_lines::on(now);  // such lines back off by themselves
+        if (now.waits) return log_lines::on(now);  // log_lines rate-limits these reports itself
         const auto same = [&](const raftkit::snapshot_progress& each) {
             return each.use == now.use && each.peer == now.peer;
         };
@@ -28,7 +28,7 @@ public:
 
 private:
     static constexpr raftkit::duration pause = raftkit::seconds(10);
-    std::vector<raftkit::snapshot_progress> written_;  // the last line of each that is on its way
+    std::vector<raftkit::snapshot_progress> written_;  // the last logged report of each running job
 };
 
 }  // namespace serving

@@ -1,6 +1,7 @@
 #pragma once
-// What signals do to a server. One that asks it to end gives the node time to hand over the lead;
-// SIGHUP has certificates and users read again; the others change nothing.
+// A server's signal handling. A terminating signal starts a graceful shutdown, in which the node
+// can transfer leadership. SIGHUP reloads the certificates and users. A few other signals are
+// ignored.
 
 #include <signal.h>
 
@@ -15,13 +16,13 @@ struct signal_row {
     int number;
     const char* name;
 };
-// Every signal that would end the program at once, except those that tell of its own errors.
+/// The signals that terminate a process by default, except those that report a program error.
 inline constexpr signal_row ending_signals[] = {
     {SIGTERM, "SIGTERM"}, {SIGINT, "SIGINT"},       {SIGQUIT, "SIGQUIT"},
     {SIGPWR, "SIGPWR"},   {SIGXCPU, "SIGXCPU"},     {SIGALRM, "SIGALRM"},
     {SIGPROF, "SIGPROF"}, {SIGVTALRM, "SIGVTALRM"}, {SIGPOLL, "SIGPOLL"}};
-// The log goes to stderr, so there is no file to open again. SIGXFSZ: a limit on the size of files
-// is an error of the call then.
+/// The log goes to stderr, so SIGUSR1 and SIGUSR2 have no log file to reopen. With SIGXFSZ ignored,
+/// a write that exceeds the file size limit fails with an error.
 inline constexpr int ignored_signals[] = {SIGUSR1, SIGUSR2, SIGPIPE, SIGXFSZ};
 
 inline std::atomic<raftkit::waker*> hangup_wakes{nullptr};
@@ -34,7 +35,8 @@ inline const char* ending_signal_name() noexcept {
     return "a real-time signal";
 }
 
-// A profiler that was loaded into the program keeps the signals that it handles.
+/// Installs `action`, unless the signal already has a handler, such as that of a preloaded
+/// profiler.
 inline void set_signal(int number, void (*action)(int)) noexcept {
     struct sigaction now {};
     if (::sigaction(number, nullptr, &now) != 0) return;

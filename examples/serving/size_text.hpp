@@ -1,5 +1,5 @@
 #pragma once
-// Sizes for people: 1.2 GiB.
+// Formats a size for people, such as "1.2 GiB".
 
 #include <cstdio>
 #include <iterator>

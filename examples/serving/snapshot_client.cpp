@@ -16,7 +16,7 @@ using outcome = given_snapshot::outcome;
 
 constexpr int answer_ms_max = 30'000;
 
-// A line without its end; empty: none came in time, or what came is none.
+// Returns one line without its newline, or "" after a timeout, an error or an overlong line.
 std::string read_answer(const raftkit::tcp_socket& from) {
     std::string text;
     while (text.size() < answer_bytes_max) {
@@ -34,11 +34,12 @@ std::string read_answer(const raftkit::tcp_socket& from) {
 
 std::string exchange(const raftkit::tcp_socket& with) {
     const raftkit::byte_span request = raftkit::as_bytes("snapshot\n");
-    (void)raftkit::send_some(with, {&request, 1});  // who was refused at the door has his answer
+    // Ignore a failed send: a server that rejected the connection has already sent its reason.
+    (void)raftkit::send_some(with, {&request, 1});
     return read_answer(with);
 }
 
-// The text behind its first word, if it is that one.
+// Removes `word` and the following blank from the start of `text`. Returns whether they were there.
 bool takes(std::string& text, const char* word) {
     const std::size_t size = std::strlen(word);
     if (!text.starts_with(word) || text[size] != ' ') return false;

@@ -1,6 +1,6 @@
 #pragma once
-// The other end of a data directory's socket (data_socket.hpp): a snapshot of what its server has
-// acknowledged until now.
+// The client of a data directory's socket (data_socket.hpp). It requests a snapshot that contains
+// everything that the server has acknowledged so far.
 
 #include <functional>
 #include <string>
@@ -12,13 +12,14 @@ namespace serving {
 struct given_snapshot {
     enum class outcome { made, nobody, refused };
     outcome how = outcome::nobody;
-    std::string text;         // made: its name in DIR/snap; else why not
-    std::string remark;       // made: what may be missing; mostly empty
-    raftkit::tcp_socket pin;  // made: it can be read until this is closed
+    /// The snapshot's name in DIR/snap if it was made, or else an error message.
+    std::string text;
+    std::string remark;       ///< Which writes the snapshot may lack. Usually empty.
+    raftkit::tcp_socket pin;  ///< The snapshot stays readable until this socket is closed.
 };
 
-// Waits until it is there: for as long as the save takes, but 30 s at most for a sign of life.
-// `goes_on(bytes, total)` is told now and then how far the save is.
+/// Requests a snapshot and blocks until it is saved, or until the server has been silent for 30 s.
+/// Calls `goes_on(bytes, total)` periodically with the progress.
 given_snapshot ask_for_snapshot(
     const std::string& directory,
     const std::function<void(raftkit::u64 bytes, raftkit::u64 total)>& goes_on);

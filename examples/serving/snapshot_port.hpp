@@ -1,7 +1,7 @@
 #pragma once
-// The server's end of its data directory's socket (data_socket.hpp): who asks there gets a snapshot
-// of what this node has acknowledged until then, and may read it for as long as he stays connected,
-// whatever retention removes meanwhile.
+// The server of a data directory's socket (data_socket.hpp). A client receives a snapshot of
+// everything that this node has acknowledged so far. The snapshot stays readable while the client
+// is connected, regardless of the retention policy.
 
 #include <array>
 #include <atomic>
@@ -18,9 +18,9 @@
 
 namespace serving {
 
-// What a node that made no snapshot says, with what to do.
+/// Returns the message for a failed snapshot, including the remedy.
 std::string refusal_of(const raftkit::error& why);
-// What a snapshot may lack that no majority has confirmed.
+/// Describes which writes a snapshot may lack if no quorum confirmed this node's leadership.
 std::string remark_of(raftkit::node_id self, raftkit::node_id leader);
 
 template <class Node>
@@ -29,18 +29,21 @@ public:
     snapshot_port() = default;
     snapshot_port(snapshot_port&&) = delete;
 
-    // Once the node is open: it alone has the directory then. `patience`: of a round.
+    /// Starts listening. The node must be open, so that it has locked the directory. `patience` is
+    /// the timeout for confirming leadership.
     raftkit::result<void> open(Node& node, raftkit::drive::loop<Node>& loop,
                                const std::string& directory, raftkit::duration patience);
-    // Each turn: after descriptors ran out it listens again.
+    /// Call it after each event-loop iteration. It resumes accepting after a shortage of
+    /// descriptors.
     void turn_end();
-    // When the loop has ended, and before the node is destroyed: until then its store is locked, so
-    // that the socket can't be another process's.
+    /// Removes the socket. Call it after the event loop has exited and before the node is
+    /// destroyed. The node's lock then guarantees that the socket does not belong to another
+    /// process.
     void close();
 
 private:
-    // What was asked for outlives its client, and may finish on another thread: of `finished` and
-    // `left`, who comes second lets the snapshot go.
+    // A snapshot request can outlive its client, and may finish on another thread. Whichever of
+    // `finished` and `left` happens second releases the snapshot.
     enum class stage : raftkit::u8 { idle, under_way, finished, left };
     struct client;
     struct round : raftkit::operation {
@@ -123,7 +126,7 @@ void snapshot_port<Node>::close() {
 template <class Node>
 void snapshot_port<Node>::accept() {
     auto next = raftkit::accept_tcp(listener_);
-    if (!next) {  // who waits would wake the loop again at once
+    if (!next) {  // out of descriptors; the pending connection would make the event loop spin
         loop_->unwatch(accepts_);
         deaf_until_ = raftkit::monotonic_now() + raftkit::milliseconds(100);
         return;
@@ -147,7 +150,8 @@ void snapshot_port<Node>::accept() {
     if (!loop_->watch(*free, raftkit::poll_in)) free->socket.close();
 }
 
-// Who has connected and asks for nothing makes room for others after a while.
+// Returns a free slot, or null. A client that has requested nothing for five seconds loses its
+// slot.
 template <class Node>
 typename snapshot_port<Node>::client* snapshot_port<Node>::place() {
     const raftkit::instant long_ago = raftkit::monotonic_now() - raftkit::seconds(5);
@@ -167,7 +171,7 @@ void snapshot_port<Node>::hear(client& from) {
     from.said += raftkit::as_text(std::span(bytes).first(static_cast<std::size_t>(*got)));
     const std::size_t end = from.said.find('\n');
     if (end == std::string::npos && from.said.size() < request_bytes_max) return;
-    const bool known = from.said == "snapshot\n";  // the next request follows its answer
+    const bool known = from.said == "snapshot\n";  // requests are not pipelined
     from.said.clear();
     if (!known)
         (void)send(from.socket, "refused unknown request; the only supported request is: snapshot");
@@ -182,8 +186,8 @@ void snapshot_port<Node>::leave(client& who) {
     if (was != stage::under_way) who.let_go();
 }
 
-// A snapshot has what was applied here. What was acknowledged is applied when a majority has
-// confirmed who leads; a node that can't have that says so.
+// A snapshot contains only what this node has applied, so a linearizable read first waits for all
+// acknowledged writes. If the read fails, the snapshot is still taken and the answer has a remark.
 template <class Node>
 void snapshot_port<Node>::begin(client& of) {
     of.now = stage::under_way;
@@ -220,7 +224,7 @@ std::string snapshot_port<Node>::answer(client& to) {
            (to.confirmed ? "" : remark_of(now.self, now.leader));
 }
 
-// False: it does not read, or has left.
+// Returns false if the client has disconnected or is not reading.
 template <class Node>
 bool snapshot_port<Node>::send(const raftkit::tcp_socket& to, std::string text) {
     text.resize(std::min(text.size(), answer_bytes_max - 1));

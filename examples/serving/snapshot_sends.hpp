@@ -1,5 +1,5 @@
 #pragma once
-// How far the snapshots are that this node sends. Of long ones the node reports that now and then.
+// An observer that keeps the latest progress report of each snapshot that this node is sending.
 
 #include <algorithm>
 #include <vector>
@@ -20,7 +20,8 @@ public:
         if (now.use == raftkit::bulk_use::send) forget(now.peer);
     }
 
-    const raftkit::snapshot_progress* find(raftkit::node_id peer) const {  // null: not reported yet
+    /// Returns the latest report for `peer`, or null if there is none yet.
+    const raftkit::snapshot_progress* find(raftkit::node_id peer) const {
         const auto at = std::find_if(all_.begin(), all_.end(),
                                      [peer](const auto& each) { return each.peer == peer; });
         return at != all_.end() ? &*at : nullptr;

@@ -1,7 +1,7 @@
 #pragma once
-// Connections of clients that have not yet said who they are: in a handshake of TLS, or before
-// their login. There are few, and not for long. When all places are taken the next ones wait in the
-// system's queue, so that a thousand who come at once and behave are all let in.
+// Limits the number and the lifetime of unauthenticated connections, which are those in a TLS
+// handshake or before their login. When all slots are taken, new connections wait in the listen
+// queue, so a burst of a thousand well-behaved clients is still admitted.
 
 #include <functional>
 #include <list>
@@ -15,12 +15,14 @@ public:
     static constexpr std::size_t count_max = 256;
     static constexpr raftkit::duration stay_max = raftkit::seconds(10);
 
+    /// The slot of one unauthenticated connection.
     class place {
     public:
         place() = default;
         place(place&&) = delete;
         ~place() { leave(); }
 
+        /// Occupies a slot. `end` is called if the connection must be closed.
         void take(strangers& among, raftkit::instant now, std::function<void()> end) {
             leave();
             among_ = &among;
@@ -34,8 +36,9 @@ public:
             waits = failed = queued_ = false;
         }
         bool taken() const { return among_ != nullptr; }
-        // For the next step of its handshake. That time is not held against it: else a busy server
-        // would send each away just as it has been answered, and finish none.
+        /// Marks the connection as waiting for the server to continue its handshake. That time does
+        /// not count against its grace period. Otherwise a busy server would close every connection
+        /// in mid-handshake, and complete none.
         void queue(raftkit::instant now) {
             queued_ = true;
             queued_at_ = now;
@@ -44,8 +47,8 @@ public:
             queued_ = false;
             queued_for_ = queued_for_ + (now - queued_at_);
         }
-        bool waits = false;   // for its password to be judged
-        bool failed = false;  // it has given a wrong password, or most likely one
+        bool waits = false;   ///< Whether its password is being checked.
+        bool failed = false;  ///< Whether it has sent a wrong, or very likely wrong, password.
 
     private:
         friend strangers;
@@ -60,7 +63,8 @@ public:
     bool has_room(raftkit::instant now) const {
         return all_.size() < count_max || next_to_go(now) != nullptr;
     }
-    // For one more, at the cost of the oldest that has had its chance.
+    /// If all slots are taken, closes the oldest connection that has failed to log in or has used
+    /// up its grace period.
     void make_room(raftkit::instant now) {
         if (place* const goes = all_.size() >= count_max ? next_to_go(now) : nullptr) end(*goes);
     }
@@ -68,7 +72,8 @@ public:
         while (!all_.empty() && now - all_.front()->since_ >= stay_max) end(*all_.front());
     }
     raftkit::u64 ended = 0;
-    // One client that opens a thousand connections is slow to answer on each.
+    /// Whether clients use TLS. That lengthens the grace period, because a client that opens a
+    /// thousand connections responds slowly on each.
     bool shake_hands = false;
 
 private:

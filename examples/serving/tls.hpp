@@ -1,5 +1,5 @@
 #pragma once
-// The types of TLS, where the program was built with OpenSSL. Elsewhere no option turns it on.
+// The servers' TLS types. A build without OpenSSL has placeholders, and no option can enable TLS.
 
 #if defined(SERVING_TLS)
 #include <raftkit/adapters/tls_stream.hpp>
@@ -14,7 +14,7 @@ struct client_tls : raftkit::tls::session {
     client_tls(const raftkit::tls::credentials& of, bool dialled, std::string host)
         : session(of, dialled, {}, std::move(host)), keys(of), judged(of.generation()) {}
     raftkit::tls::credentials keys;
-    raftkit::u64 judged;  // by this generation of them
+    raftkit::u64 judged;  ///< The generation of `keys` with which the peer was last verified.
 };
 #else
 using peer_transport = raftkit::tcp_transport;

@@ -14,7 +14,7 @@ struct range {
     u32 first, last;
     letter_kind kind;
 };
-// The joiners U+200C and U+200D are not here: some languages spell words with them.
+// The joiners U+200C and U+200D are omitted, because some languages need them to spell words.
 constexpr range ranges[] = {
     {0x09, 0x09, letter_kind::blank},
     {0x0b, 0x0c, letter_kind::blank},
@@ -53,7 +53,7 @@ letter_kind kind_of(u32 code) {
     return letter_kind::other;
 }
 
-// The first letter of `text`, which is not empty.
+// Decodes the first character of `text`, which must not be empty.
 letter first_of(std::string_view text) {
     const auto byte = [&](std::size_t at) { return static_cast<u8>(text[at]); };
     const u8 lead = byte(0);

@@ -1,6 +1,7 @@
 #pragma once
-// Text as people type and paste it. Word processors, web pages and spreadsheets put in letters that
-// look like others: no-break spaces, typographic quotes and dashes, byte order marks.
+// Handles text that people type and paste. Word processors, web pages and spreadsheets insert
+// invisible or look-alike characters: no-break spaces, typographic quotes and dashes, and byte
+// order marks.
 
 #include <string>
 #include <string_view>
@@ -21,7 +22,7 @@ enum class letter_kind : raftkit::u8 {
 };
 
 struct letter {
-    std::string_view bytes;  // of the text that it was read from
+    std::string_view bytes;  ///< A view into the original text.
     letter_kind kind;
 
     bool is_quote() const {
@@ -32,13 +33,13 @@ struct letter {
 
 std::vector<letter> letters_of(std::string_view text);
 
-// With "-" for each dash, " " for a no-break space, and without what can't be seen.
+/// Replaces each dash by "-" and each no-break space by " ", and removes invisible characters.
 std::string plain(std::string_view text);
 
-// For messages: at most a line, and control characters can be seen.
+/// Prepares text for a message: truncates it to 200 characters and escapes control characters.
 std::string shown(std::string_view text);
 
-// What in `text` looks like something else, as a part of a sentence; empty: nothing.
+/// Describes the first look-alike or invisible character in `text`, or returns "" if there is none.
 std::string misleading(std::string_view text);
 
 }  // namespace serving

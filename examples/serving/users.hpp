@@ -1,6 +1,7 @@
 #pragma once
-// Who may log in: a file with a line NAME:HASH:ROLE a user. Hashes are those of crypt(5), so that
-// mkpasswd and htpasswd -B make them, too. No message repeats a line: it may have a password in it.
+// The users file, which has one NAME:HASH:ROLE line per user. The hashes have the format of
+// crypt(5), so mkpasswd and `htpasswd -B` can generate them too. Error messages never quote a line,
+// because it might contain a password.
 
 #include <map>
 #include <optional>
@@ -25,33 +26,37 @@ class users {
 public:
     static constexpr std::size_t file_bytes_max = 4u << 20, password_bytes_max = 511;
 
-    // Why not, or nothing.
+    /// Parses the text of a users file. Returns an error message or "".
     [[nodiscard]] std::string read(std::string_view text);
 
     const user* find(std::string_view name) const;
-    // Whose hash is computed for a name that nobody has: always the same one's. Requires: read.
+    /// Returns the user whose hash settings are used for the unknown name `name`. The same name
+    /// always gives the same user. Requires a successful read().
     const user& stand_in_for(std::string_view name) const;
     std::size_t size() const { return all_.size(); }
-    raftkit::u32 digest() const { return digest_; }  // the same on nodes with the same users
+    /// Returns a checksum that is equal on nodes with the same users.
+    raftkit::u32 digest() const { return digest_; }
 
 private:
     std::map<std::string, user, std::less<>> all_;
     raftkit::u32 digest_ = 0;
 };
 
-// NAME:ROLE without a hash. Why not, or nothing.
+/// Validates a name and a role, and stores them in `into`. Returns an error message or "".
 std::string read_name_and_role(std::string_view name, std::string_view role_name, user& into);
 
-// Slow on purpose. `setting`: a hash, or what new_setting() made. Empty: no hash can be made of it.
+/// Hashes a password, which is slow by design. `setting` is an existing hash or a result of
+/// new_setting(). Returns "" if the password cannot be hashed.
 std::string hash_of(const secret& password, const std::string& setting);
-enum class hash_cost { slow, quick };  // quick: for what nobody can guess, or is never stored
+/// Use `quick` only for a secret that cannot be guessed, or for a hash that is never stored.
+enum class hash_cost { slow, quick };
 std::string new_setting(hash_cost cost);
 
 struct login {
     std::string name;
     secret password;
 };
-// Of the header Authorization: Basic (RFC 7617), or Bearer NAME.SECRET.
+/// Parses the value of an Authorization header: Basic (RFC 7617), or Bearer NAME.SECRET.
 std::optional<login> login_in(std::string_view header);
 
 }  // namespace serving

@@ -12,7 +12,7 @@ visitor::visitor(gate& at, std::string host, std::function<void()> end)
 void visitor::log_out() {
     if (!needs_login()) return void(who_ = {"default", "", role::admin});
     who_ = {};
-    if (place_.taken()) return;  // its time does not begin again
+    if (place_.taken()) return;  // do not restart the login timeout
     input_ = 0;
     const raftkit::instant now = raftkit::monotonic_now();
     gate_->waiting.make_room(now);

@@ -1,6 +1,6 @@
 #pragma once
-// Who is at the other end of one connection, and so what it may do. Without a users file everybody
-// may do everything.
+// Tracks the user of one connection, and therefore its permissions. Without a users file, every
+// connection has the admin role.
 
 #include <functional>
 #include <memory>
@@ -10,7 +10,7 @@
 
 namespace serving {
 
-// What all visitors of a server share.
+/// The login state that all connections of a server share.
 struct gate {
     strangers waiting;
     logins passwords;
@@ -18,31 +18,36 @@ struct gate {
 
 class visitor {
 public:
-    // Of input before a login: ten words of 16 KiB, or the headers of HTTP, and some to spare.
+    /// The limit on input before a login. It covers ten arguments of 16 KiB, or HTTP headers.
     static constexpr std::size_t stranger_bytes_max = 256u << 10;
 
-    // `end`: of the connection, if it stays a stranger for too long.
+    /// `end` closes the connection. It is called if the client does not log in soon enough.
     visitor(gate& at, std::string host, std::function<void()> end);
 
     role may() const { return who_.may; }
     const std::string& name() const { return who_.name; }
     bool needs_login() const { return gate_->passwords.known() != nullptr; }
-    bool is_stranger() const { return place_.taken(); }      // it has not logged in yet
-    bool is_checked() const { return attempt_ != nullptr; }  // its password, right now
-    // False: it is a stranger, and has sent more than one may.
+    /// Returns whether the client still has to log in.
+    bool is_stranger() const { return place_.taken(); }
+    /// Returns whether a password check is in progress.
+    bool is_checked() const { return attempt_ != nullptr; }
+    /// Counts input. Returns false if an unauthenticated client has exceeded `stranger_bytes_max`.
     bool count_input(std::size_t bytes) {
         return !is_stranger() || (input_ += bytes) <= stranger_bytes_max;
     }
 
-    // `then` is called later, on the loop. A wrong password leaves it who it was. Requires:
-    // needs_login(), and none is checked.
+    /// Checks a password, and calls `then` later on the event loop. A wrong password leaves the
+    /// current user unchanged. Requires `needs_login()` and `!is_checked()`.
     void log_in(login given, std::function<void(bool right)> then);
-    // HTTP, where each request says who sends it; the header that was right is remembered. True:
-    // may() is this request's. False: it is when `then` is called.
+    /// Authenticates an HTTP request by its Authorization header, and caches a correct header.
+    /// Returns true if may() already applies to this request. Otherwise it applies once `then` is
+    /// called.
     bool log_in_by(std::string_view authorization, std::function<void()> then);
     void log_out();
-    bool is_still_a_user() const;  // as the file has it now
-    void leave();                  // its connection has ended
+    /// Returns whether the user is unchanged in the current users file.
+    bool is_still_a_user() const;
+    /// Call it when the connection closes.
+    void leave();
 
 private:
     gate* gate_;
