@@ -8,7 +8,7 @@ namespace sqlited {
 
 namespace {
 
-// It repeats nothing of the header: people put passwords where names belong.
+// The message never quotes the header, because people sometimes put the password in the name field.
 std::string why_no_user(const session& from, const std::string& node, int logins) {
     if (logins == 0) {
         return node +
@@ -28,8 +28,8 @@ std::string why_no_user(const session& from, const std::string& node, int logins
 
 }  // namespace
 
-// A browser adds the login that it remembers to what any page sends, so that with logins and with
-// TLS the same host is not enough.
+// A browser attaches its saved login to requests from any page. With logins or TLS, a matching host
+// name is therefore not sufficient.
 serving::refusal refusal_of_page(session& from, const request& asked, const serving::sender& by) {
     const bool status = asked.method == "GET" &&
                         (asked.path() == "/status" || asked.path() == serving::overview_path);

@@ -1,5 +1,5 @@
 #pragma once
-// Who may ask for what, judged by the headers alone: before any of a body is kept.
+// Authorizes HTTP requests by their headers alone, before any of the body is stored.
 
 #include <string>
 
@@ -14,9 +14,10 @@ inline constexpr const char* login_challenge =
     "WWW-Authenticate: Basic realm=\"sqlited\", charset=\"UTF-8\"\r\n"
     "WWW-Authenticate: Bearer realm=\"sqlited\"\r\n";
 
-// What a browser sends for a page of somebody else.
+/// Rejects a request that a browser sends on behalf of a foreign web page.
 serving::refusal refusal_of_page(session& from, const request& asked, const serving::sender& by);
-// 401 or 403. `logins`: its lines of Authorization. Requires: they were judged by `from.who`.
+/// Rejects a request with status 401 or 403 if its user lacks the required role. `logins` is the
+/// number of Authorization headers, which `from.who` must already have checked.
 serving::refusal refusal_of_user(session& from, const request& asked, int logins);
 
 }  // namespace sqlited

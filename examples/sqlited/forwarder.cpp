@@ -55,7 +55,7 @@ bool forwarder::make_room() {
     return true;
 }
 
-// ---- names ----
+// ---- Name resolution ----
 
 void forwarder::look_up(const std::string& address) {
     if (const auto asked = names_.ask(0, address); !asked)
@@ -85,9 +85,9 @@ void forwarder::end_waiting(const std::string& address, const std::string& why) 
     }
 }
 
-// ---- time ----
+// ---- Timeouts ----
 
-// A node that never forwards has no timer, and one without links is not woken.
+// The timer is created on first use, and is armed only while there are connections.
 bool forwarder::keep_time() {
     if (alarm_.fd < 0) {
         if (!timer_.open()) return false;

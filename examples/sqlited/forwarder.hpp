@@ -1,6 +1,6 @@
 #pragma once
-// A follower's connections to the leader, for requests that it passes on: how many there are, which
-// one takes the next request, and when each has had its time. Nothing here waits.
+// A follower's pool of connections to the leader, for forwarded requests. It limits their number,
+// assigns requests to them, and enforces their timeouts. No call blocks.
 
 #include <list>
 
@@ -19,9 +19,10 @@ public:
     forwarder(forwarder&&) = delete;
     ~forwarder();
 
-    // Its `then` is called once, on the loop, maybe at once.
+    /// Forwards a request. `asked.then` is called once on the event loop, possibly before this
+    /// returns.
     void send(forwarded_request asked);
-    // A line for the log, at most one in ten seconds.
+    /// Logs a warning, at most once every ten seconds.
     void warn(const std::string& line);
 
 private:
@@ -33,7 +34,7 @@ private:
     void tick();
 
     leader_link::means with_;
-    std::list<leader_link> links_;  // those that are over go with the next tick
+    std::list<leader_link> links_;  // tick() removes the closed ones
     raftkit::timer timer_;
     raftkit::server_tools::resolver names_;
     serving::calling_watcher alarm_, names_found_;

@@ -15,10 +15,10 @@ using raftkit::result;
 
 namespace {
 
-// An address in this process, and SQLite's version.
+// These return an address in this process, or SQLite's version.
 constexpr sql_function about_this_node[] = {
     {"fts3_tokenizer", 1}, {"fts3_tokenizer", 2}, {"fts5_source_id", 0}};
-// What a change of the schema may cost here, where all tables are empty.
+// The budget of a schema change in the rehearsal database, whose tables are all empty.
 constexpr surroundings little{0, 0, 1'000'000};
 constexpr const char* limit_pages = "PRAGMA max_page_count = 20000";
 
@@ -35,8 +35,8 @@ std::string text_in(sqlite3_stmt* row, int column) {
     return text != nullptr ? text : "";
 }
 
-// The function that SQLite misses, as it says: "no such function: exp", "unknown function: exp()",
-// "wrong number of arguments to function exp()".
+// Extracts the name of an inexact function from one of SQLite's messages "no such function: exp",
+// "unknown function: exp()" or "wrong number of arguments to function exp()". Otherwise returns "".
 std::string missing_function(std::string said) {
     if (said.ends_with("()")) said.resize(said.size() - 2);
     const std::size_t last = said.rfind(' ') + 1;
@@ -48,12 +48,12 @@ std::string missing_function(std::string said) {
     return ours && said.find("function") != std::string::npos ? said.substr(last) : "";
 }
 
-// An empty database with the schema of the state, but without these functions: SQLite can't prepare
-// a statement that calls one.
+// An empty database that has the real schema but lacks the inexact functions, so that SQLite fails
+// to prepare any statement that calls one.
 class rehearsal {
 public:
     result<void> begin(const connection& state);
-    // Why not; empty if the statement calls none.
+    // Returns why the statement is rejected, or "" if it is accepted.
     result<std::string> objection_to(const std::string& sql);
     bool has_schema_of_state() const { return !changed_; }
 
@@ -72,7 +72,7 @@ private:
     bool changed_ = false;
 };
 
-// To copy a long schema takes longer than most statements, so each thread keeps its last one.
+// Copying a large schema takes longer than most statements, so each thread caches its last copy.
 struct kept {
     std::string file;
     sqlite3_int64 schema = 0;
@@ -93,11 +93,12 @@ result<void> rehearsal::begin(const connection& state) {
     while ((step = sqlite3_step(objects->get())) == SQLITE_ROW) {
         const bool of_sqlite = sqlite3_column_int(objects->get(), 1) != 0;
         has_statistics |= of_sqlite;
-        // What SQLite can't make again, it can't use in the state either.
+        // Ignore errors: an object that SQLite cannot recreate is unusable in the real database
+        // too.
         if (!of_sqlite) (void)on_.run(text_in(objects->get(), 0));
     }
     if (step != SQLITE_DONE) return state.last_error();
-    // As on the connection that writes: a cascade runs triggers, too.
+    // Use the settings of the writing connection, on which a cascade also runs triggers.
     const std::string rest = has_statistics ? ";ANALYZE" : "";
     auto done = on_.run("PRAGMA foreign_keys = ON;PRAGMA recursive_triggers = ON;" +
                         std::string(limit_pages) + rest);
@@ -129,7 +130,7 @@ std::string rehearsal::called_by(const std::string& sql) const {
     return on_.prepare(sql) ? "" : missing_function(sqlite3_errmsg(on_.get()));
 }
 
-// SQLite looks at defaults, views and triggers only when a statement needs them.
+// SQLite compiles defaults, views and triggers only for a statement that uses them.
 result<std::string> rehearsal::called_by_use_of(const std::string& table) const {
     const auto uses = on_.prepare(
         "SELECT printf('SELECT * FROM \"%w\"', ?1) UNION ALL "
@@ -152,7 +153,7 @@ result<std::string> rehearsal::objection_to(const std::string& sql) {
     {
         const replay here(on_, little);
         const auto prepared = on_.prepare(sql);
-        // Later statements may need what this one makes.
+        // Execute schema changes, because later statements may depend on them.
         changes = prepared && replay::changed_schema() && replay::refusal().empty();
         changed_ |= changes;
         const int step = changes ? sqlite3_step(prepared->get()) & 0xff : SQLITE_DONE;

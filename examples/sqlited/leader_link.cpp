@@ -21,7 +21,7 @@ leader_link::leader_link(const means& with, forwarded_request first)
 
 leader_link::~leader_link() { hang_up(); }
 
-// ---- the way there ----
+// ---- Connecting ----
 
 bool leader_link::waits_for(const std::string& address) const {
     return stage_ == stage::waiting && asked_.address == address;
@@ -54,7 +54,7 @@ void leader_link::dial_next(std::string why_not) {
 }
 
 void leader_link::on_ready() {
-    if (stage_ == stage::idle) return end("");  // nothing but an end comes unasked
+    if (stage_ == stage::idle) return end("");  // an event on an idle link means that it was closed
     if (stage_ == stage::connecting) {
         if (const auto done = raftkit::connect_outcome(socket_); !done)
             return dial_next(words_for(done.why()));
@@ -101,9 +101,10 @@ std::string leader_link::words_for(const raftkit::error& why) const {
     return why.os != 0 ? std::strerror(why.os) : to_string(why);
 }
 
-// ---- a request ----
+// ---- Sending a request ----
 
-// One user's alone: the leader remembers one login a connection, and ends that with its user.
+// A link serves only one user, because the leader caches one login per connection and closes the
+// connection when that user is removed.
 bool leader_link::can_take(const forwarded_request& next) {
     if (!is_idle() || !channel_ || asked_.address != next.address ||
         asked_.authorization != next.authorization)
@@ -142,7 +143,7 @@ void leader_link::send() {
     with_.loop->change(*this, raftkit::poll_in | (more ? raftkit::poll_out : 0));
 }
 
-// ---- its answer ----
+// ---- Receiving the response ----
 
 http_parser_settings leader_link::callbacks() {
     http_parser_settings made;
@@ -162,7 +163,8 @@ http_parser_settings leader_link::callbacks() {
     };
     made.on_headers_complete = [](http_parser* parser) {
         self(parser).end_of_header();
-        return parser->content_length > answer_bytes_max ? -1 : 0;  // also if it names none
+        // Also fails if there is no Content-Length, which the parser reports as the maximum value.
+        return parser->content_length > answer_bytes_max ? -1 : 0;
     };
     made.on_body = [](http_parser* parser, const char* text, std::size_t size) {
         self(parser).heard_.body.append(text, size);
@@ -189,14 +191,14 @@ void leader_link::end_of_header() {
 
 void leader_link::receive() {
     static const http_parser_settings settings = callbacks();
-    static thread_local std::array<char, 64u << 10> piece;  // all share it
+    static thread_local std::array<char, 64u << 10> piece;  // shared by all links
     if (!channel_) return;
     const result<u64> got = channel_->read(std::as_writable_bytes(std::span(piece)));
     if (!got && got.why().code == errc::busy) return;
     if (!got) return end(words_for(got.why()));
     const auto size = static_cast<std::size_t>(*got);
     const std::size_t used = http_parser_execute(&parser_, &settings, piece.data(), size);
-    // Whatever is left over on either side would be taken for a part of the next request.
+    // Leftover bytes in either direction would be mistaken for part of the next exchange.
     keeps_alive_ &=
         used == size && sent_ == out_.reveal().size() && !channel_->unsent() && !channel_->ended();
     if (whole_) return take_answer();
@@ -219,12 +221,12 @@ void leader_link::take_answer() {
     out_ = {};
     stage_ = stage::idle;
     deadline_ = monotonic_now() + idle_max;
-    // Without a login it is a stranger there, which may be sent away at any time.
+    // After a 401 the connection is unauthenticated, and the leader may close it at any time.
     if (!keeps_alive_ || made.status == 401) end("");
-    then(made);  // last: it may bring the next request
+    then(made);  // called last, because it may send the next request on this link
 }
 
-// ---- the end ----
+// ---- Closing ----
 
 void leader_link::look_at_clock(raftkit::instant now) {
     if (is_over() || now < deadline_) return;

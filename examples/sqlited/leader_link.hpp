@@ -1,12 +1,13 @@
 #pragma once
-// One connection of a follower to the leader's port for clients: HTTPS, a request at a time, for
-// one user. It always knows whether a request may have left.
+// One HTTPS connection from a follower to the leader's client port. It carries one request at a
+// time, for one user, and always knows whether a request may have been sent.
 //
-//   waiting ─▶ connecting ─▶ securing ─▶ probing ─▶ asking ◀─▶ idle        each of them ─▶ over
+//   waiting ─▶ connecting ─▶ securing ─▶ probing ─▶ asking ◀─▶ idle        any stage ─▶ over
 //   └─────────────── nothing was sent ───────────┘
 //
-// In TLS 1.3 the caller is done before its certificate is judged. So GET /readyz goes first: a
-// leader that refuses this node must not leave a write in doubt.
+// In TLS 1.3, the client's handshake completes before the server has verified the client's
+// certificate. The link therefore sends GET /readyz first, so that a leader that rejects this node
+// cannot leave the outcome of a write unknown.
 
 #include <http_parser.h>
 
@@ -24,39 +25,41 @@ namespace sqlited {
 struct forwarded_answer {
     enum class fate { not_sent, unanswered, answered };
     fate was = fate::not_sent;
-    std::string why{};  // it was not answered
+    std::string why{};  ///< Why there is no answer.
     int status = 0;
-    std::string headers{}, body{};  // of the headers those that the client needs, as lines
+    std::string headers{}, body{};  ///< `headers` has only the header lines that the client needs.
 };
 
 struct forwarded_request {
-    std::string address;  // HOST:PORT; the certificate must be for that host
+    std::string address;  ///< HOST:PORT. The leader's certificate must name this host.
     serving::secret authorization;
-    serving::secret text;  // all of it, as it is sent
+    serving::secret text;  ///< The complete HTTP request.
     raftkit::duration reach_patience{}, answer_patience{};
     std::function<void(const forwarded_answer&)> then;
 };
 
 class leader_link : serving::calling_watcher {
 public:
-    // Every answer to a write fits.
+    /// Large enough for the response to any write.
     static constexpr std::size_t answer_bytes_max = 5u << 20;
     static constexpr raftkit::duration idle_max = raftkit::seconds(10);
 
     struct means {
         const serving::loop_calls* loop;
         const serving::certificates* keys;
-        int descriptor_max;  // the node keeps those above for its files
+        int descriptor_max;  ///< Higher descriptors are reserved for the node's files.
     };
     leader_link(const means& with, forwarded_request first);
     leader_link(leader_link&&) = delete;
     ~leader_link();
 
-    bool waits_for(const std::string& address) const;  // to be told where that is
+    /// Returns whether the link is waiting for `address` to be resolved.
+    bool waits_for(const std::string& address) const;
     void dial(std::vector<raftkit::socket_address> places);
-    // An idle one that is found to be of no use any more ends.
+    /// Returns whether the link is idle and suits `next`. Closes it if it has become unusable.
     bool can_take(const forwarded_request& next);
-    void take(forwarded_request next);  // Requires: can_take.
+    /// Sends the request. Requires `can_take(next)`.
+    void take(forwarded_request next);
     void look_at_clock(raftkit::instant now);
     void end(const std::string& why);
 
@@ -82,11 +85,12 @@ private:
     forwarded_request asked_;
     stage stage_ = stage::waiting;
     raftkit::instant deadline_;
-    std::vector<raftkit::socket_address> places_;  // not tried yet
-    raftkit::tcp_socket socket_;                   // with the next, until they are a channel
+    std::vector<raftkit::socket_address> places_;  // addresses that have not been tried yet
+    // `socket_` and `shaking_` move into `channel_` after the handshake.
+    raftkit::tcp_socket socket_;
     std::unique_ptr<serving::client_tls> shaking_;
     std::optional<serving::channel> channel_;
-    const serving::client_tls* tls_ = nullptr;  // whoever has it
+    const serving::client_tls* tls_ = nullptr;  // owned by `shaking_` or by `channel_`
 
     serving::secret out_;
     std::size_t sent_ = 0;

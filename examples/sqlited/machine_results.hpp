@@ -1,15 +1,15 @@
 #pragma once
-// What SQLite's functions give on this machine. All nodes run the same statements, and hold the
-// same only if these are the same. For /status, as checksums that people can compare.
+// Checksums of the results of SQLite's functions on this host, shown in /status. All nodes execute
+// the same statements, so their data stays equal only if these results are equal.
 
 #include <string>
 
 namespace sqlited {
 
 struct machine_results {
-    std::string math;   // of the functions that --inexact-functions can refuse
-    std::string text;   // of numbers as text and back, of rounding, times and letters
-    std::string build;  // of SQLite itself: its sources and what it was built with
+    std::string math;   ///< Covers the functions that --inexact-functions can reject.
+    std::string text;   ///< Covers number formatting and parsing, rounding, dates and letter case.
+    std::string build;  ///< Covers SQLite's source version and compile options.
 };
 machine_results results_of_this_machine();
 

@@ -20,8 +20,8 @@ namespace {
 
 constexpr std::size_t form_bytes_max = 32 * 1024;
 
-// Anything but `names`, each at most once, is refused: a transfer that overlooked a misspelt id
-// would go to another node.
+// Rejects parameters that are repeated or not in `names`. If a misspelt id were ignored, for
+// example, a leadership transfer would go to another node.
 std::string read_form(const request& asked, std::vector<std::string_view> names, request& into) {
     std::string usage = std::string(asked.path()) + " accepts only";
     for (const std::string_view each : names) usage += " " + std::string(each) + "=...";
@@ -55,7 +55,7 @@ std::string read_flag(const request& form, const std::string& name, bool& into) 
     return name + ": give true or false, " + serving::not_this(text);
 }
 
-// 409 where waiting would not help; 503 makes clients try again.
+// Answers 409 if a retry cannot help, because 503 makes clients retry.
 server::answered answer_when_done(session& from, const request& asked) {
     return from.continuation([asked](session& to, raftkit::error why, const std::string&) {
         if (!why) return to.answer(200, "{}");
@@ -116,7 +116,7 @@ void found_cluster(session& from, request& /*asked*/) {
     why.empty() ? from.answer(200, "{}") : from.answer(409, error_json(why));
 }
 
-// The number is asked for, so that nobody shuts older programs out by a slip.
+// The request must name the level, so that an operator cannot lock out older versions by accident.
 void raise_level(session& from, request& asked) {
     request form;
     raftkit::u64 level = 0;

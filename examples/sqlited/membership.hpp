@@ -1,6 +1,6 @@
 #pragma once
-// The paths below /nodes, which change the members and the leader. Their parameters come in the
-// URL, or as a form in the body (curl -d id=4).
+// The handlers of the paths below /nodes, which change the membership and the leader. Parameters
+// come from the URL or from a form in the body (curl -d id=4).
 
 #include "session.hpp"
 

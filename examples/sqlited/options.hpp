@@ -1,12 +1,13 @@
 #pragma once
-// What sqlited is told beside what every server is (serving/options.hpp).
+// The options that sqlited adds to the common ones in serving/options.hpp.
 
 #include <serving/options.hpp>
 
 namespace sqlited {
 
 struct options : serving::options {
-    bool refuse_inexact = false;  // functions, in new statements (inexact_functions.hpp)
+    /// Whether to reject new statements that call inexact functions (inexact_functions.hpp).
+    bool refuse_inexact = false;
 };
 
 struct parsed : serving::parsed {

@@ -1,11 +1,12 @@
 #pragma once
-// Answers to requests that the node did not carry out, or of which it does not know that.
+// Responses to requests that failed or whose outcome is unknown.
 
 #include "session.hpp"
 
 namespace sqlited {
 
-// 307, 413, 503: certainly not done. 504: done or not; ask before you repeat it.
+/// Sends the response for `why`. Status 307, 413 or 503 means that the request was not executed.
+/// 504 means that it may have been, so the client must check before it retries.
 void answer_error(session& to, const request& asked, raftkit::error why);
 
 }  // namespace sqlited

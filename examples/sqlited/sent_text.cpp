@@ -18,7 +18,8 @@ namespace {
 
 constexpr const char* form = ". Send a list: [\"SELECT 1\", [\"SELECT ?\", 2]]";
 
-// JSON knows four spaces. Between its texts, the others are the same to people.
+// JSON allows only four whitespace characters. Outside strings, this replaces other blanks by a
+// space and removes invisible characters.
 std::string with_plain_spaces(std::string_view body) {
     std::string made;
     bool in_text = false, escaped = false;
@@ -49,7 +50,7 @@ std::string cause_of(const letter& of) {
     return of.bytes.size() > 1 ? serving::misleading(of.bytes) : "";
 }
 
-// The first place where `body` is no JSON.
+// Describes the first JSON syntax error in `body`.
 std::string why_no_json(std::string_view body) {
     if (body.empty()) return "the body is empty";
     const bool wide = body.starts_with("\xff\xfe") || body.starts_with("\xfe\xff") ||
@@ -84,8 +85,8 @@ std::string why_no_json(std::string_view body) {
            std::to_string(column) + (cause.empty() ? "" : ", which is " + cause);
 }
 
-// SQLite finds names by their bytes: an accent may be a part of its letter or stand behind it, and
-// only A to Z are the same as a to z.
+// SQLite compares names by their bytes. A precomposed accent therefore differs from a combining
+// one, and only the letters A to Z are case-insensitive.
 bool has_accents(std::string_view text) {
     return std::any_of(text.begin(), text.end(),
                        [](char each) { return each >= '\xc3' && each <= '\xcd'; });
@@ -111,7 +112,7 @@ std::string with_cause(std::string answer) {
     if (said.is_discarded() || !said["error"].is_string()) return answer;
     auto& text = said["error"].get_ref<std::string&>();
     const bool unknown = text.starts_with("no such ");
-    // Other errors may cite what users wrote, where all letters mean themselves.
+    // Other errors may quote the user's data, in which such characters are intended.
     if (!unknown && !text.starts_with("near \"") && !text.starts_with("unrecognized token"))
         return answer;
     std::string cause;
@@ -155,7 +156,7 @@ std::string why_no_database(std::string_view body) {
     if (text)
         return "the body is text, not a SQLite database: build a database with sqlite3 NEW.sqlite "
                "(.read for SQL, .import for CSV), and send that file";
-    return {};  // SQLite says what is wrong with it
+    return {};  // SQLite will report any other problem.
 }
 
 }  // namespace sqlited

@@ -1,19 +1,21 @@
 #pragma once
-// Bodies as people save and paste them. What surrounds SQL is forgiven where its meaning is plain,
-// and SQL itself stays as it was sent: an error names what in it only looks right.
+// Handles request bodies that people have saved or pasted. Unambiguous mistakes in the JSON around
+// the SQL are corrected. The SQL itself is never changed, but an error names any look-alike
+// character in it.
 
 #include <string>
 #include <string_view>
 
 namespace sqlited {
 
-// Makes a list of statements of what was sent, or says why it is none; then it is left as it was.
+/// Normalizes `body` to a JSON list of statements and returns "". Otherwise returns an error
+/// message and leaves `body` unchanged.
 std::string take_statements(std::string& body);
 
-// The answer to statements, with the cause if an error comes from letters that look like others.
+/// Returns `answer`, with an explanation added if it is an error caused by look-alike characters.
 std::string with_cause(std::string answer);
 
-// Why this can't be the beginning of a database; empty if it may be one.
+/// Returns why `body` cannot be the start of an SQLite database, or "" if it may be.
 std::string why_no_database(std::string_view body);
 
 }  // namespace sqlited

@@ -14,7 +14,7 @@ struct leader_at {
     std::string id, address;
 };
 
-// `hindrance`: why a request of a kind that is passed on was not; empty: it is of another kind.
+// `hindrance` is why forwarding failed, or "" if this kind of request is never forwarded.
 void redirect(session& to, const std::string& target, const std::string& address,
               const std::string& hindrance) {
     std::string text = "this node is not the leader: send the request to " + address +
@@ -53,7 +53,7 @@ void pass_back(session& to, const std::string& target, forwarding kind, const le
     using fate = forwarded_answer::fate;
     if (got.was == fate::answered) {
         std::string_view body = got.body;
-        if (body.ends_with('\n')) body.remove_suffix(1);  // each answer gets one
+        if (body.ends_with('\n')) body.remove_suffix(1);  // answer() appends the newline again
         return to.answer(got.status, body, "application/json",
                          got.headers + "Sqlited-Answered-By: " + leader.id + "\r\n");
     }
@@ -68,8 +68,8 @@ void pass_back(session& to, const std::string& target, forwarding kind, const le
 }
 
 void forward(session& from, const request& asked, forwarding kind, const leader_at& leader) {
-    // The leader knows more about what is late, so it has the first word; a query may take this
-    // time twice, for the majority and for itself.
+    // Wait longer than the leader does, because its timeout error is more informative. A query may
+    // need the timeout twice: once to reach a quorum, and once to execute.
     const raftkit::duration patience = from.host().values().request;
     const auto relay = from.continuation(
         [target = asked.target, kind, leader](session& to, const forwarded_answer& got) {
