@@ -1,6 +1,6 @@
 #pragma once
-// Where clients are sent. Redis writes an IPv6 host without brackets, and client libraries take the
-// last colon for the one before the port.
+// The addresses to which clients are redirected. Like Redis, kvd writes an IPv6 host without
+// brackets, and client libraries split the address at its last colon.
 
 #include <string>
 

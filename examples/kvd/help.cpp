@@ -1,5 +1,5 @@
-// The subcommands that kvd has, what HELP says of them, and what an answer to an unknown word
-// names: a command that is written nearly so, or what kvd has instead.
+// The table of kvd's subcommands with their HELP texts, and the hints for unknown commands. A hint
+// suggests a similarly spelled command, or kvd's alternative to an unsupported Redis command.
 
 #include <algorithm>
 #include <array>
@@ -14,7 +14,7 @@ using serving::role;
 
 struct subcommand_row {
     std::string_view container, name;
-    int arity;  // with the container; negative: at least
+    int arity;  // includes the container command; -N means at least N
     role needs;
     const char *arguments, *what;
 };
@@ -85,7 +85,8 @@ constexpr subcommand_row subcommands[] = {
      "Transfer leadership to the given member, or to the most suitable voter."},
 };
 
-// What Redis has and kvd has not. Names that stand here are no misspelt ones: HGET is not GET.
+// Redis commands that kvd does not support. They are never treated as misspellings, so HGET does
+// not suggest GET.
 struct missing_row {
     std::string_view names;
     const char* instead;
@@ -139,9 +140,9 @@ std::string upper(std::string_view name) {
     return made;
 }
 
-// How many letters are wrong, missing, too many, or in the place of their neighbours.
+// Returns the edit distance, counting substitutions, insertions, deletions and adjacent swaps.
 std::size_t mistakes_between(std::string_view typed, std::string_view meant) {
-    constexpr std::size_t longest = 32;  // of the names in the tables
+    constexpr std::size_t longest = 32;  // exceeds the length of every name in the tables
     if (typed.size() >= longest || meant.size() >= longest) return longest;
     std::array<std::array<std::size_t, longest>, longest> best{};
     for (std::size_t a = 0; a <= typed.size(); ++a) {
@@ -161,7 +162,7 @@ std::size_t mistakes_between(std::string_view typed, std::string_view meant) {
     return best[typed.size()][meant.size()];
 }
 
-// The nearest name, if it is near enough to be what was meant.
+// Finds the most similar name, if one is close enough to be a plausible correction.
 class nearest_name {
 public:
     explicit nearest_name(std::string_view typed) : typed_(lower(typed)) {
@@ -230,7 +231,7 @@ std::string help_of(const command_row& row, words args, int protocol) {
     if (count == 0) return "";
     std::string text;
     reply_writer reply(text, protocol);
-    reply.array(2 * count + 3);  // in the form that Redis gives it
+    reply.array(2 * count + 3);  // the same layout as in Redis
     reply.status(upper(row.name) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:");
     for (const subcommand_row& each : subcommands) {
         if (each.container != row.name) continue;

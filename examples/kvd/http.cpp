@@ -1,4 +1,5 @@
-// What kvd answers to HTTP where its clients connect: metrics for Prometheus, and the status page.
+// Serves HTTP on kvd's client port: the Prometheus metrics, the readiness probe and the status
+// page.
 
 #include <algorithm>
 
@@ -58,7 +59,8 @@ session::flow session::answer_http(std::string_view path) {
     return flow::on;
 }
 
-// What a page says depends on who asks, which the headers tell.
+// Reads one header line, or returns false if more input is needed. The headers determine whether
+// the request is authorized.
 bool session::take_headers() {
     std::string_view line;
     if (!parser_.header_line(line)) {

@@ -1,4 +1,4 @@
-// AUTH, HELLO with AUTH, and what a role may do, in the words of Redis 7.0.
+// Implements AUTH, HELLO with AUTH, and the permission checks, with the messages of Redis 7.0.
 
 #include <raftkit/server_tools.hpp>
 
@@ -28,7 +28,7 @@ void session::log_in(std::string_view user, std::string_view password,
     };
     serving::login given{std::string(user), serving::secret(password)};
     raftkit::server_tools::wipe(const_cast<char*>(password.data()),
-                                password.size());  // the parser's
+                                password.size());  // erases the parser's copy
     if (!who.needs_login()) return decide(user == "default");
     who.log_in(std::move(given), [this, decide](bool right) {
         decide(right);
@@ -36,7 +36,8 @@ void session::log_in(std::string_view user, std::string_view password,
     });
 }
 
-// False: it was refused. What is no command, or has the wrong number of words, is told first.
+// Returns false if the command was rejected. An unknown subcommand or a wrong number of arguments
+// passes, so that its own error is reported instead.
 bool session::permits(const command_row& row, words args) {
     if (who.may() == serving::role::admin) return true;
     const permission needed = permission_for(row, args);
@@ -52,7 +53,8 @@ bool session::permits(const command_row& row, words args) {
     return false;
 }
 
-// Nothing behind it is looked at meanwhile, so that its answer keeps its place.
+// The session processes no further commands until the reload completes, which keeps replies in
+// order.
 void session::begin_reload() {
     reloading_ = std::make_shared<bool>();
     server_->reload([this, lives = std::weak_ptr(reloading_)](const std::string& why) {

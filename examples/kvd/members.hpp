@@ -1,5 +1,5 @@
 #pragma once
-// The members as a client is told about them, whatever command it asks with.
+// The members as kvd describes them to clients, for all commands that list them.
 
 #include <string>
 #include <vector>
@@ -14,14 +14,15 @@ class session;
 
 struct shown_member {
     raftkit::node_id id;
-    std::string name;  // Redis names nodes by 40 hexadecimal digits
+    std::string name;  ///< Redis identifies a node by 40 hexadecimal digits.
     address at;
     bool leads = false, silent = false;
 };
 
 std::string node_name(raftkit::node_id id);
-std::vector<shown_member> all_members(session& by);  // the leader first
-// Those that a client may be sent to: their address is known, and they answer.
+/// Returns all members, with the leader first.
+std::vector<shown_member> all_members(session& by);
+/// Returns the responsive members whose client address is known.
 std::vector<shown_member> usable_members(session& by);
 
 }  // namespace kvd

@@ -1,4 +1,5 @@
-// ONCE: a write that is executed at most once, whichever server gets the line and however often.
+// Implements ONCE, which executes a write at most once, however often and to whichever node it is
+// sent.
 
 #include <memory>
 
@@ -18,10 +19,10 @@ struct once_request : raftkit::any_member::write {
     request* of = nullptr;
     once_key named;
     std::string entry;
-    std::string refusal;  // of one that is settled instead of executed
+    std::string refusal;  // the error to report if the request is settled instead of executed
 };
 
-// Empty: as for any other write.
+// Returns "" for errors that are reported as for any other write.
 std::string once_error_text(const once_request& asked, raftkit::error why) {
     const auto cause = static_cast<errc>(why.detail);
     if (why.code == errc::stale_session && !asked.refusal.empty()) return asked.refusal;
@@ -104,7 +105,8 @@ void do_once(session& self, words args) {
     self.begin_once_session();
 }
 
-// Behind a linearizable read: by the log time of a member that lags, a session may be over at once.
+// Performs a linearizable read first. A session based on a lagging member's log time could expire
+// immediately.
 void session::begin_once_session() {
     auto asked = std::make_unique<begin_request>();
     asked->of = &add_request(request::what_for::once_begin);
@@ -114,7 +116,7 @@ void session::begin_once_session() {
     server_->read_anywhere(*asked.release());
 }
 
-// Into entry_; returns why there is no room for it, or nothing.
+// Encodes the commands into `entry_`. Returns an error if they exceed a size limit, or else "".
 std::string session::write_once_entry(const std::vector<queued_command>& commands, bool transaction,
                                       growth& appends) {
     entry_.begin(protocol, transaction);
@@ -132,7 +134,7 @@ session::flow session::dispatch_once(words args) {
     std::string why = read_once_line(args, server_->cluster_id(), line);
     const bool alone = line.command.size() == 1;
     const bool exec = alone && same_text(line.command[0], "exec");
-    // An EXEC that is sent again without its transaction may have been executed.
+    // An EXEC without a transaction is a retry, which may already have been executed.
     const bool settles = exec ? !transaction_ : alone && same_text(line.command[0], "settle");
     if (transaction_ && !exec) {
         transaction_failed_ = true;
@@ -147,7 +149,8 @@ session::flow session::dispatch_once(words args) {
         fail(why);
         return flow::on;
     }
-    // Only the table keeps requests in order that may be tried again.
+    // Only consecutive requests of one session may be pipelined, because only the deduplication
+    // table keeps retried requests in order.
     const request* newest = newest_under_way();
     const bool follows = newest != nullptr && newest->use == request::what_for::once &&
                          line.key.session == last_once_.session &&
@@ -168,7 +171,8 @@ session::flow session::dispatch_once(words args) {
     asked->named = line.key;
     asked->key = asked->named.for_node();
     asked->key.in_order = in_order;
-    // An earlier try may have been executed: that there is no room now must not hide its reply.
+    // An earlier attempt may have been executed, so a rejection now must not hide that attempt's
+    // reply.
     asked->key.settles = settles || !asked->refusal.empty();
     if (!asked->key.settles) asked->entry = raftkit::as_text(entry_.bytes());
     if (entry_.memory() > serving::buffer_kept) entry_.release();

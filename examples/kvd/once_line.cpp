@@ -13,7 +13,7 @@ using raftkit::u64;
 constexpr std::size_t name_bytes = 8 + 1 + 10 + 1 + 32;
 constexpr raftkit::i64 millisecond = 1'000'000;
 
-// One half of a cluster's id is of its name, the other of its first members.
+// Combines both halves of a cluster id, which derive from the name and from the initial members.
 constexpr u64 short_id(u64 cluster) { return (cluster ^ cluster >> 32) & 0xffff'ffff; }
 
 bool read_hexadecimal(std::string_view text, u64& into) {

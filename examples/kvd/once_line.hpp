@@ -1,6 +1,6 @@
 #pragma once
-// The words of ONCE. A session's name holds all that a server needs, so none remembers who began
-// one, and none can give it more time:
+// Parses the arguments of ONCE. A session's name contains everything that a server needs, including
+// its expiry. No server therefore has to remember a new session, and none can extend it:
 //
 //   cluster - until - 128 random bits, in hexadecimal       until: log time, in milliseconds
 //   ONCE session number [DONE number] command ... | EXEC | SETTLE
@@ -21,20 +21,21 @@ struct once_key {
     std::array<char, 24> session{};  // `until`, and the random bits
     raftkit::u64 number = 0, done = 0;
 
-    // It points into this one.
+    /// Returns the library's request key, which refers to this object's memory.
     raftkit::any_member::request_key for_node() const;
 };
 
-// The newest run of consecutive numbers of one session that came over a connection. The table
-// keeps them in order, also where a try of an earlier one has ended without deciding it.
+/// Tracks the latest run of consecutive request numbers of one session on a connection. The
+/// deduplication table executes such a run in order, even if an attempt of an earlier request ended
+/// with an unknown outcome.
 class once_run {
 public:
-    // True: the number before it came over this connection.
+    /// Records a request. Returns whether the preceding number arrived on this connection.
     bool take(const once_key& key);
 
 private:
     std::array<char, 24> session_{};
-    raftkit::u64 first_ = 0, last_ = 0;  // 0: none came yet
+    raftkit::u64 first_ = 0, last_ = 0;  // 0 before the first request
 };
 
 struct once_line {
@@ -42,7 +43,7 @@ struct once_line {
     words command;  // not empty
 };
 
-// Why these are no such words, or empty.
+/// Parses the arguments of ONCE into `into`. Returns an error message or "".
 std::string read_once_line(words args, raftkit::u64 cluster, once_line& into);
 
 }  // namespace kvd

@@ -1,6 +1,6 @@
-// SENTINEL: what makes the sentinel modes of client libraries follow the leader by themselves.
-// Every node is a sentinel as well, on the port that it has for clients. The fields are Redis's
-// own: some libraries fail if one is missing.
+// Implements SENTINEL, so that client libraries in sentinel mode follow the leader automatically.
+// Every node also acts as a sentinel on its client port. The replies have all of Redis's fields,
+// because some libraries fail if one is missing.
 
 #include <algorithm>
 #include <string>
@@ -19,7 +19,7 @@ using fields = std::vector<std::pair<const char*, std::string>>;
 
 std::string milliseconds(raftkit::duration of) { return std::to_string(of.ns / 1'000'000); }
 
-// What all three kinds have. `kind`: master, slave or sentinel.
+// Returns the fields that all kinds of node share. `kind` is "master", "slave" or "sentinel".
 fields fields_of(session& by, const std::string& name, const shown_member& of, const char* kind) {
     const raftkit::duration patience = by.host().values().election_max;
     const std::string heard = of.silent ? milliseconds(patience) : "0";
@@ -86,7 +86,7 @@ void write(reply_writer& reply, const fields& all) {
     }
 }
 
-// Monitoring asks this: can a next leader be elected?
+// Implements SENTINEL CKQUORUM, with which monitoring checks that a new leader could be elected.
 void check_quorum(session& self, const std::vector<shown_member>& all) {
     const auto answering = static_cast<std::size_t>(
         std::count_if(all.begin(), all.end(), [](const auto& each) { return !each.silent; }));

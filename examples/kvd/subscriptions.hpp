@@ -1,6 +1,6 @@
 #pragma once
-// What a connection has subscribed to. The only news here are those of Sentinel: who leads now.
-// Client libraries in sentinel mode listen for them.
+// A connection's subscriptions. kvd publishes only Sentinel's notifications of leader changes, to
+// which client libraries in sentinel mode subscribe.
 
 #include <span>
 #include <string>
@@ -16,16 +16,16 @@ public:
     bool empty() const { return channels_.empty() && patterns_.empty(); }
     std::size_t count() const { return channels_.size() + patterns_.size(); }
 
-    // Answers SUBSCRIBE, PSUBSCRIBE and their opposites, a reply for each of their words.
+    /// Executes (P)SUBSCRIBE or (P)UNSUBSCRIBE, and writes one reply per channel or pattern.
     void change(std::span<const std::string_view> args, reply_writer& reply);
-    // A message on a channel, once for each subscription that has it.
+    /// Writes the message `what` once for each subscription that matches `channel`.
     void tell(std::string_view channel, std::string_view what, reply_writer& reply) const;
 
 private:
     std::vector<std::string> channels_, patterns_;
 };
 
-// In RESP2 such a connection may ask for nothing else.
+/// Returns whether RESP2 allows the command on a connection that has subscriptions.
 bool allowed_to_subscribers(std::string_view command);
 
 }  // namespace kvd
