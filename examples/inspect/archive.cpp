@@ -16,7 +16,8 @@ using paths = std::vector<std::string>;
 
 constexpr const char* prefix = "past";
 
-// The folder of one past as a bucket with nothing else in it: what lies around it is not walked.
+// Presents the folder of one backup history as a whole bucket, so that its siblings are not
+// scanned.
 class past_bucket {
 public:
     past_bucket(const std::string& folder, const identity& whose)
@@ -44,7 +45,7 @@ private:
     std::string lead_;
 };
 
-// Also of `.`, and of a link to one.
+// Parses the owner from the folder's name. The path is resolved first, so `.` and links work too.
 std::optional<identity> archive_owner(const fs::path& past) {
     std::error_code unknown;
     return snapshot_objects::owner_in(fs::canonical(past, unknown).filename().string());
@@ -53,7 +54,8 @@ std::optional<identity> archive_owner(const fs::path& past) {
 paths pasts_in(const std::string& place) {
     posix_files files;
     paths level{place}, found;
-    for (int depth = 0; depth < 3 && found.empty(); ++depth) {  // itself, a prefix, a bucket
+    // `place` may be a history, a prefix or a bucket
+    for (int depth = 0; depth < 3 && found.empty(); ++depth) {
         paths below;
         for (const std::string& each : level) {
             const auto names = files.list(each);

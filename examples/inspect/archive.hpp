@@ -1,6 +1,7 @@
 #pragma once
-// An archive in a bucket that is a folder, as `backup` writes one. Each data directory has a past
-// there, and each of its snapshots and pieces of log goes by the path of its manifest:
+// Reads an archive that `backup` has written to a folder. The archive has one backup history per
+// data directory. Each snapshot and each chunk of the log is identified by the path of its
+// manifest:
 //
 //   BUCKET/PREFIX/CLUSTER-GROUP-NODE-DIRECTORY/manifest/ID
 
@@ -14,11 +15,12 @@ namespace inspect {
 
 struct archived {
     std::string path;
-    result<snapshot_reader_t> stored;  // sealed, if it is; an error: it is damaged
+    result<snapshot_reader_t> stored;  ///< Not decrypted. An error means that it is corrupt.
 };
 
-// What is in or below `place`: a bucket, a prefix, a past, or one manifest. Each past by itself,
-// newest first. None: it is nothing of an archive.
+/// Lists everything in or below `place`, which may be a bucket, a prefix, a backup history or a
+/// manifest. The result is grouped by history, newest first. Returns nothing if `place` is not part
+/// of an archive.
 std::optional<result<std::vector<archived>>> archived_in(const std::string& place);
 bool is_piece_of_log(const snapshot_manifest& of);
 

@@ -16,7 +16,6 @@ std::optional<wal_disk::segment_header> head_of(posix_files& files, const std::s
     return files.read_at(*file, 0, head) ? wal_disk::load_segment_header(head) : std::nullopt;
 }
 
-// Newest first; none if there is no such directory.
 places snapshots_of(posix_files& files, const std::string& place) {
     auto found = published_in(files, store_of(place));
     return found ? std::move(*found) : places{};
@@ -24,7 +23,7 @@ places snapshots_of(posix_files& files, const std::string& place) {
 
 namespace {
 
-// Without node.identity whoever wrote the log is meant.
+// Without a node.identity file, the owner is taken from the first valid segment header.
 identity owner_of(posix_files& files, const std::string& directory, const places& names) {
     for (const std::string& name : names) {
         if (!is_of_log(name)) continue;
@@ -33,7 +32,7 @@ identity owner_of(posix_files& files, const std::string& directory, const places
     return {};
 }
 
-// What a start would go on from: one with a damaged manifest is set aside by it.
+// Returns the snapshot from which the node would start. Like the node, it skips corrupt manifests.
 std::optional<snapshot_meta> newest_of(posix_files& files, const std::string& directory) {
     std::vector<snapshot_manifest> stored;
     for (const std::string& place : snapshots_of(files, directory)) {
@@ -43,7 +42,8 @@ std::optional<snapshot_meta> newest_of(posix_files& files, const std::string& di
     return whole.empty() ? std::nullopt : std::optional(whole.front().meta);
 }
 
-// The frame that holds an entry. A catalog knows only some frames: `from` is the last one before.
+// Returns the offset of the frame that contains `entry`. The log's catalog indexes only some
+// frames, and `from` is the last indexed offset before the entry.
 u64 offset_of(posix_files& files, const std::string& segment, u64 from, index_t entry) {
     const auto header = head_of(files, segment);
     auto file = files.open(segment, {});
@@ -60,7 +60,7 @@ u64 offset_of(posix_files& files, const std::string& segment, u64 from, index_t 
     }
 }
 
-// Where terms contradict each other: the entry that has one of them, and the snapshot.
+// Locates the entry and the snapshot whose terms contradict each other.
 void locate_terms(posix_files& files, const std::string& directory, const core::start_plan& plan,
                   const wal_disk::log_point* near, log_state& into) {
     const std::optional<snapshot_meta>& snapshot = into.log.snapshot;
@@ -88,7 +88,7 @@ result<log_state> judge(posix_files& files, const std::string& directory, const 
     seen.members = log->log.members();
     log_state made{std::move(log->found), owner, known->has_value() && (*known)->peers.joined,
                    std::move(seen), std::move(log->stale)};
-    // A new cluster's first state is there before its log begins.
+    // A new cluster's imported snapshot exists before its log does.
     const bool begins = never_used(made.log) && made.log.snapshot &&
                         made.log.snapshot->installing &&
                         made.log.snapshot->origin == snapshot_origin::imported;
@@ -106,7 +106,7 @@ result<log_state> judge(posix_files& files, const std::string& directory, const 
 result<log_state> look_at_log(posix_files& files, const std::string& directory,
                               const places& names) {
     auto seen = judge(files, directory, names);
-    // A node that runs writes and removes while it is looked at: damage is what stays.
+    // A running node changes its files during the scan, so only a persistent problem counts.
     for (int looks = 1; looks < 3 && (!seen || seen->refused); ++looks)
         seen = judge(files, directory, names);
     return seen;

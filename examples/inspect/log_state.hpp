@@ -1,6 +1,6 @@
 #pragma once
-// What a node would start with, as its data directory says. The judgement is that of a start: the
-// same functions, without its lock and its changes.
+// Determines the state with which a node would start from a data directory. It uses the node's own
+// recovery functions, but takes no lock and changes nothing.
 
 #include <optional>
 #include <string>
@@ -17,22 +17,23 @@ namespace inspect {
 using places = std::vector<std::string>;
 
 struct log_state {
-    std::optional<damage> refused;  // for what no node would start with it
+    std::optional<damage> refused;  ///< The corruption that would prevent a start, if any.
     identity owner;
-    bool joined = false;  // it has met all members of its first start
+    bool joined = false;  ///< Whether the node has contacted all of its initial members.
     core::recovered log;
-    std::vector<u64> stale;     // segments that nothing is read from
-    std::string contradicts{};  // the snapshot that does not fit the log, if that is the damage
+    std::vector<u64> stale;     ///< The segments that recovery does not read.
+    std::string contradicts{};  ///< The path of a snapshot that contradicts the log, if any.
 };
 
-// `names`: of the files there.
+/// Examines the log in `directory`. `names` are the files in that directory.
 result<log_state> look_at_log(posix_files& files, const std::string& directory,
                               const places& names);
-// Says why a start would be refused, or what it needs of a durable machine. False: it is refused.
+/// Prints why the node would fail to start, or which state a durable state machine must have.
+/// Returns false if the node would fail to start.
 bool report_start(const log_state& seen, const request& asked);
-// Of a segment; none if it is not valid.
+/// Returns a segment's header, or nothing if it is invalid.
 std::optional<wal_disk::segment_header> head_of(posix_files& files, const std::string& segment);
-// Newest first; none if there is no such directory.
+/// Returns the snapshots' paths, newest first. The list is empty if the directory does not exist.
 places snapshots_of(posix_files& files, const std::string& place);
 
 }  // namespace inspect

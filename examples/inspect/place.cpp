@@ -1,5 +1,5 @@
-// What a place on the command line stands for: one snapshot, the newest of a store, or the state of
-// a node. That one is asked for where its server listens.
+// Resolves a path from the command line to a snapshot. The path may name one snapshot, a store (its
+// newest snapshot), or a node, whose running server is asked for a current snapshot.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,8 +18,8 @@ namespace {
 
 using given = serving::given_snapshot;
 
-// Retention may rename the snapshot while it is read, and the server keeps its files for as long as
-// this program is connected: both stay open until it ends.
+// Retention may rename a snapshot during a read, and the server keeps its files only while this
+// program is connected. The directories and the connections therefore stay open until exit.
 std::vector<raftkit::tcp_socket> pins;
 std::vector<posix_file> directories;
 
@@ -41,7 +41,7 @@ result<snapshot_reader_t> open_newest(const std::string& store) {
     return refuse(store + " has no snapshot");
 }
 
-// Which of several pasts is the newest only their logs tell.
+// Several backup histories are ambiguous, because only their logs show which one is the newest.
 result<snapshot_reader_t> open_archived(const std::string& place, std::vector<archived>& all) {
     if (all.size() == 1 && snapshot_disk::id_in(place.substr(place.rfind('/') + 1), ""))
         return std::move(all[0].stored);
@@ -107,7 +107,7 @@ std::string store_of(const std::string& place) {
     const std::string inner = place + "/snap";
     const error why = files.list(inner).why();
     const bool missing = why.code == errc::not_found || why.os == ENOTDIR;
-    return missing ? place : inner;  // one that may not be read is there
+    return missing ? place : inner;  // an unreadable directory still exists
 }
 
 result<snapshot_reader_t> open_directory(const std::string& path) {

@@ -1,5 +1,6 @@
 #pragma once
-// One reader for the commands, wherever a snapshot is: in a directory or a bucket, sealed or not.
+// A type-erased snapshot reader for inspect's commands. The snapshot may be in a directory or a
+// bucket, and may be encrypted.
 
 #include <algorithm>
 #include <memory>
@@ -46,7 +47,8 @@ private:
         const snapshot_manifest& manifest() const noexcept override { return from.manifest(); }
         result<chunk> read(u32 section, u64 offset, u32 bytes_max) override {
             result<chunk> got = from.read(section, offset, bytes_max);
-            // The key has opened the manifest, so it is the right one.
+            // The key has already decrypted the manifest, so an authentication failure means
+            // corruption.
             if (got.why().code != errc::unauthentic) return got;
             return error{errc::corrupt, 0, "snapshot: a chunk was changed after it was sealed"};
         }

@@ -1,6 +1,6 @@
 #pragma once
-// Snapshots that codec::sodium_cipher has sealed, alone or behind a codec that makes them smaller.
-// What is not sealed passes through unchanged.
+// Decrypts snapshots that were encrypted with codec::sodium_cipher, possibly after compression.
+// Unencrypted snapshots pass through unchanged.
 
 #include <optional>
 #include <string>
@@ -9,16 +9,17 @@
 
 namespace inspect {
 
-// For all that follows.
+/// Loads the keys that the other functions in this file use.
 error use_key_file(const std::string& path);
 bool has_keys();
 
-// The id of its key, which needs no key file. None: it is not sealed.
+/// Returns the id of the snapshot's key, or nothing if it is not encrypted. Needs no key file.
 std::optional<u64> key_of(const snapshot_manifest& stored);
-// An install that ended early, which a store that seals keeps among its snapshots.
+/// Returns whether the snapshot is the remainder of an interrupted install, which an encrypting
+/// store keeps among its snapshots.
 bool is_unfinished(const snapshot_manifest& stored);
 
-// `unauthentic`: the key is missing, or another one.
+/// Decrypts a manifest or a reader. Fails with `unauthentic` if the key is missing or wrong.
 result<snapshot_manifest> unsealed(const snapshot_manifest& stored);
 result<snapshot_reader_t> unsealed(result<snapshot_reader_t> stored);
 

@@ -1,4 +1,4 @@
-// inspect DIR: what a data directory knows, on one screen.
+// Implements `inspect DIR`, a one-screen summary of a data directory.
 
 #include <algorithm>
 #include <cstdio>
@@ -20,7 +20,7 @@ std::string counted(u64 count, const char* what) {
     return number(count) + " " + what + (count == 1 ? "" : "s");
 }
 
-// From the log, or the snapshot that it begins with.
+// Returns the newest configuration in the log, or else that of the snapshot or the log's base.
 configuration members_of(const core::recovered& log) {
     if (!log.members.empty()) return log.members.back();
     return log.snapshot && log.snapshot->id.at.index >= log.base.at.index ? log.snapshot->members
@@ -28,7 +28,7 @@ configuration members_of(const core::recovered& log) {
 }
 
 void print_members(const configuration& all) {
-    const std::string text = text_of(all);  // the first word says what they are
+    const std::string text = text_of(all);  // the first word is a label, which is dropped below
     const std::size_t first = text.find(' ');
     line("members",
          first == text.npos
@@ -53,7 +53,7 @@ void print_log(posix_files& files, const std::string& place, const places& names
             : "entries " + number(first.value) + " to " + number(last.value) + ", terms " +
                   number(core::term_at(log, first).value) + " to " + number(log.last.term.value);
     line("log", entries + "; " + serving::size_text(bytes) + " in " + counted(count, "file"));
-    if (!log.hard.term) return;  // never, or they are lost with the log
+    if (!log.hard.term) return;  // the node has never had a term, or lost it with the log
     line("votes", "term " + number(log.hard.term.value) +
                       (log.hard.voted_for ? ", voted for node " + number(log.hard.voted_for.value)
                                           : ", no vote cast yet"));
@@ -65,7 +65,7 @@ void print_snapshots(posix_files& files, const std::string& place) {
     for (const std::string& each : all) {
         const auto one = open_published(files, each);
         if (!one) {
-            if (files.list(each)) complain(each, one.why());  // else a running node removed it
+            if (files.list(each)) complain(each, one.why());  // otherwise a running node removed it
             continue;
         }
         const snapshot_manifest& of = one->manifest();
