@@ -1,5 +1,6 @@
-// What execute() and co_await cost beside propose(), on one node whose machine counts. With
-// `--sync 0` the log does not wait for the disk, so that nothing hides the difference.
+// Measures the overhead of execute() and co_await over propose(), on one node with a counter as its
+// state machine. With `--sync 0` the log does not wait for the disk, which would hide the
+// difference.
 //
 //   execute_cost --rounds 15 --seconds 0.2 --sync 1 --directory .
 
@@ -34,7 +35,7 @@ void require(error why) {
     std::_Exit(1);
 }
 
-// Clients that each send a new command when their last one has ended, until `until`.
+// Closed-loop clients: each sends a new command when its previous one completes, until `until`.
 struct load {
     instant until;
     std::atomic<u64> done{0};
@@ -96,7 +97,7 @@ error propose_and_wait(bare_node& to) {
 
 struct way {
     const char* name;
-    std::size_t beside;  // the place of the way that it is compared with
+    std::size_t beside;  // the index of the baseline in ways_of()
     std::function<void(load&)> run;
     std::vector<double> ns{}, ratios{};
 };
@@ -159,7 +160,8 @@ int main(int count, char** words) {
     require(loop.open().and_then([&] { return loop.start(); }).why());
 
     std::vector<way> ways = ways_of(bare, handle);
-    for (int round = -2; round < rounds; ++round) {  // in the first two the logs fill their spares
+    // The first two rounds are a warm-up, in which the logs fill their spare segments.
+    for (int round = -2; round < rounds; ++round) {
         for (way& each : ways) {
             const instant begun = monotonic_now();
             load of{begun + length};

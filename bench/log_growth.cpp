@@ -1,6 +1,6 @@
-// Whether a long log is slower than a short one. For each length, in turn: opening the log from the
-// disk, beside plain reads with a checksum of as many of its bytes; and a durable commit of 16
-// records at its end, beside one write and one fdatasync into a file that was filled with zeros.
+// Measures whether a long log is slower than a short one. For each length, it compares opening the
+// log with reading and checksumming as many bytes. It also compares a durable commit of 16 records
+// with one write and one fdatasync on a zero-filled file.
 //
 //   log_growth --mib 8,32,128,512 --rounds 8 --commits 500 --segment-mib 64 --directory .
 
@@ -42,7 +42,8 @@ void fill(length_rounds& of) {
     log.settle();
 }
 
-// Oldest first, and none of them in the page cache, as after a restart of the machine.
+// Evicts the segments from the page cache, as a reboot would, and returns their paths, oldest
+// first.
 std::vector<std::string> cold_segments(const std::string& directory) {
     std::vector<std::string> paths;
     for (const auto& each : std::filesystem::directory_iterator(directory)) {

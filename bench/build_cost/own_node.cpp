@@ -1,5 +1,5 @@
-// What a program costs to compile that chooses its parts itself: a machine of the full concept, two
-// policies, the loop drive, and calls that wait. One node, one command, one read.
+// Measures the compile time of a program that assembles its own node: a state machine with the full
+// interface, two policies, `drive::loop` and blocking calls. It runs one command and one read.
 #include <cstdio>
 
 #include <raftkit/node/drive/loop.hpp>

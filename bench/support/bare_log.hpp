@@ -1,6 +1,6 @@
 #pragma once
-// The log without a node around it, on the calling thread, and the bare file that it is compared
-// with: one pwritev and one fdatasync a group of records.
+// The write-ahead log without a node, run on the calling thread. Its baseline is a plain file with
+// one pwritev and one fdatasync per group of records.
 
 #include <fcntl.h>
 #include <sys/uio.h>
@@ -19,11 +19,11 @@ inline raftkit::wal_options inline_log(const std::string& directory, raftkit::u6
     raftkit::wal_options made;
     made.directory = directory;
     made.segment_bytes = segment_bytes;
-    made.sync_inline_max = raftkit::seconds(10);  // always on this thread
+    made.sync_inline_max = raftkit::seconds(10);  // always sync on the calling thread
     return made;
 }
 
-// A group of sealed records with the next indexes.
+/// Generates groups of valid records with consecutive indexes.
 class group_maker {
 public:
     group_maker(raftkit::u32 count, raftkit::index_t after)
@@ -66,7 +66,7 @@ public:
         const auto found = log_.open({1, 1, {1}, 0}, {&box_});
         return bool(found) && !found->found;
     }
-    // Lets the spares be filled: what a log that runs for long has.
+    /// Waits until the spare segments are filled, as they are in a long-running log.
     void settle() const { wait_until_quiet({directory_}, 15); }
     bool append(const raftkit::run_view& entries) {
         raftkit::persist_batch batch;
@@ -80,7 +80,8 @@ public:
         base_.at = {upto, {1}};
         log_.compact(base_);
     }
-    void begin() {  // a first vote, so that the log has a term
+    /// Persists a first vote, so that the log has a term.
+    void begin() {
         const raftkit::hard_state hard{{1}, {1}, {}};
         raftkit::persist_batch batch;
         batch.id = {++tickets_};

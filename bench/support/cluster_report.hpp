@@ -1,6 +1,6 @@
 #pragma once
-// The rounds of one case of `durable_cluster`: their table, and raftkit's ratios to the probe and
-// to its peer with what is wanted of them.
+// Reports one case of `durable_cluster`: a table of its rounds, and raftkit's ratios to the probe
+// and to the other systems, with their targets.
 
 #include "load.hpp"
 
@@ -62,7 +62,7 @@ private:
                 {"payload bytes", static_cast<double>(case_.payload_bytes)},
                 {"in flight", static_cast<double>(case_.in_flight)}};
     }
-    // Only three nodes with commands of the usual size are judged.
+    // Targets apply only to three nodes with commands of the default size.
     std::optional<double> wanted_at(unsigned in_flight, double value) const {
         if (case_.nodes != 3 || case_.payload_bytes != command_bytes) return {};
         return case_.in_flight == in_flight ? std::optional(value) : std::nullopt;
@@ -111,7 +111,7 @@ private:
                     at});
         }
     }
-    // The limit keeps one name whichever way it wrote, so that two runs can be compared.
+    // The baseline has the same name whichever probe was faster, so that two runs can be compared.
     void compare_with_probe(const system_rounds& kit, const system_rounds& probe) const {
         const std::string limit = "faster probe";
         std::optional<double> rate = wanted_at(1024, 0.85);

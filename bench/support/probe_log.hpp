@@ -1,7 +1,7 @@
 #pragma once
-// The disk side of the quorum probe: as many zero-filled files as raftkit's log goes through in
-// this bench, none of them in the page cache at first, written one after the other in a circle.
-// One file that is rewritten would stay in the cache, which no log can count on.
+// The disk writes of the quorum probe. It cycles through as many zero-filled files as raftkit's log
+// uses in this benchmark, and none of them starts in the page cache. A single rewritten file would
+// stay cached, which a real log cannot rely on.
 
 #include <span>
 
@@ -21,8 +21,8 @@ constexpr std::size_t round_up(std::size_t bytes, std::size_t unit) {
     _exit(1);
 }
 
-// Whole pages at the address of a page, so that a direct write needs no copy. Huge ones where the
-// system grants them, as the log has for its direct writes.
+/// A page-aligned buffer, so that a direct write needs no copy. Like the log's buffer for direct
+/// writes, it uses huge pages if the system grants them.
 class page_buffer {
 public:
     std::byte* data() { return bytes_.get(); }
@@ -69,7 +69,7 @@ public:
         for (unsigned k = 0; k < live_segments + spare_segments; ++k)
             files_.push_back(zero_filled(directory_ + "/log-" + std::to_string(k)));
     }
-    // A direct write takes the rest of its last page along; the next batch begins on a new one.
+    /// Writes and syncs a batch. A direct write is padded to whole pages.
     void append(page_buffer& from, std::size_t bytes) {
         const std::size_t taken = round_up(bytes, direct_ ? page_bytes : sector_bytes);
         if (offset_ + taken > file_bytes_) {
@@ -86,7 +86,7 @@ public:
 
 private:
     int zero_filled(const std::string& path) const {
-        // Past the page cache where that is allowed, as the log fills its spares.
+        // Bypass the page cache if possible, as the log does when it fills its spare segments.
         constexpr int flags = O_RDWR | O_CREAT | O_CLOEXEC;
         int file = open(path.c_str(), flags | O_DIRECT, 0640);
         if (file < 0) file = open(path.c_str(), flags, 0640);

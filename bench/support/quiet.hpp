@@ -1,6 +1,6 @@
 #pragma once
-// A log that has just been busy fills and shrinks files for a while. That would take the disk from
-// whichever system is measured next, so each measurement waits for it to end.
+// After a busy period, a log keeps filling and shrinking files for a while. That would take disk
+// bandwidth from the next system under test, so each measurement first waits for it to finish.
 
 #include <filesystem>
 #include <map>
@@ -11,7 +11,7 @@ namespace bench {
 
 struct log_directory {
     std::string path;
-    unsigned spares = 0;  // the files named spare-*.log that it has when it is idle
+    unsigned spares = 0;  ///< The number of spare-*.log files that the log has when it is idle.
 };
 
 struct file_listing {
@@ -21,7 +21,7 @@ struct file_listing {
 
     void add(const log_directory& directory) {
         unsigned spares = 0;
-        // Files come and go meanwhile; an error only shows as one more change.
+        // Files may appear and disappear during the scan. An error only counts as one more change.
         std::error_code ignored;
         for (std::filesystem::directory_iterator each(directory.path, ignored), end; each != end;
              each.increment(ignored)) {
@@ -35,7 +35,7 @@ struct file_listing {
     }
 };
 
-// Gives up after `seconds`, and says so.
+/// Waits until the logs' files stop changing. Gives up with a warning after `seconds`.
 inline void wait_until_quiet(const std::vector<log_directory>& all, double seconds) {
     constexpr std::int64_t moment_ns = 100'000'000;
     // A log that was busy waits three seconds before it fills or shrinks to its number of spares.

@@ -1,6 +1,7 @@
 #pragma once
-// The one form in which a bench hands its rounds to `run.sh`: a line of JSON a figure, appended to
-// the file that BENCH_RECORDS names. `record.py` writes the same form for the scripts.
+// The format in which a benchmark reports its results to `run.sh`: one line of JSON per figure,
+// appended to the file that BENCH_RECORDS names. `record.py` writes the same format for the
+// scripts.
 
 #include <cmath>
 #include <cstdio>
@@ -13,29 +14,31 @@ namespace bench {
 
 enum class better { higher, lower };
 
-// What one system gave in each round.
+/// One system's result in each round.
 struct series {
     std::string system;
     std::vector<double> rounds;
 };
 
-// Figures that differ in one parameter alone become a curve.
+/// Figures that differ in only one parameter are plotted as a curve.
 struct parameter {
     std::string name;
     double value = 0;
 };
 
 struct figure {
-    std::string name;    // the case; with the metric and the systems it identifies the figure
-    std::string metric;  // with its unit
+    /// The case. Together with the metric and the systems, it identifies the figure.
+    std::string name;
+    std::string metric;  ///< Includes the unit.
     better is = better::higher;
     series of;
-    series beside{};                 // the limit or the peer, round by round; may be empty
-    std::optional<double> wanted{};  // of the ratio, or of the value if nothing is beside it
+    series beside{};  ///< The baseline in each round. May be empty.
+    /// The target for the ratio, or for the value if there is no baseline.
+    std::optional<double> wanted{};
     std::vector<parameter> at{};
 };
 
-// The quotient of each round, or the plain values if nothing is beside them.
+/// Returns each round's ratio to the baseline, or the plain values if there is no baseline.
 inline std::vector<double> ratios_of(const figure& one) {
     if (one.beside.system.empty()) return one.of.rounds;
     std::vector<double> made;
@@ -91,13 +94,13 @@ inline void record(const figure& one) {
                  R"(,"at":{)" + at + "}}");
 }
 
-// A system that should have been measured and was not is named, so that nobody takes it as beaten.
+/// Records that a system was not measured, so that readers do not assume that it was slower.
 inline void record_not_run(const std::string& system, const std::string& why) {
     std::printf("%s is not run: %s\n", system.c_str(), why.c_str());
     json::append(R"({"not_run":)" + json::text(system) + R"(,"why":)" + json::text(why) + "}");
 }
 
-// What a reader of the figures must know before trusting them.
+/// Records a caveat that affects how far the figures can be trusted.
 inline void record_warning(const std::string& text) {
     std::printf("warning: %s\n", text.c_str());
     json::append(R"({"warning":)" + json::text(text) + "}");

@@ -1,6 +1,6 @@
 #pragma once
-// The transports that a bench compares: plain TCP, and TLS where OpenSSL was found. `home` is a
-// node's directory; the certificates lie beside it.
+// The transports that benchmarks compare: plain TCP, and TLS if OpenSSL was found. `home` is a
+// node's directory, and the certificates are in a sibling directory.
 
 #include <cstdio>
 #include <cstdlib>
@@ -39,7 +39,7 @@ struct tls_wire {
     }
 };
 
-// Null if it can run here.
+/// Returns why the TLS benchmark cannot run, or null if it can.
 inline const char* tls_obstacle() {
     const bool found = std::system("command -v openssl >/dev/null") == 0;
     return found ? nullptr : "its certificates are made by openssl; apt install openssl";
