@@ -1,5 +1,5 @@
-// A replicated ticket dispenser inside an ordinary Asio server: each connection gets a number that
-// no other connection ever gets. Clients, signals and the node share one io_context.
+// A replicated ticket dispenser inside an ordinary Asio server. Each connection receives a unique
+// number. The clients, the signal handling and the node share one io_context.
 
 #include <charconv>
 #include <csignal>
@@ -28,7 +28,7 @@ struct tickets {
 using ticket_node = raftkit::node<raftkit::wal, raftkit::tcp_transport,
                                   raftkit::simple_adapter<tickets>, raftkit::file_snapshots>;
 
-// The node owns it from propose() to answer(), and then the write does.
+// The node owns a client from propose() until answer(). After that, the pending write owns it.
 struct client : raftkit::operation {
     explicit client(tcp::socket accepted) : operation(&answer), socket(std::move(accepted)) {
         deadline = raftkit::monotonic_now() + 5s;
@@ -49,7 +49,7 @@ struct client : raftkit::operation {
 void accept_clients(tcp::acceptor& acceptor, asio::steady_timer& pause, ticket_node& node) {
     acceptor.async_accept([&](asio::error_code failed, tcp::socket socket) {
         if (!acceptor.is_open()) return;
-        if (failed) {  // out of descriptors, most likely: let some clients finish
+        if (failed) {  // probably out of descriptors, so wait for some clients to finish
             pause.expires_after(100ms);
             return pause.async_wait(
                 [&](asio::error_code) { accept_clients(acceptor, pause, node); });
@@ -83,7 +83,7 @@ int serve(ticket_node& node, unsigned short port) {
     return failure ? 1 : 0;
 }
 
-// 0 if it is none.
+// Returns 0 if `text` is not a valid number.
 unsigned short number(std::string_view text) {
     unsigned short value = 0;
     const char* const end = text.data() + text.size();

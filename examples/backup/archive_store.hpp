@@ -1,7 +1,8 @@
 #pragma once
-// The store of the archive: a bucket, sealed if there are keys. To a store a piece of log is a
-// snapshot, so the whole past is. A program that always has keys needs only `sealed_store`; the
-// rest is here because this one learns from its command line whether it has.
+// The archive's snapshot store: a bucket that is encrypted if keys are given. Chunks of the log are
+// stored as snapshots, so they are encrypted too. An application that always has keys needs only
+// `sealed_store`. The rest of this file exists because the command line decides whether there are
+// keys.
 
 #include <string>
 #include <utility>
@@ -18,8 +19,9 @@ namespace backup {
 template <class Bucket>
 using sealed_store = coded<object_snapshots<Bucket>, codec::sealed<keys>>;
 
-// Reads both kinds, so that a past may begin without keys and go on with them. It never goes the
-// other way: list() fails without the keys, and an archive writes nothing before it has listed.
+/// Reads both plain and encrypted snapshots, so encryption can be enabled for an existing backup
+/// history. It cannot be disabled again: list() fails without the keys, and an archive always lists
+/// before it writes.
 template <class Bucket>
 class archive_store : public sealed_store<Bucket> {
     using sealed = sealed_store<Bucket>;
@@ -49,7 +51,7 @@ public:
         : sealed(object_snapshots<Bucket>(bucket, std::move(options)), codec::sealed<keys>(with)),
           seals_(with.given()) {}
 
-    // It needs no key, so that list_as_stored() can say which are missing.
+    /// Recovers without a key, so that list_as_stored() can then show which keys are missing.
     result<store_report> recover(const identity& who) { return plain::recover(who); }
     result<writer> create(const snapshot_manifest& asked) {
         const auto wrapped = [](auto made) {
@@ -57,7 +59,7 @@ public:
         };
         return seals_ ? wrapped(sealed::create(asked)) : wrapped(plain::create(asked));
     }
-    // What can be known without keys: for key_of().
+    /// Lists the manifests without decrypting them, for key_of().
     result<std::vector<snapshot_manifest>> list_as_stored() { return plain::list(); }
 
 private:

@@ -1,7 +1,7 @@
 #pragma once
-// The keys for S3, from where AWS's own tools have them: the environment, else the file that they
-// share. Those of a role end after some hours. The file is read before each request, so who writes
-// new ones into it keeps a backup going.
+// Reads S3 credentials from the same places as AWS's tools: the environment, or else the shared
+// credentials file. The credentials of a role expire after a few hours. The file is read before
+// each request, so updating it keeps a backup running.
 //
 //   [default]
 //   aws_access_key_id = ...
@@ -30,7 +30,7 @@ inline std::string from_environment(const char* name, const std::string& otherwi
     return value != nullptr ? value : otherwise;
 }
 
-// Without blanks, or the quotes that a shell would have taken, around it.
+/// Removes surrounding blanks, and the quotes that a shell would have removed.
 inline std::string trimmed(const std::string& text) {
     constexpr const char* around = " \t\"'";
     const std::size_t first = text.find_first_not_of(around);
@@ -38,7 +38,7 @@ inline std::string trimmed(const std::string& text) {
     return text.substr(first, text.find_last_not_of(around) + 1 - first);
 }
 
-// Without what editors and web pages put in: byte order marks, no-break spaces, other line ends.
+/// Replaces byte order marks and no-break spaces by spaces, and carriage returns by newlines.
 inline std::string plain_text(std::string text) {
     for (const std::string_view unseen : {"\xef\xbb\xbf", "\xc2\xa0"}) {
         for (std::size_t at = 0; (at = text.find(unseen, at)) != std::string::npos;)
@@ -57,13 +57,13 @@ inline const char* interned(const std::string& text) {
     return texts.insert(text).first->c_str();
 }
 
-// What stands in the part [profile] of `text`, which was read from `path`.
+/// Returns the credentials in the section [profile] of `text`. `path` is used in error messages.
 inline result<s3_options::login> login_in(const std::string& text, const std::string& path,
                                           const std::string& profile) {
     const auto refused = [&](const std::string& why) {
         return error{errc::invalid_option, 0, interned("the credentials file " + path + why)};
     };
-    if (text.find('\0') != std::string::npos)  // as half of the bytes of UTF-16 are
+    if (text.find('\0') != std::string::npos)  // in UTF-16, ASCII characters contain a zero byte
         return refused(" is UTF-16 or is not a text file. Save it as UTF-8");
     std::istringstream file(plain_text(text));
     s3_options::login found;
@@ -86,7 +86,8 @@ inline result<s3_options::login> login_in(const std::string& text, const std::st
                    "]. Add the keys there, or select another profile with AWS_PROFILE");
 }
 
-// Without any, S3 says what it lacks; a server for tests may not ask.
+/// Returns the current credentials. They may be empty: S3 then reports that they are missing, and a
+/// test server may not need them.
 inline result<s3_options::login> login_now() {
     const s3_options::login set{from_environment("AWS_ACCESS_KEY_ID"),
                                 from_environment("AWS_SECRET_ACCESS_KEY"),

@@ -1,6 +1,6 @@
 #pragma once
-// SIGHUP reads the key file again. On a thread that waits for it: a handler may not read files, and
-// the main thread waits for stdin.
+// Reloads the key file on SIGHUP. A dedicated thread waits for the signal, because a signal handler
+// must not read files and the main thread is blocked on stdin.
 
 #include <pthread.h>
 #include <signal.h>
@@ -16,7 +16,8 @@ namespace backup {
 
 class reload_on_hangup {
 public:
-    // Requires: no other thread runs yet. Later ones inherit that the signal is not theirs.
+    /// Must be called before any other thread starts, so that all threads inherit the blocked
+    /// signal.
     explicit reload_on_hangup(const keys& with) : keys_(with) {
         if (!keys_.given()) return;
         sigemptyset(&hangup_);

@@ -1,7 +1,7 @@
 #pragma once
-// What `--key-file` gives: the keys of a file, or none. Without keys, and without libsodium
-// (BACKUP_SODIUM), it is a cipher all the same, which opens nothing: so a sealed snapshot is known
-// for one, and is neither taken for damaged nor passed over.
+// The encryption keys from `--key-file`, if any. Without keys or without libsodium (BACKUP_SODIUM),
+// `keys` is still a cipher, but one that decrypts nothing. An encrypted snapshot is then recognized
+// as such, instead of being skipped or reported as corrupt.
 
 #include <optional>
 #include <string>
@@ -34,7 +34,7 @@ struct cipher {
 };
 #endif
 
-// Copies are the same keys.
+/// Copies share the same keys, so a reload affects all of them.
 class keys {
 public:
     static constexpr u32 id = 3, overhead = 40;
@@ -68,17 +68,17 @@ private:
 };
 static_assert(codec::explaining_cipher<keys>);
 
-// The id of the key that a snapshot is sealed with, which is no secret. `stored`: as the store
-// inside of `coded` lists it.
+/// Returns the id of the key that encrypts a snapshot, or nothing if it is not encrypted. The id is
+/// not secret. `stored` is the manifest as the store inside `coded` lists it.
 inline std::optional<u64> key_of(const snapshot_manifest& stored) {
-    u32 last = stored.codec;  // of a chain, which has a byte for each codec
+    u32 last = stored.codec;  // a chain of codecs has one byte per codec; find the last one
     while (last > 0xff) last >>= 8;
     if (last != keys::id) return std::nullopt;
     const result<coded_snapshot::head> head = coded_snapshot::head_of(stored);
     return head ? std::optional(head->key) : std::nullopt;
 }
 
-// to_string(), and what only a program can say: the name of its option.
+/// Like to_string(), but names this program's option in errors about the key file.
 inline std::string words_of(const error& why) {
     if (why.where == &no_sodium[0]) return no_sodium;
     if (why.where != &no_key_file[0]) return to_string(why);

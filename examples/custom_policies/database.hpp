@@ -1,6 +1,6 @@
 #pragma once
-// A stand-in for the database that a program already has: one header row, records by index, and
-// transactions that are atomic and durable. It lives in memory, counts its work and can fail.
+// A substitute for an application's existing database. It has one header row, records by index, and
+// atomic, durable transactions. It lives in memory, counts its work and can simulate a failure.
 
 #include <map>
 #include <optional>
@@ -50,7 +50,8 @@ struct database {
     header head;
     std::map<raftkit::u64, record> records;
     raftkit::u64 bytes = 0, bytes_moved = 0, syncs = 0;
-    std::optional<raftkit::u32> commits_left;  // until the disk fails
+    /// If set, the commits that succeed before the disk fails.
+    std::optional<raftkit::u32> commits_left;
 
 private:
     void erase(raftkit::u64 begin, raftkit::u64 end) {

@@ -1,6 +1,6 @@
 #pragma once
-// A storage of one's own: the log in a database, one transaction a batch. It commits inside
-// persist(), which is the simplest way and makes the node wait for the disk.
+// A custom Storage that keeps the log in a database, with one transaction per batch. It commits
+// inside persist(), which is the simplest approach but blocks the node while the disk syncs.
 
 #include <algorithm>
 #include <cstring>
@@ -27,7 +27,8 @@ public:
         if (!stored_identity()) {
             database::transaction first{in_->head};
             first.head.owner = who;
-            // Peers tell by it that this is not a database that the same node had before.
+            // The incarnation lets peers distinguish this database from an earlier one of the same
+            // node.
             if (who.incarnation == 0)
                 first.head.owner.incarnation = (raftkit::os_random() | 1) << 16;
             if (const raftkit::error why = in_->commit(std::move(first))) return why;
@@ -75,7 +76,7 @@ public:
     void close() noexcept {}
 
 private:
-    // After one failure nothing is written, or the log could get a gap.
+    // Nothing is written after a failure, because that could leave a gap in the log.
     void commit(database::transaction change) {
         if (!done_.status) done_.status = in_->commit(std::move(change));
         done_.log_bytes = in_->bytes;
@@ -102,7 +103,8 @@ private:
         }
         return found;
     }
-    // One run, which ends where the term changes: the node asks again for the rest.
+    // Loads one run of entries, which ends where the term changes. The node requests the rest
+    // later.
     raftkit::error collect(const raftkit::load_request& asked, std::vector<raftkit::run>& into) {
         if (asked.first <= in_->head.base.at.index)
             return {raftkit::errc::compacted, 0, "ledger: below the base", asked.first.value};
