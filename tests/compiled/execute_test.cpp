@@ -1,5 +1,6 @@
-// The handle of open(): typed replies, waiting for a leader, callbacks, coroutines. On the compiled
-// part, where a machine more is not a whole node more to compile.
+// Tests the handle that open() returns: typed replies, waiting for a leader, callbacks and
+// coroutines. The tests use precompiled mode, where an additional state machine type does not
+// compile the whole node again.
 
 #include <doctest/doctest.h>
 
@@ -100,13 +101,13 @@ detached resume_by(replicated<returns_size>& node, manual_scheduler& scheduler,
 
 }  // namespace
 
-TEST_CASE("execute() gives what apply returns") {
+TEST_CASE("execute() returns the result of apply") {
     const group a(1), b(1), c(1);
     const result<std::string> text = open<returns_view>(a.options(1))->execute("word", 20s);
     CHECK(text.value() == "word");
     const sized number = open<returns_size>(b.options(1))->execute("word", seconds(20));
     CHECK(number.value() == 4);
-    const auto opens = &open<returns_void>;  // programs may take its address
+    const auto opens = &open<returns_void>;  // Applications may take the address of open().
     auto node = opens(c.options(1), {}, {}).value();
     const result<void> nothing = node.execute("word", std::chrono::hours::max());
     CHECK(nothing.has_value());
@@ -115,16 +116,17 @@ TEST_CASE("execute() gives what apply returns") {
     CHECK(node.execute("more", 20s).error().code == errc::stopped);
 }
 
-TEST_CASE("a lost reply is an error only where there was one") {
+TEST_CASE("a lost reply is an error only if apply returns a value") {
     CHECK(raftkit::detail::decode_reply<void>({errc::reply_lost}, {}).has_value());
     CHECK(raftkit::detail::decode_reply<int>({errc::reply_lost}, {}).why().code ==
           errc::reply_lost);
 }
 
-TEST_CASE("a machine that asks gets index and time of a command, and the same in a replay") {
+TEST_CASE(
+    "apply can take a command's index and time, and gets the same time when the log is replayed") {
     const group one(1);
     open_options options = one.options(1);
-    options.node.close_timeout = 0s;  // no snapshot: the next start replays
+    options.node.close_timeout = 0s;  // Without a snapshot, the next start replays the log.
     const i64 before = unix_ns();
     std::string times;
     {
@@ -147,7 +149,7 @@ TEST_CASE("commands wait for the election, and keep their order") {
     CHECK(!first.leader());
     for (const char* word : {"a", "bb", "cccc"})
         first.execute(word, 20s, [&](sized reply) { replies.push_back(reply.value_or(0u)); });
-    REQUIRE(first.members(20s));  // the loop has taken the three
+    REQUIRE(first.members(20s));  // The event loop has now received the three commands.
     auto second = open<returns_size>(two.options(2)).value();
     CHECK(second.wait_for_leader(20s).value() == node_id{1});
     CHECK(second.leader() == node_id{1});
@@ -157,7 +159,8 @@ TEST_CASE("commands wait for the election, and keep their order") {
     CHECK((refused.code == errc::not_leader && refused.detail == 1));
 }
 
-TEST_CASE("without a leader a wait ends at its deadline, at the node's limit or at its stop") {
+TEST_CASE(
+    "without a leader, a call fails at its deadline, at operations_max or when the node stops") {
     const group two(2);
     open_options options = two.options(1);
     options.node.operations_max = 1;
@@ -193,7 +196,7 @@ TEST_CASE("every call of the handle takes a std::chrono duration") {
     CHECK(other.transfer({1}, 20s).error().code == errc::not_leader);
 }
 
-TEST_CASE("policies of with() are in force, and the log stays") {
+TEST_CASE("policies passed to with() take effect, and logging stays enabled") {
     const group one(1);
     open_options options = one.options(1);
     options.log = true;
@@ -206,7 +209,7 @@ TEST_CASE("policies of with() are in force, and the log stays") {
     CHECK(said.text().find("first start") != std::string::npos);
 }
 
-TEST_CASE("co_await gives the reply, and a stopped node's refusals don't deepen the stack") {
+TEST_CASE("co_await returns the reply, and rejections by a stopped node do not grow the stack") {
     const group one(1);
     auto node = open<returns_size>(one.options(1)).value();
     CHECK(repeated(node, 50).value() == 2'000);
@@ -214,7 +217,7 @@ TEST_CASE("co_await gives the reply, and a stopped node's refusals don't deepen 
     CHECK(repeated(node, 100'000).error().code == errc::stopped);
 }
 
-TEST_CASE("a coroutine waits for the election, and goes on where its scheduler says") {
+TEST_CASE("a coroutine waits for the election, and resumes on its scheduler") {
     const group two(2);
     manual_scheduler scheduler;
     auto handed = scheduler.waiter.get_future();

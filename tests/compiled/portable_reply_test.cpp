@@ -1,4 +1,5 @@
-// Replies with padding and pointers, from apply on the leader to a caller on a follower.
+// Tests how replies that contain padding or pointers travel from apply on the leader to a caller on
+// a follower.
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,5 @@
-// What machines and policies can do beyond the least, through the tables of the compiled part.
+// Tests that the optional features of state machines and policies work through the function tables
+// of precompiled mode.
 
 #include <doctest/doctest.h>
 
@@ -21,7 +22,7 @@ using namespace node_tests;
 
 namespace {
 
-// What the machine is and what happened to it; it outlives the node.
+// The state machine's state and call counts. This record outlives the node.
 struct machine_record {
     std::string all;
     u64 applied = 0, memberships = 0, restores = 0;
@@ -96,7 +97,7 @@ struct overwritten_letters : letters {
 
 member voter(u64 id) { return {{id}, member_role::voter, member_role::none, 0, {}}; }
 
-// One node on a loop of its own.
+// A single-node cluster with its own event loop.
 template <class Machine, class Policies = loop_policies>
 struct sole_voter {
     using node_t = node<wal, tcp_transport, Machine, file_snapshots, Policies>;
@@ -130,7 +131,7 @@ struct sole_voter {
         loop.stop(seconds(5));
         loop.join();
     }
-    // Until somebody leads.
+    // Proposes `text` and returns the reply. Retries until the node has become the leader.
     std::string call(std::string_view text) {
         std::string reply;
         REQUIRE(loop_cluster::eventually([&] {
@@ -152,7 +153,7 @@ struct sole_voter {
 
 }  // namespace
 
-TEST_CASE("a compiled node compares digests and tells its machine of members") {
+TEST_CASE("a precompiled node compares digests and calls on_membership") {
     directory files;
     machine_record of;
     sole_voter<digesting_letters> one(files.path, of, {}, [](node_options& options) {
@@ -172,7 +173,7 @@ TEST_CASE("a compiled node compares digests and tells its machine of members") {
     CHECK(of.memberships != 0);
 }
 
-TEST_CASE("a compiled node refuses digest_interval where the machine has no digest") {
+TEST_CASE("a precompiled node rejects digest_interval if the state machine has no digest()") {
     directory files;
     machine_record of;
     sole_voter<letters> one(files.path, of, {}, [](node_options& options) {
@@ -181,7 +182,7 @@ TEST_CASE("a compiled node refuses digest_interval where the machine has no dige
     CHECK(one.start().why().where == std::string("digest_interval: StateMachine has no digest()"));
 }
 
-TEST_CASE("a compiled node stamps the commands of a full machine that needs the time") {
+TEST_CASE("a precompiled node timestamps commands if the state machine sets needs_time") {
     directory first, second;
     machine_record of, other;
     sole_voter<dated_letters<true>> with(first.path, of);
@@ -192,7 +193,7 @@ TEST_CASE("a compiled node stamps the commands of a full machine that needs the 
     CHECK(without.call("a") == "undated");
 }
 
-TEST_CASE("a compiled node does not apply again what a durable machine has") {
+TEST_CASE("a precompiled node does not reapply entries that a durable state machine already has") {
     directory files;
     machine_record of;
     for (u64 start_count = 1; start_count <= 2; ++start_count) {
@@ -204,7 +205,7 @@ TEST_CASE("a compiled node does not apply again what a durable machine has") {
     CHECK(of.restores == 0);
 }
 
-TEST_CASE("a durable machine is not restored from a snapshot that ends with a barrier") {
+TEST_CASE("a durable state machine is not restored from a snapshot that ends with a barrier") {
     directory files;
     machine_record of;
     for (int start_count = 1; start_count <= 4; ++start_count) {
@@ -241,14 +242,14 @@ struct archiving_policies : default_policies {
 
 }  // namespace
 
-TEST_CASE("a compiled node cuts its log at the machine, and an archive still gets a state") {
+TEST_CASE("a precompiled node compacts at durable_index(), and an archive still gets a snapshot") {
     directory files;
     machine_record of;
     for (u64 start_count = 1; start_count <= 2; ++start_count) {
         sole_voter<cutting_letters, cutting_policies> one(files.path, of);
         REQUIRE(one.start());
         one.call("a");
-        if (start_count == 2) {  // the log is cut after this one
+        if (start_count == 2) {  // The log is later compacted past this snapshot.
             waited<snapshot_ticket> request;
             one.here.snapshot_now(request);
             REQUIRE(request.wait().code == errc::ok);
@@ -274,7 +275,7 @@ TEST_CASE("a compiled node cuts its log at the machine, and an archive still get
     CHECK(restored.all == of.all);
 }
 
-TEST_CASE("a stand-in says of its machine what the compiler knows of it") {
+TEST_CASE("the type-erased proxy reports the optional features of its state machine") {
     machine_record of;
     const auto stand_in_of = [&]<class Machine>(Machine& machine) {
         return detail::machine_stand_in(&machine, detail::machine_calls_of<Machine>);
@@ -290,7 +291,7 @@ TEST_CASE("a stand-in says of its machine what the compiler knows of it") {
     CHECK(stand_in_of(telling).can_digest());
 }
 
-TEST_CASE("a compiled node restores a machine in place") {
+TEST_CASE("a precompiled node restores a state machine in place") {
     directory files;
     for (const char* expected : {"a", "ab"}) {
         machine_record of;
@@ -306,7 +307,7 @@ TEST_CASE("a compiled node restores a machine in place") {
 
 namespace {
 
-// Calls that arrived, by the names that they have in policy_calls and slot_calls.
+// Counts calls by the names that they have in policy_calls and slot_calls.
 class call_counts {
 public:
     void add(const std::string& name) {
@@ -422,14 +423,14 @@ struct counting_policies {
 
 }  // namespace
 
-TEST_CASE("a compiled node asks every policy that a write and a save concern") {
+TEST_CASE("a precompiled node calls every policy that is involved in a write or a snapshot") {
     directory files;
     machine_record of;
     call_counts calls;
     {
         sole_voter<letters, counting_policies> one(files.path, of, {calls, files.path});
         REQUIRE(one.start());
-        for (const char* text : {"a", "b"}) {  // retention has no say about the newest snapshot
+        for (const char* text : {"a", "b"}) {  // The newest snapshot is always retained.
             one.call(text);
             waited<opened_snapshot<file_snapshots>> save;
             one.here.snapshot_now(save);
@@ -467,8 +468,8 @@ TEST_CASE("a compiled node asks every policy that a write and a save concern") {
     CHECK(!published_in(posix_files{}, files.path + "/archive")->empty());
 }
 
-// A healthy node that is alone has no reason for these calls, or does not show their answers.
-TEST_CASE("the stand-ins of policies pass on the remaining calls, and their answers") {
+// A healthy single node never makes these calls, or does not expose their results.
+TEST_CASE("the type-erased policy proxies forward the remaining calls and return their results") {
     call_counts calls;
     counting_policies mine(calls, "unused");
     detail::policies_stand_in seen(&mine, detail::policy_calls_of<counting_policies>);
@@ -490,7 +491,7 @@ TEST_CASE("the stand-ins of policies pass on the remaining calls, and their answ
     CHECK(plain.apply_on.runs_in_poll());
 }
 
-TEST_CASE("a compiled node gets the state of a snapshot that another one made") {
+TEST_CASE("a precompiled node replaces its state with another node's snapshot") {
     directory first, second;
     machine_record of, other;
     sole_voter<letters> one(first.path, of), two(second.path, other);
@@ -518,7 +519,7 @@ TEST_CASE("a compiled node gets the state of a snapshot that another one made") 
     CHECK(two.call("+") == "state+");
 }
 
-TEST_CASE("a compiled node runs inside somebody else's loop") {
+TEST_CASE("a precompiled node runs inside the application's event loop") {
     directory files;
     machine_record of;
     struct quiet : manual_policies {};

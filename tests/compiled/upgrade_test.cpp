@@ -1,4 +1,5 @@
-// What open() gives of wire 2: reads at every member, and commands that a cluster agrees on.
+// Tests the features of protocol version 2 through open(): reads at every member, and command
+// versions.
 
 #include <doctest/doctest.h>
 
@@ -54,7 +55,8 @@ bool reaches_command_version(Node& node, u32 commands) {
 
 }  // namespace
 
-TEST_CASE("every member of a new cluster reads, and all agree on what the oldest program knows") {
+TEST_CASE(
+    "every member of a new cluster serves reads, and the oldest member sets the command version") {
     const test_site place(3);
     auto one = open<tally<3>>(place.of(1)), two = open<tally<3>>(place.of(2));
     auto three = open<tally<2>>(place.of(3));
@@ -63,7 +65,7 @@ TEST_CASE("every member of a new cluster reads, and all agree on what the oldest
     detail::node_handle* const all[] = {&*one, &*two, &*three};
     const auto count = [](const auto& machine) { return machine.count; };
     for (long turn = 1; turn <= 20; ++turn) {
-        // On a busy machine the lead moves. A read tells whether a call that failed was executed.
+        // Leadership can move on a busy host. A read shows whether a failed call was executed.
         for (int tries = 0; tries < 100; ++tries) {
             const result<node_id> leader = one->wait_for_leader(seconds(20));
             REQUIRE(leader);
@@ -75,7 +77,8 @@ TEST_CASE("every member of a new cluster reads, and all agree on what the oldest
         CHECK(two->read(count, seconds(20)).value_or(0) == turn);
         CHECK(three->read(count, seconds(20)).value_or(0) == turn);
     }
-    // The first one can't know whether the machine has slept, and asks the leader.
+    // The first read_recent() cannot know whether the host was suspended, so it contacts the
+    // leader.
     CHECK(three->read_recent(count, minutes(1), seconds(20)).value_or(0) == 20);
     one->stop();
     two->stop();
@@ -84,7 +87,7 @@ TEST_CASE("every member of a new cluster reads, and all agree on what the oldest
 }
 
 TEST_CASE(
-    "newer commands are agreed when somebody asks, and then the older program does not start") {
+    "raise_level() raises the command version, after which an older application does not start") {
     const test_site place(1);
     {
         auto node = open<tally<2>>(place.of(1));

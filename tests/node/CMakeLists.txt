@@ -1,4 +1,4 @@
-# What a whole node leaves in an object file. The unit tests of this folder are built by ../CMakeLists.txt.
+# Checks the symbols in the object file of a node. ../CMakeLists.txt builds the unit tests.
 
 add_library(raftkit_node_object OBJECT object/node.cpp)
 target_link_libraries(raftkit_node_object PRIVATE raftkit::raftkit)
@@ -6,7 +6,7 @@ add_test(NAME node/object
     COMMAND sh "${CMAKE_CURRENT_SOURCE_DIR}/object/check.sh" $<TARGET_OBJECTS:raftkit_node_object>)
 set_tests_properties(node/object PROPERTIES LABELS "node;extended")
 
-# Nothing of snapshots in a node that keeps none.
+# A node without a snapshot store must contain no snapshot code.
 add_library(raftkit_plain_node_object OBJECT object/no_snapshots.cpp)
 target_link_libraries(raftkit_plain_node_object PRIVATE raftkit::raftkit)
 add_test(NAME node/object_without_snapshots
@@ -15,7 +15,7 @@ add_test(NAME node/object_without_snapshots
         "(save|send|receive|restore|store)_job<|sender<|receiver<")
 set_tests_properties(node/object_without_snapshots PROPERTIES LABELS "node;extended")
 
-# The standard parts, compiled once: by a unit that has their bodies, for others that have not.
+# One translation unit compiles the standard components, and the others see only declarations.
 file(GLOB parts CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/compiled_parts/*.cpp")
 add_executable(raftkit_compiled_parts ${parts})
 target_link_libraries(raftkit_compiled_parts PRIVATE raftkit::raftkit)

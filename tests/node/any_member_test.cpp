@@ -1,4 +1,5 @@
-// Reads at any member, and what else whole nodes make of each other's notes.
+// Tests reads at any member (ReadIndex through the leader), and the other extension messages that
+// nodes exchange.
 
 #include <doctest/doctest.h>
 
@@ -10,7 +11,7 @@ using namespace node_tests;
 
 namespace {
 
-// Remembers what the machine had when it ended.
+// A read that records the value of register 1 at the moment it completes.
 struct recording_read : any_member::read {
     recording_read(cluster& c, u64 id, duration bound = {})
         : read(&recording_read::end), at(&c.node(id)) {
@@ -61,10 +62,12 @@ struct running_cluster : cluster {
 void with_leases(node_options& each) { each.lease_reads = true; }
 std::size_t polls_until_done(cluster& c, recording_read& asked) {
     std::size_t polls = 0;
-    for (; asked.ends == 0 && polls < 100; ++polls) c.poll();  // no time passes: no timer helps
+    // Time stands still, so no timer can fire.
+    for (; asked.ends == 0 && polls < 100; ++polls) c.poll();
     return polls;
 }
-// The first read that could use a lease voids it: nobody knows whether the machine slept before.
+// The first read invalidates the lease, because the node cannot know whether its host was suspended
+// before. This function gets that read out of the way.
 void establish_lease(running_cluster& c) {
     asked<operation> first;
     c.node(c.lead).read(first);
@@ -74,7 +77,7 @@ void establish_lease(running_cluster& c) {
 
 }  // namespace
 
-TEST_CASE("a read at any member sees what was acknowledged before, and waits for no timer") {
+TEST_CASE("a read at any member sees all acknowledged writes, and waits for no timer") {
     // scenario F106
     running_cluster c;
     for (u64 id = 1; id <= 3; ++id) {
@@ -91,7 +94,8 @@ TEST_CASE("a read at any member sees what was acknowledged before, and waits for
     CHECK(c.status(c.lead).peers[0].speaks == 2);
 }
 
-TEST_CASE("with a lease the leader answers alone, and tells its commit index behind the answer") {
+TEST_CASE(
+    "a leader with a lease answers without a quorum, and sends its commit index after the reply") {
     running_cluster c(with_leases);
     establish_lease(c);
     set_command request(1, 2);
@@ -105,7 +109,7 @@ TEST_CASE("with a lease the leader answers alone, and tells its commit index beh
     CHECK(c.at(c.other).heard.sent <= before + 1);
 }
 
-TEST_CASE("leases that are switched on in a running node are not used: it promised to take none") {
+TEST_CASE("a leader uses leases only if they were enabled when it started") {
     for (const bool from_start : {true, false}) {
         CAPTURE(from_start);
         running_cluster c(from_start ? with_leases : nullptr);
@@ -122,8 +126,8 @@ TEST_CASE("leases that are switched on in a running node are not used: it promis
     }
 }
 
-TEST_CASE("one question stands for all reads before it, and two are under way at most") {
-    // raft-rs #427: the leader is asked, not a majority
+TEST_CASE("one ReadIndex request covers all earlier reads, and at most two are in flight") {
+    // raft-rs #427: the follower sends its request to the leader, not to a quorum.
     running_cluster c;
     c.at(c.lead).heard.drops_notes = true;
     std::vector<std::unique_ptr<recording_read>> reads;
@@ -148,7 +152,8 @@ TEST_CASE("one question stands for all reads before it, and two are under way at
 }
 
 TEST_CASE(
-    "etcd #20418: a repeated question has a new number, and a late answer confirms no later read") {
+    "etcd #20418: a retried ReadIndex request has a new number, and a late reply confirms no later "
+    "read") {
     running_cluster c;
     c.at(c.lead).heard.drops_notes = true;
     recording_read early(c, c.other);
@@ -167,7 +172,7 @@ TEST_CASE(
     CHECK(wait_for(c, later) == errc::ok);
 }
 
-TEST_CASE("the answer to an earlier life's question is not taken for that to a new one") {
+TEST_CASE("a ReadIndex reply from before a restart does not confirm a read after it") {
     running_cluster c;
     c.at(c.lead).heard.drops_notes = true;
     {
@@ -188,7 +193,7 @@ TEST_CASE("the answer to an earlier life's question is not taken for that to a n
     CHECK(wait_for(c, second) == errc::cancelled);
 }
 
-TEST_CASE("scylla #10578: an answer does not move the commit index of who asked") {
+TEST_CASE("scylla #10578: a ReadIndex reply does not advance the follower's commit index") {
     running_cluster c;
     c.at(c.lead).heard.drops_notes = true;
     recording_read asked(c, c.other);
@@ -206,7 +211,8 @@ TEST_CASE("scylla #10578: an answer does not move the commit index of who asked"
 }
 
 TEST_CASE(
-    "etcd #11483, #9566: every question is answered, also by who does not lead or know the asker") {
+    "etcd #11483, #9566: every ReadIndex request is answered, even at a follower or from a "
+    "non-member") {
     cluster c(4, three_and_a_newcomer);
     c.start_all();
     const u64 lead = c.elect(), other = c.follower();
@@ -217,7 +223,7 @@ TEST_CASE(
     CHECK(sent_by<core::read_tell>(c, other).at(0) ==
           core::read_tell{7, {}, {lead}, errc::not_leader});
     CHECK(sent_by<core::read_tell>(c, lead).at(0).status == errc::not_member);
-    // Without a majority they wait, but not without end.
+    // Without a quorum the requests wait, but both their number and their waiting time are limited.
     for (u64 id = 1; id <= 3; ++id) c.hub.cut({lead}, {id});
     for (u64 number = 100; number < 140; ++number) send_as(c, other, lead, core::read_ask{number});
     c.run(milliseconds(5));
@@ -227,7 +233,7 @@ TEST_CASE(
     CHECK(sent_by<core::read_tell>(c, lead).size() == 1 + 40);
 }
 
-TEST_CASE("tikv #9239: a leader that was deposed tells no index, not even to itself") {
+TEST_CASE("tikv #9239: a deposed leader does not confirm its own reads") {
     running_cluster c([](node_options& each) { each.check_quorum = false; });
     c.cut_off(c.lead);
     u64 next = 0;
@@ -248,7 +254,7 @@ TEST_CASE("tikv #9239: a leader that was deposed tells no index, not even to its
     CHECK(asked.value_seen == 2);
 }
 
-TEST_CASE("openraft #1747: no lease answers a question while the lead is handed over") {
+TEST_CASE("openraft #1747: a leader does not use its lease during a leadership transfer") {
     running_cluster c(with_leases);
     establish_lease(c);
     c.at(c.lead).heard.drops_timeout_now = true;
@@ -262,7 +268,7 @@ TEST_CASE("openraft #1747: no lease answers a question while the lead is handed 
     c.crash(c.lead);
 }
 
-TEST_CASE("a read ends: by its deadline, without a leader, and with its node") {
+TEST_CASE("a read fails at its deadline, when there is no leader, and when its node closes") {
     running_cluster c;
     c.cut_off(c.other);
     asked<any_member::read> late;
@@ -283,7 +289,9 @@ TEST_CASE("a read ends: by its deadline, without a leader, and with its node") {
     CHECK(wait_for(c, last) == errc::stopped);
 }
 
-TEST_CASE("under a leader that speaks wire 1 a follower names it, and sends it no note") {
+TEST_CASE(
+    "if the leader supports only protocol version 1, a follower redirects reads and sends no "
+    "extension message") {
     cluster c(3);
     for (u64 id = 1; id <= 3; ++id) c.at(id).heard.announces_version_1 = true;
     c.start_all();
@@ -300,13 +308,14 @@ TEST_CASE("under a leader that speaks wire 1 a follower names it, and sends it n
     CHECK(c.at(other).heard.notes.empty());
 }
 
-TEST_CASE("a read within its bound needs no message, and one beyond it is an ordinary one") {
+TEST_CASE("a read within its staleness bound needs no message, and any other read uses ReadIndex") {
     running_cluster c;
     const duration bound = milliseconds(400);
     recording_read first(c, c.other, bound);
     CHECK(wait_for(c, first) == errc::ok);
     CHECK(first.staleness == duration{});
-    // While such reads come none waits, and the leader is asked twice within a bound.
+    // While bounded reads keep arriving, none of them waits, and the follower sends two ReadIndex
+    // requests per staleness bound.
     for (int k = 0; k < 100; ++k) {
         c.run(milliseconds(10));
         recording_read next(c, c.other, bound);
@@ -331,7 +340,8 @@ TEST_CASE("a read within its bound needs no message, and one beyond it is an ord
     CHECK(beyond.value_seen == 2);
 }
 
-TEST_CASE("a read within its bound does not wait behind one that waits for its index") {
+TEST_CASE(
+    "a read within its staleness bound does not queue behind a read that waits for its index") {
     running_cluster c;
     recording_read first(c, c.other, seconds(10));
     REQUIRE(wait_for(c, first) == errc::ok);
@@ -348,7 +358,9 @@ TEST_CASE("a read within its bound does not wait behind one that waits for its i
     c.crash(c.other);
 }
 
-TEST_CASE("reads outlast a leader without a majority, and one that says that it leads no more") {
+TEST_CASE(
+    "a read waits while the leader lacks a quorum, and retries for an election timeout after "
+    "not_leader") {
     running_cluster c([](node_options& each) { each.check_quorum = false; });
     for (u64 id = 1; id <= 3; ++id) c.hub.cut({id}, {c.lead});
     recording_read own(c, c.lead);
@@ -369,7 +381,9 @@ TEST_CASE("reads outlast a leader without a majority, and one that says that it 
     CHECK(asked.how.detail == 9);
 }
 
-TEST_CASE("a bound counts from when the question left, and is void after the machine slept") {
+TEST_CASE(
+    "staleness counts from when the request was sent, and is unknown after the host was "
+    "suspended") {
     static duration slept;
     cluster c(3);
     c.prepare = [](cluster::node_type& each) {
@@ -393,7 +407,7 @@ TEST_CASE("a bound counts from when the question left, and is void after the mac
     c.crash(other);
 }
 
-TEST_CASE("the followers of a leader whose process has ended elect another within a heartbeat") {
+TEST_CASE("followers elect a new leader within a heartbeat after the leader's process exits") {
     for (const bool leases : {false, true}) {
         for (const bool same_process : {true, false}) {
             CAPTURE(leases);
@@ -411,7 +425,7 @@ TEST_CASE("the followers of a leader whose process has ended elect another withi
 }
 
 TEST_CASE(
-    "one follower that takes its leader for dead deposes nobody, and asks again if it is right") {
+    "a follower that suspects its leader does not depose it, and campaigns again if it was right") {
     running_cluster c;
     const term_t term = c.status(c.lead).term;
     const std::pair<node_id, u64> end{{c.lead}, c.at(c.lead).heard.program.process};
@@ -421,7 +435,7 @@ TEST_CASE(
     CHECK(c.status(c.other).elections > 0);
     CHECK(c.leader() == c.lead);
     CHECK(c.status(c.lead).term == term);
-    // The other one hears of it late, and has less of the log.
+    // The second follower learns of the exit later, and has a shorter log.
     c.hub.cut({c.lead}, {c.other}, false);
     const u64 third = 6 - c.lead - c.other;
     c.hub.cut({c.lead}, {third});
@@ -433,7 +447,7 @@ TEST_CASE(
     CHECK(c.run_until([&] { return c.leader() == c.other; }, milliseconds(200)));
 }
 
-TEST_CASE("leases that are switched on while a node runs wait for its next start") {
+TEST_CASE("enabling leases on all running nodes has no effect before they restart") {
     running_cluster c;
     for (u64 id = 1; id <= 3; ++id) {
         c.at(id).options.lease_reads = true;

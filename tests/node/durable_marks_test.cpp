@@ -1,4 +1,4 @@
-// Nodes whose log is cut at the durable_index() of their machines, without snapshots.
+// Tests nodes that compact their log up to the state machine's durable_index(), without snapshots.
 
 #include <doctest/doctest.h>
 
@@ -10,7 +10,7 @@
 using namespace durable_tests;
 using crash_tests::number_from;
 
-TEST_CASE("the log is cut up to what the machine has synced, and nothing is saved or restored") {
+TEST_CASE("the log is compacted up to durable_index(), and no snapshot is taken or restored") {
     durable_cluster c;
     c.at(2).sync_every = 25;
     c.at(3).sync_every = 1000;
@@ -27,7 +27,9 @@ TEST_CASE("the log is cut up to what the machine has synced, and nothing is save
     for (u64 id = 1; id <= 3; ++id) CHECK(c.at(id).heard.begun + c.at(id).heard.restored == 0);
 }
 
-TEST_CASE("a backup holds back no log, and the next one has the state that a start found") {
+TEST_CASE(
+    "a backup does not hold back compaction, and one taken after a restart has the recovered "
+    "state") {
     durable_cluster c;
     c.start_voters();
     c.write(5);
@@ -44,7 +46,7 @@ TEST_CASE("a backup holds back no log, and the next one has the state that a sta
     CHECK(c.save(1) == before.applied);
 }
 
-TEST_CASE("one capture brings back a peer that fell behind, also while writes go on") {
+TEST_CASE("one snapshot brings a lagging follower up to date, even while writes continue") {
     for (const bool leader_changes : {false, true}) {
         durable_cluster c;
         const u64 first = c.start_voters(), late = first % 3 + 1;
@@ -66,7 +68,8 @@ TEST_CASE("one capture brings back a peer that fell behind, also while writes go
     }
 }
 
-TEST_CASE("a peer that is overrun again is not sent a snapshot that the log has left behind") {
+TEST_CASE(
+    "a follower that falls behind again is not sent a snapshot older than the start of the log") {
     durable_cluster c;
     for (u64 id = 1; id <= 4; ++id) c.at(id).options.snapshot_hold_bytes_max = 100;
     const u64 leader = c.start_voters(), late = leader % 3 + 1;
@@ -76,13 +79,14 @@ TEST_CASE("a peer that is overrun again is not sent a snapshot that the log has 
     c.must_start(late);
     for (int i = 0; i < 200 && c.at(leader).heard.shipped == 0; ++i) c.write(1);
     c.write(2);
-    c.save(leader);  // while the peer has to wait for its next one
+    c.save(leader);  // The follower is still waiting for its next snapshot.
     c.write(10);
     c.check_converged();
     CHECK(c.at(late).heard.restored == 2);
 }
 
-TEST_CASE("a new member gets the state, and the members outlive the entries that named them") {
+TEST_CASE(
+    "a new member receives the state, and the configuration survives the compaction of its entry") {
     durable_cluster c;
     const u64 leader = c.start_voters();
     c.write(20);
@@ -103,7 +107,8 @@ TEST_CASE("a new member gets the state, and the members outlive the entries that
     c.check_converged();
 }
 
-TEST_CASE("a machine that comes back older than its log is refused, or repaired by the leader") {
+TEST_CASE(
+    "a state machine older than the start of its log fails open(), or is repaired by the leader") {
     for (const bool empty : {false, true}) {
         durable_cluster c;
         c.start_voters();
@@ -126,12 +131,12 @@ TEST_CASE("a machine that comes back older than its log is refused, or repaired 
     }
 }
 
-TEST_CASE("a damaged log is repaired without the snapshot that it has left behind") {
+TEST_CASE("a corrupt log is repaired without using a snapshot older than the start of the log") {
     durable_cluster c;
     c.start_voters();
     c.write(2);
     const index_t old = c.save(2);
-    c.write(23);  // until the log begins in its newest segment
+    c.write(23);  // Afterwards the log begins in its newest segment.
     c.at(2).disk.keep_trace(true);
     c.write(3);
     c.crash(2);
@@ -151,7 +156,7 @@ TEST_CASE("a damaged log is repaired without the snapshot that it has left behin
     c.check_converged();
 }
 
-TEST_CASE("a full log is cut at the machine whatever the policies say") {
+TEST_CASE("a full log is compacted up to durable_index() regardless of the policies") {
     durable_cluster c;
     for (u64 id = 1; id <= 4; ++id) {
         auto& each = c.at(id);
@@ -159,7 +164,7 @@ TEST_CASE("a full log is cut at the machine whatever the policies say") {
         each.rules.compaction.entries = 1000;
         each.disk.set_capacity(110u << 10);
     }
-    c.at(3).sync_every = 1000;  // only a snapshot helps this one
+    c.at(3).sync_every = 1000;  // Only a snapshot can free space on this node.
     c.start_voters();
     c.write(400);
     c.check_converged();
@@ -170,7 +175,7 @@ TEST_CASE("a full log is cut at the machine whatever the policies say") {
     }
 }
 
-TEST_CASE("recover_offline takes a log without a snapshot only when told where the state is") {
+TEST_CASE("recover_offline accepts a compacted log without a snapshot only with state_in_machine") {
     durable_cluster c;
     c.at(1).sync_every = 7;
     c.start_voters();
@@ -202,7 +207,9 @@ TEST_CASE("recover_offline takes a log without a snapshot only when told where t
     c.check_converged();
 }
 
-TEST_CASE("power may fail at any call of a node that cuts its log, installs and saves") {
+TEST_CASE(
+    "a node survives a power cut at any disk call while it compacts, installs and takes "
+    "snapshots") {
     for (u64 call = 1;; call += RAFTKIT_TEST_SANITIZED ? 11 : 1) {
         CAPTURE(call);
         durable_cluster c;
@@ -238,7 +245,8 @@ void randomize_options(durable_cluster::seat& one, prng& random) {
     one.rules.compaction.entries = random.below(8);
 }
 
-// Only node 3 loses its machine and may repair: the others must start after whatever else happens.
+// Only node 3 loses its state machine's file and may repair itself. The other nodes must be able to
+// start after every other fault.
 void inject_random_fault(durable_cluster& c) {
     const u64 leader = c.leader();
     const u64 id = leader != 0 && c.random.below(4) == 0 ? leader : 1 + c.random.below(4);
@@ -268,8 +276,8 @@ void inject_random_fault(durable_cluster& c) {
 
 }  // namespace
 
-// RAFTKIT_DURABLE_SEEDS=n runs more.
-TEST_CASE("seeded faults lose nothing of nodes that cut their logs at their machines") {
+// The environment variable RAFTKIT_DURABLE_SEEDS sets the number of seeds.
+TEST_CASE("nodes that compact at durable_index() lose no acknowledged write under random faults") {
     u64 installs = 0, repairs = 0, starts_from_machine = 0, acknowledged = 0;
     const u64 seeds = number_from("RAFTKIT_DURABLE_SEEDS", RAFTKIT_TEST_SANITIZED ? 6 : 30);
     for (u64 seed = 1; seed <= seeds; ++seed) {

@@ -1,4 +1,4 @@
-// What people hear of a cluster whose members have not all been started.
+// Tests the log lines and errors that users see before all members of a new cluster have started.
 
 #include <doctest/doctest.h>
 
@@ -45,7 +45,7 @@ std::string new_lines(const testing_support::errors_read& errors) {
 
 }  // namespace
 
-TEST_CASE("the first start says for whom it waits, in the log and in the error of a call") {
+TEST_CASE("at the first start, the log and errors name the member that the node is waiting for") {
     const testing_support::errors_read errors;
     directory files;
     open_options one = single_node_options(files.path + "/one"),
@@ -89,7 +89,8 @@ TEST_CASE("the first start says for whom it waits, in the log and in the error o
     CHECK(new_lines(errors) == "");
 }
 
-TEST_CASE("a joining node says that it waits to be added, and is ready once it has been") {
+TEST_CASE(
+    "a joining node reports that it is waiting to be added, and becomes ready once it has been") {
     const testing_support::errors_read errors;
     directory files;
     open_options one = single_node_options(files.path + "/one"),
@@ -116,7 +117,8 @@ TEST_CASE("a joining node says that it waits to be added, and is ready once it h
     CHECK(loop_cluster::eventually([&] { return second->status().ready(); }));
 }
 
-TEST_CASE("a node that was started with another list of members is named, with their number") {
+TEST_CASE(
+    "a node that was started with a different configuration is reported with its member count") {
     const testing_support::errors_read errors;
     directory files;
     open_options one = single_node_options(files.path + "/one"),

@@ -1,4 +1,4 @@
-// Requests with a key among whole nodes: given to any member, passed on, asked again.
+// Tests idempotent requests on whole nodes: submission at any member, forwarding and retries.
 
 #include <doctest/doctest.h>
 
@@ -40,7 +40,8 @@ struct keyed_cluster
         other = follower();
         run(milliseconds(300));
     }
-    // With one increment.
+    // The first idempotent request makes the leader enable the feature. It increments the register
+    // once.
     void enable_idempotent_requests() {
         node_keyed_increment first;
         REQUIRE(execute_once(other, first).code == errc::ok);
@@ -74,7 +75,7 @@ struct keyed_cluster
 
 }  // namespace
 
-TEST_CASE("a follower passes a request on, and ends it when it has applied it itself") {
+TEST_CASE("a follower forwards a request, and completes it after applying it locally") {
     keyed_cluster c;
     CHECK(c.status(c.lead).level == 1);
     c.enable_idempotent_requests();
@@ -89,14 +90,16 @@ TEST_CASE("a follower passes a request on, and ends it when it has applied it it
     CHECK(c.wait_for(request).code == errc::ok);
     CHECK(c.count(c.other) == 2);
     CHECK(load_le<u64>(as_bytes(request.reply).data()) == c.status(c.lead).last.value);
-    // Without a wait for any timer.
+    // A forwarded request does not wait for any timer.
     node_keyed_increment quick;
     const instant from = c.now;
     CHECK(c.execute_once(c.other, quick).code == errc::ok);
     CHECK(c.now - from < milliseconds(10));
 }
 
-TEST_CASE("NuRaft #184: an answer that is lost is asked for again; a plain proposal stays here") {
+TEST_CASE(
+    "NuRaft #184: a request whose reply is lost is retried, and a plain proposal is not "
+    "forwarded") {
     keyed_cluster c;
     c.enable_idempotent_requests();
     c.at(c.lead).heard.drops_notes = true;
@@ -118,7 +121,7 @@ TEST_CASE("NuRaft #184: an answer that is lost is asked for again; a plain propo
     CHECK(c.count(c.lead) == 3);
 }
 
-TEST_CASE("requests outlast their leader, once each and in their order, whenever it is lost") {
+TEST_CASE("requests execute once and in order, whenever the leader crashes") {
     for (i64 after_ms = 0; after_ms < 6; ++after_ms) {
         CAPTURE(after_ms);
         keyed_cluster c;
@@ -137,7 +140,7 @@ TEST_CASE("requests outlast their leader, once each and in their order, whenever
     }
 }
 
-TEST_CASE("a client's key has one reply at every member, also after snapshots and restarts") {
+TEST_CASE("a request id yields the same reply at every member, even after snapshots and restarts") {
     // scenarios D70, G107
     keyed_cluster c;
     c.enable_idempotent_requests();
@@ -160,7 +163,7 @@ TEST_CASE("a client's key has one reply at every member, also after snapshots an
     }
 }
 
-TEST_CASE("a state that replaces the cluster's leaves it its table") {
+TEST_CASE("replace_state() keeps the cluster's deduplication table") {
     keyed_cluster c, elsewhere;
     c.enable_idempotent_requests();
     elsewhere.enable_idempotent_requests();
@@ -179,7 +182,7 @@ TEST_CASE("a state that replaces the cluster's leaves it its table") {
     CHECK(c.count(c.other) == 1);
 }
 
-TEST_CASE("what was passed on and is not answered in time is unknown, until it is settled") {
+TEST_CASE("a forwarded request that times out has an unknown outcome until it is settled") {
     for (const bool arrives : {true, false}) {
         keyed_cluster c;
         c.enable_idempotent_requests();
@@ -198,7 +201,7 @@ TEST_CASE("what was passed on and is not answered in time is unknown, until it i
     }
 }
 
-TEST_CASE("what is too large to pass on names the leader, and no more than 4 MiB are under way") {
+TEST_CASE("a request too large to forward fails with not_leader, and at most 4 MiB are in flight") {
     keyed_cluster c;
     c.enable_idempotent_requests();
     node_keyed_increment large(64 << 10), at_leader(64 << 10);
@@ -218,7 +221,7 @@ TEST_CASE("what is too large to pass on names the leader, and no more than 4 MiB
     CHECK(c.count(c.other) == 102);
 }
 
-TEST_CASE("one hop: who does not lead any more passes nothing further") {
+TEST_CASE("a former leader does not forward a forwarded request again") {
     keyed_cluster c;
     c.enable_idempotent_requests();
     const u64 third = 6 - c.lead - c.other;
@@ -236,7 +239,7 @@ TEST_CASE("one hop: who does not lead any more passes nothing further") {
     CHECK(c.wait_for(request).code == errc::ok);
 }
 
-TEST_CASE("openbao #3899: beside the first release nothing depends on keys, or waits for them") {
+TEST_CASE("openbao #3899: with a 0.1 member, no request depends on or waits for deduplication") {
     keyed_cluster c(3);
     const u64 lead = c.lead;
     node_keyed_increment own;
@@ -246,7 +249,8 @@ TEST_CASE("openbao #3899: beside the first release nothing depends on keys, or w
     const error why = c.execute_once(lead, clients);
     CHECK(why.code == errc::busy);
     CHECK(to_string(why).find("not enabled") != std::string::npos);
-    // Who has met it may go back to it: the way stays open until somebody closes it.
+    // A cluster that has had a 0.1 member may need to be downgraded again, so the feature level
+    // stays at 1 until raise_level() is called.
     c.crash(3);
     c.at(3).heard.announces_version_1 = false;
     REQUIRE(c.start(3));
@@ -265,7 +269,7 @@ TEST_CASE("openbao #3899: beside the first release nothing depends on keys, or w
     CHECK(c.execute_once(c.follower(), now).code == errc::ok);
 }
 
-TEST_CASE("a key that is none is refused, and a node that closes ends what it has passed on") {
+TEST_CASE("an invalid request id is rejected, and a closing node fails its forwarded requests") {
     keyed_cluster c;
     c.enable_idempotent_requests();
     const std::string too_long(65, 'k');
@@ -283,7 +287,7 @@ TEST_CASE("a key that is none is refused, and a node that closes ends what it ha
     CHECK(c.wait_for(request).code == errc::outcome_unknown);
 }
 
-TEST_CASE("without a clock log time would stand still: such a node does not open") {
+TEST_CASE("a node with exactly_once does not open without a wall clock") {
     keyed_cluster c;
     c.crash(1);
     c.prepare = {};
@@ -292,7 +296,7 @@ TEST_CASE("without a clock log time would stand still: such a node does not open
     CHECK(to_string(why).find("clock") != std::string::npos);
 }
 
-TEST_CASE("requests that fill operations_max are still tried") {
+TEST_CASE("requests are still attempted when they fill operations_max") {
     keyed_cluster c(0, [](node_options& each) { each.operations_max = 4; });
     c.enable_idempotent_requests();
     std::deque<node_keyed_increment> requests(4);
@@ -305,7 +309,9 @@ TEST_CASE("requests that fill operations_max are still tried") {
     for (node_keyed_increment& each : others) CHECK(c.wait_for(each).code == errc::ok);
 }
 
-TEST_CASE("a member that is two windows behind catches up before it says until when") {
+TEST_CASE(
+    "a member that is two deduplication windows behind catches up before it sets a request's "
+    "expiry") {
     keyed_cluster c;
     c.enable_idempotent_requests();
     c.at(c.other).disk.late = true;

@@ -1,4 +1,5 @@
-// What a process says when a user's state machine throws, or fails. Each is a process of its own.
+// Tests the message that a process prints when the application's state machine throws or fails.
+// Each scenario runs in a child process.
 
 #include <doctest/doctest.h>
 
@@ -21,7 +22,7 @@ using ended_process::in_a_process;
 
 namespace {
 
-std::string throws_in;  // which member
+std::string throws_in;  // The name of the member function that throws.
 
 void may_throw(const char* member) {
     if (throws_in == member) throw std::runtime_error("boom");
@@ -74,7 +75,7 @@ struct simple {
 
 bool has(const std::string& text, const char* part) { return text.find(part) != std::string::npos; }
 
-// Entries 1 to ... of one range.
+// Applies the commands as one batch, starting at index 1, in a child process.
 template <class Machine>
 ended apply_all(std::initializer_list<const char*> commands) {
     return in_a_process([&] {
@@ -101,7 +102,7 @@ ended apply_all(std::initializer_list<const char*> commands) {
 
 }  // namespace
 
-TEST_CASE("the last line of a process whose apply throws names the entry, its size and a remedy") {
+TEST_CASE("when apply throws, the last line of output names the entry, its size and a remedy") {
     const ended seen = apply_all<thrower>({"a", "b", "bad", "c"});
     CAPTURE(seen.said);
     CHECK(seen.aborted);
@@ -112,28 +113,30 @@ TEST_CASE("the last line of a process whose apply throws names the entry, its si
     CHECK(has(odd.last_line(), "apply threw at entry 1 (6 bytes): "));
 }
 
-TEST_CASE("a lack of memory is first told as one: more of it may be all that is missing") {
+TEST_CASE("when apply throws bad_alloc, the message first suggests that memory ran out") {
     const ended seen = apply_all<thrower>({"a", "large"});
     CAPTURE(seen.said);
     CHECK(seen.aborted);
     CHECK(has(seen.last_line(), "at entry 2 (5 bytes): std::bad_alloc. If the process ran out"));
 }
 
-TEST_CASE("of a machine that takes ranges the last reply tells where it threw") {
+TEST_CASE("when a batch apply throws, the message names the last entry that got a reply") {
     const ended seen = apply_all<batch_thrower>({"a", "b", "bad", "c"});
     CAPTURE(seen.said);
     CHECK(seen.aborted);
     CHECK(has(seen.last_line(), "in entries 1 to 4 (6 bytes), after the reply to 2: boom. "));
 }
 
-TEST_CASE("an apply that returns an error names its entry as well, and the process may go on") {
+TEST_CASE(
+    "when apply returns an error, the message names the entry and the process does not abort") {
     const ended seen = apply_all<thrower>({"a", "wrong"});
     CAPTURE(seen.said);
     CHECK_FALSE(seen.aborted);
     CHECK(has(seen.last_line(), "apply failed at entry 2 (5 bytes): no such table. "));
 }
 
-TEST_CASE("whatever else of a machine throws is named, on the loop and on executors") {
+TEST_CASE(
+    "the message names any other state machine function that throws, on the loop or an executor") {
     const auto ends_with = [](const char* member, const char* words,
                               const std::function<void()>& work) {
         CAPTURE(member);

@@ -1,4 +1,5 @@
-// An install whose leader is lost goes on with what it has, under the next one's snapshot.
+// Tests that a snapshot install reuses the chunks it has received when a new leader sends another
+// snapshot.
 
 #include <doctest/doctest.h>
 
@@ -10,7 +11,7 @@ using namespace node_tests;
 
 namespace {
 
-constexpr u32 registers = 34'000;  // a hundred chunks
+constexpr u32 registers = 34'000;  // The snapshot has about 100 chunks.
 
 void set_all(shelf_trio& c, u32 count, u64 value) {
     std::deque<set_command> requests;
@@ -23,7 +24,8 @@ void set_all(shelf_trio& c, u32 count, u64 value) {
     }
 }
 
-// The share of the second snapshot, in percent, that its leader sends.
+// Crashes the leader halfway through an install, and returns how many chunks the next leader sends.
+// The result is also a percentage, because the snapshot has about 100 chunks.
 u64 chunks_sent_by_second_leader(bool reuse) {
     shelf_trio c;
     c.options.snapshot_chunk_bytes = 4096;
@@ -47,7 +49,9 @@ u64 chunks_sent_by_second_leader(bool reuse) {
 
 }  // namespace
 
-TEST_CASE("a leader is lost half-way, a hundredth has changed: at most 55 % travel after that") {
+TEST_CASE(
+    "if the leader crashes halfway and 1% of the state has changed, the next one sends at most "
+    "55%") {
     CHECK(chunks_sent_by_second_leader(true) <= 55);
     CHECK(chunks_sent_by_second_leader(false) >= 100);
 }

@@ -1,4 +1,5 @@
-// When a leader raises the commands of its cluster by itself. Peers are what a test says of them.
+// Tests when a leader raises the cluster's command version automatically. The tests supply the
+// peers' version announcements.
 #include <raftkit/node/detail/leader/level_keeper.hpp>
 
 #include <doctest/doctest.h>
@@ -21,7 +22,7 @@ struct keyed_stub {
     const detail::reply_codec* codec = nullptr;
 };
 
-// Node 1 of three leads, and the others store all that it has.
+// Node 1 leads a cluster of three, and both followers acknowledge its whole log.
 struct leader_of_three {
     explicit leader_of_three(u32 commands) : own(supporting(commands)) {
         lone_tests::win_with_one_vote(alone);
@@ -62,8 +63,8 @@ struct leader_of_three {
 }  // namespace
 
 TEST_CASE(
-    "arcadedb #4798, camunda #34690: commands are the least that all know, after a time without a "
-    "break") {
+    "arcadedb #4798, camunda #34690: the command version rises to the members' minimum after an "
+    "uninterrupted wait") {
     leader_of_three c(5);
     c.announce(2, supporting(4));
     CHECK(c.commands_after(seconds(20)) == 0);
@@ -71,7 +72,7 @@ TEST_CASE(
     CHECK(c.commands_after(seconds(20)) == 0);
     c.announce(3, supporting(3));
     CHECK(c.commands_after(seconds(9)) == 0);
-    c.announce(3, supporting(3, 2));  // it was started again
+    c.announce(3, supporting(3, 2));  // Node 3 has restarted.
     CHECK(c.commands_after(seconds(9)) == 0);
     c.others.disconnected({2});
     c.announce(2, supporting(4));
@@ -83,7 +84,8 @@ TEST_CASE(
     CHECK(c.events.size() == 2);
 }
 
-TEST_CASE("ra #493, #663: commands wait for a minority that knows fewer, until it is removed") {
+TEST_CASE(
+    "ra #493, #663: a minority with an older command version holds it back until it is removed") {
     leader_of_three c(5);
     c.announce(2, supporting(5));
     c.announce(3, supporting(3));
@@ -91,11 +93,12 @@ TEST_CASE("ra #493, #663: commands wait for a minority that knows fewer, until i
     configuration next = c.core->members();
     next.members.pop_back();
     REQUIRE(c.core->change_members(next));
-    CHECK(c.commands_after(seconds(11)) == 5);  // although nobody has said anything new
+    CHECK(c.commands_after(seconds(11)) == 5);  // No peer has sent a new announcement.
 }
 
 TEST_CASE(
-    "etcd #11716, #13405: commands never fall, and who knows fewer is no member to count on") {
+    "etcd #11716, #13405: the command version never falls, and a member below it is not a spare "
+    "voter") {
     leader_of_three c(2);
     for (const u64 peer : {2U, 3U}) c.announce(peer, supporting(2));
     REQUIRE(c.commands_after(seconds(11)) == 2);
@@ -108,7 +111,7 @@ TEST_CASE(
     CHECK(c.keeper.refuses(c.core->members()).code == errc::incompatible);
 }
 
-TEST_CASE("a cluster that has just been founded does not wait; a witness is not waited for") {
+TEST_CASE("a new cluster raises its command version at once, and a witness does not hold it back") {
     for (const bool young : {true, false}) {
         leader_of_three c(3);
         c.keeper.founds_cluster();
@@ -119,7 +122,8 @@ TEST_CASE("a cluster that has just been founded does not wait; a witness is not 
     }
 }
 
-TEST_CASE("who begins on an empty directory in a cluster that has a past waits like everybody") {
+TEST_CASE(
+    "a node that starts with an empty directory in an existing cluster waits for level_after") {
     leader_of_three c(3);
     c.keeper.founds_cluster();
     c.commands_after(seconds(1));
@@ -130,7 +134,7 @@ TEST_CASE("who begins on an empty directory in a cluster that has a past waits l
     CHECK(c.commands_after(seconds(5)) == 0);
 }
 
-TEST_CASE("a witness that leads raises what the others know") {
+TEST_CASE("a witness that leads raises the command version to the one that the others support") {
     leader_of_three c(~u32{0});
     for (const u64 peer : {2U, 3U}) c.announce(peer, supporting(0));
     CHECK(c.commands_after(seconds(20)) == 0);

@@ -1,4 +1,5 @@
-// A cluster's level among whole nodes, whose programs are exchanged; and who of them is to lead.
+// Tests the feature level of a cluster whose nodes change their software version, and leader
+// priorities.
 
 #include <doctest/doctest.h>
 
@@ -46,7 +47,9 @@ u64 wait_until_leader(cluster& c, u64 id) {
 
 }  // namespace
 
-TEST_CASE("a cluster stays at level 1 until it is asked, and then keeps level 2 everywhere") {
+TEST_CASE(
+    "a cluster stays at feature level 1 until raise_level(), and then keeps level 2 on every "
+    "node") {
     cluster c(3, [](node_options& each) { each.level_after = {}; });
     c.start_all();
     const u64 lead = c.elect();
@@ -66,7 +69,7 @@ TEST_CASE("a cluster stays at level 1 until it is asked, and then keeps level 2 
         CHECK(c.status(id).level == 2);
         CHECK(c.at(id).heard.levels.size() == 1);
     }
-    // Neither a list made by hand, nor a compaction, nor a restart loses it.
+    // The feature level survives a manual configuration change, compaction and a restart.
     CHECK(change(c, [](configuration& list) {
               add_learner_4(list);
               list.level = 1;
@@ -81,7 +84,7 @@ TEST_CASE("a cluster stays at level 1 until it is asked, and then keeps level 2 
     CHECK(c.node(lead).members()->level == 2);
 }
 
-TEST_CASE("a change of the members takes no level from its caller") {
+TEST_CASE("change_members() ignores the feature level in the caller's configuration") {
     cluster c(3);
     c.start_all();
     CHECK(change(c, [](configuration& list) { list.level = 2; }).code == errc::invalid_change);
@@ -93,7 +96,9 @@ TEST_CASE("a change of the members takes no level from its caller") {
     CHECK(c.node(c.leader()).members()->level == 1);
 }
 
-TEST_CASE("ra #490, #662: a level waits for every member, also a learner, or for its removal") {
+TEST_CASE(
+    "ra #490, #662: raising the feature level waits until every member, even a learner, supports "
+    "it or is removed") {
     cluster c(4, three_and_a_newcomer);
     c.at(4).heard.announces_version_1 = true;
     c.start_all();
@@ -115,8 +120,7 @@ TEST_CASE("ra #490, #662: a level waits for every member, also a learner, or for
 }
 
 TEST_CASE(
-    "nomad #11867: a program below the level gets heartbeats and nothing else, until it is "
-    "exchanged") {
+    "nomad #11867: a node below the feature level receives only heartbeats until it is upgraded") {
     cluster c(4, three_and_a_newcomer);
     c.at(4).heard.announces_version_1 = true;
     c.start_all();
@@ -132,7 +136,7 @@ TEST_CASE(
 }
 
 TEST_CASE(
-    "logcabin #130: programs that are exchanged between their word and the entry lead on without "
+    "logcabin #130: nodes that are downgraded before a raise reaches them elect a leader without "
     "it") {
     cluster c(5);
     c.start_all();
@@ -143,7 +147,7 @@ TEST_CASE(
     c.node(lead).raise_level(request);
     c.poll();
     REQUIRE(c.node(lead).members()->level == 2);
-    const u64 dead = c.follower();  // the first to whom the lead might be given
+    const u64 dead = c.follower();  // This is the first candidate for a leadership transfer.
     c.crash(dead);
     for (u64 id = 1; id <= 5; ++id) {
         if (id != lead && id != dead) restart_with_version(c, id, true);
@@ -155,7 +159,8 @@ TEST_CASE(
     CHECK(c.set(1, 1).code == errc::ok);
     CHECK(c.node(lead).members()->level == 1);
     CHECK(c.at(lead).heard.levels.empty());
-    // Its files still have the entry, also if it restarts before that is gone.
+    // The old leader's files still contain the overwritten entry, even after a restart, until
+    // compaction removes it.
     for (const bool restarts : {false, true}) {
         c.at(lead).disk.highest_level = 2;
         if (restarts) restart_with_version(c, lead, false);
@@ -194,7 +199,8 @@ TEST_CASE("a raise that neither version has a quorum for is reported, and upgrad
     CHECK_FALSE(c.status(c.elect()).needs_upgrade);
 }
 
-TEST_CASE("the highest priority leads first, and again when it is back and has kept up") {
+TEST_CASE(
+    "the node with the highest priority is elected first, and leads again after it has caught up") {
     for (u64 seed = 1; seed <= 3; ++seed) {
         cluster c(3,
                   [](node_options& each) { each.priority = each.who.self.value == 2 ? 90 : 30; });
@@ -212,7 +218,7 @@ TEST_CASE("the highest priority leads first, and again when it is back and has k
     }
 }
 
-TEST_CASE("NuRaft #30, #33, #569: votes never look at a priority") {
+TEST_CASE("NuRaft #30, #33, #569: priorities do not affect voting") {
     cluster c(3, [](node_options& each) { each.priority = each.who.self.value == 3 ? 0 : 100; });
     c.start_all();
     const u64 lead = c.elect(), other = 3 - lead;
@@ -221,12 +227,13 @@ TEST_CASE("NuRaft #30, #33, #569: votes never look at a priority") {
     REQUIRE(c.set(1, 1).code == errc::ok);
     c.crash(lead);
     c.cut_off(other, false);
-    CHECK(c.elect() == 3);  // it alone has the entry
+    CHECK(c.elect() == 3);  // No other running node has the entry.
     CHECK(wait_until_leader(c, other) == other);
 }
 
 TEST_CASE(
-    "tikv/pd #10637: a leader that was not well gets the lead back, but not within a minute") {
+    "tikv/pd #10637: a leader that stepped down as unhealthy regains leadership only after a "
+    "minute") {
     cluster c(3, [](node_options& each) { each.priority = each.who.self.value == 1 ? 100 : 20; });
     c.start_all();
     REQUIRE(c.elect() == 1);
@@ -240,7 +247,7 @@ TEST_CASE(
     CHECK(wait_until_leader(c, 1) == 1);
 }
 
-TEST_CASE("a node asks for the lead only while it serves") {
+TEST_CASE("a node announces its priority only while it is serving") {
     cluster c(1, [](node_options& each) { each.priority = 70; });
     c.start_all();
     CHECK(c.at(1).heard.program.priority == 0);
@@ -250,7 +257,7 @@ TEST_CASE("a node asks for the lead only while it serves") {
     CHECK(c.at(1).heard.program.level_min == 2);
 }
 
-TEST_CASE("a member that hears of commands which it does not know says so") {
+TEST_CASE("a member reports a peer that requires an unsupported command version") {
     cluster c(2);
     c.start_all();
     core::about newer = c.at(1).heard.program;

@@ -1,4 +1,5 @@
-// The way out that the last words of a process name: a program that answers the command.
+// Tests the remedy that the crash message recommends: deploy a version whose apply handles the
+// command.
 
 #include <doctest/doctest.h>
 
@@ -42,7 +43,7 @@ open_options single_node_options(const directory& files) {
 
 }  // namespace
 
-TEST_CASE("a program that answers the command goes on where the one that threw ended each time") {
+TEST_CASE("a command that crashes the node at every start is applied by a fixed state machine") {
     directory files;
     for (const bool first : {true, false}) {
         const ended_process::ended seen = ended_process::in_a_process([&] {

@@ -1,5 +1,5 @@
-// What a node does for the storage and the transport of examples/custom_policies. The transport has
-// drain() and no attach().
+// Tests a node with the custom storage and transport of examples/custom_policies. The transport has
+// drain() but no attach().
 
 #include <doctest/doctest.h>
 #include <poll.h>
@@ -68,7 +68,7 @@ TEST_CASE("a transport without attach() is drained, and nodes restart from a led
     CHECK(both.nodes[0].status().applied.value == 2);
 }
 
-TEST_CASE("wake() ends the sleep of a node, and forbids another until the next turn") {
+TEST_CASE("wake() makes the descriptor readable, and keeps the node awake until its next poll") {
     two_nodes both;
     mailbox& inbox = both.nodes[0].inbox();
     both.nodes[0].poll(both.now);
@@ -82,7 +82,7 @@ TEST_CASE("wake() ends the sleep of a node, and forbids another until the next t
     CHECK(inbox.may_sleep());
 }
 
-TEST_CASE("a transport is told the sizes of frames before it opens, and when options change") {
+TEST_CASE("a transport is given the frame sizes before it opens and when the options change") {
     two_nodes both;
     const recording_post& wire = both.nodes[0].transport();
     CHECK(wire.announced_at_open.usual_bytes_max == (4u << 20) + (128u << 10));

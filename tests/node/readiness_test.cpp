@@ -1,4 +1,4 @@
-// The readiness rules, on observations that the tests make up. e2e/readiness.py has real nodes.
+// Tests the readiness rules on synthetic observations. e2e/readiness.py tests them on real nodes.
 
 #include <raftkit/node/readiness.hpp>
 
@@ -10,7 +10,7 @@ using raftkit::node_readiness::state;
 
 namespace {
 
-// A serving voter that hears its leader.
+// A serving voter that is in contact with its leader.
 struct follower {
     raftkit::detail::readiness_tracker tracker;
     raftkit::detail::readiness_facts facts{.by_phase = state::ready,

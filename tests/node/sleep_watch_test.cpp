@@ -1,5 +1,5 @@
-// A machine sleeps, its clock stands still, and the others go on: no lease and no promise may count
-// on that clock alone.
+// While a host is suspended, its monotonic clock stands still and the other nodes continue. These
+// tests check that no lease or promise to a leader relies on that clock alone.
 
 #include <node/support/cluster.hpp>
 
@@ -7,9 +7,9 @@ using namespace node_tests;
 
 namespace {
 
-// What the clocks of the machine show to a node that is given them.
+// The values that the fake clocks return.
 const instant* shown;
-duration slept, between;  // the thread waits between the two clocks of a reading
+duration slept, between;  // `between` is the delay between the two clock calls of a reading.
 u32 readings;
 
 suspension::reading fake_sleep() noexcept {
@@ -20,7 +20,7 @@ instant fake_clock() noexcept { return *shown; }
 
 void with_leases(node_options& each) { each.lease_reads = true; }
 
-// In one turn: nobody else can have said anything.
+// Returns true if a read completes within one poll, before any peer could have replied.
 bool served_from_lease(test_node& leader, instant now) {
     static std::vector<std::unique_ptr<asked<operation>>> asked_for;
     asked<operation>& read = *asked_for.emplace_back(std::make_unique<asked<operation>>());
@@ -31,25 +31,27 @@ bool served_from_lease(test_node& leader, instant now) {
 
 }  // namespace
 
-TEST_CASE("a sleep is noticed once, and what can't be told counts as one") {
+TEST_CASE("a suspension is reported once, and an ambiguous reading counts as a suspension") {
     slept = seconds(100), between = {};
     suspension::watch watch;
-    CHECK(watch.slept(&fake_sleep));  // nobody knows since when
+    CHECK(watch.slept(&fake_sleep));  // There is no earlier reading.
     CHECK_FALSE(watch.slept(&fake_sleep));
     slept = slept + milliseconds(1);
     CHECK(watch.slept(&fake_sleep));
     CHECK_FALSE(watch.slept(&fake_sleep));
-    between = microseconds(1);  // between two clocks there always is a moment
+    between = microseconds(1);  // Some time always passes between two clock calls.
     for (int k = 0; k < 1000; ++k) CHECK_FALSE(watch.slept(&fake_sleep));
     between = seconds(2);
     CHECK(watch.slept(&fake_sleep));
-    slept = slept + seconds(1);  // less than the thread waited at the last look
+    slept = slept + seconds(1);  // This is less than the previous reading's delay.
     between = {};
     CHECK(watch.slept(&fake_sleep));
     CHECK_FALSE(watch.slept(&fake_sleep));
 }
 
-TEST_CASE("a thread that had to wait between two clocks looks again, and takes it for no sleep") {
+TEST_CASE(
+    "a reading that was delayed between its two clock calls is retried, not taken for a "
+    "suspension") {
     static u32 waits;
     const suspension::clock hurried = []() noexcept -> suspension::reading {
         return {{}, waits != 0 && --waits != 0 ? seconds(1) : duration{}};
@@ -62,7 +64,7 @@ TEST_CASE("a thread that had to wait between two clocks looks again, and takes i
     CHECK(waits == 0);
 }
 
-TEST_CASE("a leader that slept, and was replaced meanwhile, serves no read from its lease") {
+TEST_CASE("a leader that was replaced while its host was suspended serves no read from its lease") {
     slept = between = {};
     cluster c(3, with_leases);
     c.prepare = [](test_node& each) { each.use_clocks({.slept = &fake_sleep}); };
@@ -71,13 +73,13 @@ TEST_CASE("a leader that slept, and was replaced meanwhile, serves no read from 
     REQUIRE(c.set(1, 1).code == errc::ok);
     c.run(milliseconds(300));
     asked<operation> first, leased, late;
-    c.node(old).read(first);  // its round begins what the watch knows
+    c.node(old).read(first);  // This read takes the first reading of the clocks.
     REQUIRE(c.run_until([&] { return first.ok(); }));
     c.node(old).read(leased);
     c.at(old).drive->poll(c.now);
-    CHECK(leased.ok());  // nobody was asked
+    CHECK(leased.ok());  // The lease served it.
 
-    // Its connections are gone when it wakes.
+    // The leader has lost its connections when its host resumes.
     c.cut_off(old);
     const instant asleep = c.now;
     auto away = std::move(c.at(old).up);
@@ -91,10 +93,10 @@ TEST_CASE("a leader that slept, and was replaced meanwhile, serves no read from 
     away->read(late);
     for (int turns = 0; turns < 100; ++turns) (void)away->poll(asleep + milliseconds(turns));
     CHECK_FALSE(late.done());
-    CHECK(away->machine().state().values.at(1) == 1);  // what it would have told
+    CHECK(away->machine().state().values.at(1) == 1);  // The read would have been stale.
 }
 
-TEST_CASE("a node that is given a clock, or a manual drive, looks at the machine's sleep") {
+TEST_CASE("a node with a clock or a manual drive checks whether its host was suspended") {
     // The first check of a clock has no earlier reading, so that read needs a round trip.
     for (const bool has_clock : {true, false}) {
         cluster custom(2, with_leases);

@@ -1,4 +1,5 @@
-// Where in the log a snapshot stands: at what its state holds, and not at what came since.
+// Tests that a snapshot's index is that of the last entry in its state, not of an entry applied
+// later.
 
 #include <doctest/doctest.h>
 
@@ -6,13 +7,15 @@
 
 using namespace node_tests;
 
-TEST_CASE("a snapshot is named after the last entry of its state, whatever is applied after it") {
+TEST_CASE(
+    "a snapshot has the index of the last entry in its state, even if more entries are applied") {
     gated_cluster c(1);
     c.start_all();
     c.elect();
     REQUIRE(c.set(1, 1).code == errc::ok);
     const index_t before = c.status(1).applied;
-    // The machine is busy with entry 2; capture and entry 3 come in its next step.
+    // The state machine is busy with the second command. The capture and the third command run in
+    // its next step.
     c.at(1).gate.closed = true;
     set_command second(1, 2), third(1, 3);
     c.node(1).propose(second);
@@ -29,7 +32,7 @@ TEST_CASE("a snapshot is named after the last entry of its state, whatever is ap
     REQUIRE(c.run_until([&] { return ticket.done() && third.done(); }));
     REQUIRE(ticket.ok());
     CHECK(ticket.id.at.index == index_t{before.value + 1});
-    // So a restart applies the third to it, and to nothing else.
+    // A restart therefore applies only the third command on top of the snapshot.
     c.crash(1);
     REQUIRE(c.start(1));
     REQUIRE(c.run_until([&] { return c.status(1).applied.value > before.value + 1; }));

@@ -1,4 +1,4 @@
-// Members that are promoted, replaced and taken back by their leader.
+// Tests autopilot: the leader promotes learners, replaces dead voters and adds wiped voters back.
 
 #include <doctest/doctest.h>
 
@@ -12,7 +12,7 @@ using waits = member_care::wait;
 
 namespace {
 
-// Those of the first list vote, and the others wait to be added.
+// The members of `first` are voters, and the other nodes wait to be added.
 struct autopilot_cluster : cluster {
     explicit autopilot_cluster(member_care::options care, u64 count = 3,
                                const configuration& first = voters({1, 2, 3}))
@@ -72,7 +72,7 @@ struct autopilot_cluster : cluster {
         REQUIRE(run_until([&] { return request.done(); }));
         return request.how;
     }
-    // Of all leaders, by id.
+    // Returns the autopilot steps that nodes 1 to `count` have reported, ordered by node id.
     std::vector<care_step> steps(u64 count = 3) {
         std::vector<care_step> all;
         for (u64 id = 1; id <= count; ++id) {
@@ -98,7 +98,7 @@ struct autopilot_cluster : cluster {
     }
     waits waits_for() { return status(elect()).care.waits_for; }
 
-    node_id elsewhere;  // its process is not at the address that the list has
+    node_id elsewhere;  // This node is not at its configured address.
 };
 
 constexpr member_care::options heals{.takes_back = true};
@@ -106,7 +106,7 @@ constexpr member_care::options replaces{.replaces_after = seconds(10), .stands_b
 
 }  // namespace
 
-TEST_CASE("an emptied voter is removed, added and promoted, and all wait in the operator's words") {
+TEST_CASE("a wiped voter is removed, added and promoted, and the status reports each wait") {
     autopilot_cluster c(heals);
     const u64 wiped = c.follower();
     c.wipe_and_restart(wiped);
@@ -126,7 +126,7 @@ TEST_CASE("an emptied voter is removed, added and promoted, and all wait in the 
     CHECK(c.members().away.empty());
     CHECK(c.waits_for() == waits::nothing);
     CHECK(c.values(wiped).size() == 2);
-    // Its vote counts.
+    // The node counts towards the quorum again.
     c.crash(6 - wiped - c.leader());
     CHECK(c.set(3, 3).code == errc::ok);
 }
@@ -162,7 +162,7 @@ TEST_CASE("an outdated request to return does not delay the healing of another v
     CHECK(nodes.members().votes({switched_off}));
 }
 
-TEST_CASE("the next leader goes on with a return, and so does the node after a restart") {
+TEST_CASE("healing a wiped voter continues after the leader and that voter restart") {
     autopilot_cluster c(heals);
     const u64 wiped = c.follower();
     c.wipe_and_restart(wiped);
@@ -177,7 +177,7 @@ TEST_CASE("the next leader goes on with a return, and so does the node after a r
     CHECK(c.becomes_voter(wiped));
 }
 
-TEST_CASE("a term that an emptied node has heard of keeps it from nothing") {
+TEST_CASE("a wiped node is added back even if it has already stored a term") {
     autopilot_cluster c(heals);
     const u64 wiped = c.follower();
     c.wipe_and_restart(wiped);
@@ -187,7 +187,7 @@ TEST_CASE("a term that an emptied node has heard of keeps it from nothing") {
     CHECK(c.becomes_voter(wiped));
 }
 
-TEST_CASE("nobody is taken back unless the leader's operator and its own have allowed it") {
+TEST_CASE("a wiped node is added back only if both the leader's options and its own allow it") {
     for (const bool asks : {true, false}) {
         autopilot_cluster c(asks ? member_care::options{} : heals);
         const u64 wiped = c.follower();
@@ -200,7 +200,8 @@ TEST_CASE("nobody is taken back unless the leader's operator and its own have al
     }
 }
 
-TEST_CASE("talos #3715: a second process under a member's id, somewhere else, removes nobody") {
+TEST_CASE(
+    "talos #3715: a second process with a member's id at another address does not get it removed") {
     autopilot_cluster c(heals);
     const u64 wiped = c.follower();
     c.wipe_and_restart(wiped);
@@ -212,7 +213,8 @@ TEST_CASE("talos #3715: a second process under a member's id, somewhere else, re
     c.crash(lead);
     REQUIRE(c.start(lead));
     c.elect();
-    // All that a hello at our own port tells.
+    // The leader sees only incoming connections, which do not prove that the process is at the
+    // member's address.
     for (int second = 0; second < 30; ++second, c.run(seconds(1))) {
         c.at(c.leader())
             .heard.refusals.push_back({{wiped}, refusal_reason::other_incarnation, false});
@@ -220,7 +222,9 @@ TEST_CASE("talos #3715: a second process under a member's id, somewhere else, re
     CHECK(c.steps().empty());
 }
 
-TEST_CASE("whom a person has removed does not come back, and with most emptied nobody acts") {
+TEST_CASE(
+    "a manually removed member is not added back, and autopilot does nothing if a majority is "
+    "wiped") {
     autopilot_cluster c(heals);
     const u64 wiped = c.follower();
     SUBCASE("removed") {
@@ -239,7 +243,7 @@ TEST_CASE("whom a person has removed does not come back, and with most emptied n
     }
 }
 
-TEST_CASE("k3s #2329: a learner that is stuck keeps no other from its promotion") {
+TEST_CASE("k3s #2329: a stuck learner does not block the promotion of another") {
     autopilot_cluster c(heals, 6);
     c.crash(4);
     c.add_learner(4, true);
@@ -255,7 +259,7 @@ TEST_CASE("k3s #2329: a learner that is stuck keeps no other from its promotion"
     CHECK(!c.members().votes({6}));
 }
 
-TEST_CASE("consul #5922: a dead voter stays one until somebody stands by for it") {
+TEST_CASE("consul #5922: a dead voter is not removed until a standby is available") {
     autopilot_cluster c(replaces, 4);
     c.at(4).options.care.stands_by = false;
     c.crash(4);
@@ -268,7 +272,8 @@ TEST_CASE("consul #5922: a dead voter stays one until somebody stands by for it"
     CHECK(c.waits_for() == waits::stand_by);
 }
 
-TEST_CASE("vault #18004: who stands by comes in as the dead one goes, and not before its time") {
+TEST_CASE(
+    "vault #18004: a standby replaces a dead voter in one change, and not before replaces_after") {
     autopilot_cluster c(replaces, 5);
     c.add_learner(4);
     c.add_learner(5);
@@ -286,7 +291,7 @@ TEST_CASE("vault #18004: who stands by comes in as the dead one goes, and not be
     CHECK(c.voter_count() == 3);
 }
 
-TEST_CASE("who stands by takes an emptied voter's place, if that one does not keep up") {
+TEST_CASE("a standby replaces a wiped voter that does not catch up") {
     autopilot_cluster c({.promotes = true, .takes_back = true, .stands_by = true}, 4);
     c.add_learner(4);
     const u64 wiped = c.follower();
@@ -298,14 +303,15 @@ TEST_CASE("who stands by takes an emptied voter's place, if that one does not ke
     CHECK(c.voter_count() == 3);
 }
 
-TEST_CASE("etcd #10114, #10738: a member is replaced while it is down, and a leader by itself") {
+TEST_CASE(
+    "etcd #10114, #10738: replace_member() replaces a member that is down, and the leader itself") {
     autopilot_cluster c({}, 5);
     const u64 dead = c.follower();
     c.crash(dead);
     CHECK(c.replace(dead, 4).code == errc::ok);
     CHECK(c.members().find({dead}) == nullptr);
     CHECK(c.members().votes({4}));
-    CHECK(c.replace(dead, 4).code == errc::ok);  // nothing is left to do
+    CHECK(c.replace(dead, 4).code == errc::ok);  // The replacement is already complete.
     const u64 lead = c.leader();
     CHECK(c.replace(lead, 5).code == errc::ok);
     REQUIRE(c.run_until([&] { return c.leader() != 0 && c.leader() != lead; }));
@@ -313,8 +319,7 @@ TEST_CASE("etcd #10114, #10738: a member is replaced while it is down, and a lea
     CHECK(c.set(2, 2).code == errc::ok);
 }
 
-TEST_CASE(
-    "a replacement whose newcomer is not there removes nobody, and goes on when asked again") {
+TEST_CASE("a replacement removes no member while the new node is down, and resumes when retried") {
     autopilot_cluster c({}, 4);
     const u64 gone = c.follower();
     c.crash(4);
@@ -328,7 +333,7 @@ TEST_CASE(
     CHECK(c.replace(4, c.leader() != 4 ? c.leader() : 6 - gone - 1).code == errc::invalid_change);
 }
 
-TEST_CASE("the lead comes to rest at a voter that a sleeper knows, past all that it refuses") {
+TEST_CASE("leadership settles on a voter that a long-offline member accepts") {
     autopilot_cluster c(heals, 5, voters({1, 2, 3, 4, 5}));
     c.crash(5);
     for (const u64 id : {1u, 2u}) {
@@ -341,7 +346,7 @@ TEST_CASE("the lead comes to rest at a voter that a sleeper knows, past all that
     }
     c.elect();
     c.run(seconds(1));
-    // Newly elected it has 2 as the first of its peers, as 2 will have 1.
+    // A newly elected node 1 has node 2 as its first peer, and node 2 has node 1.
     for (const u64 id : {3u, 1u}) {
         if (c.leader() == id) continue;
         asked<leadership_transfer> request;
@@ -352,7 +357,7 @@ TEST_CASE("the lead comes to rest at a voter that a sleeper knows, past all that
     REQUIRE(c.set(2, 2).code == errc::ok);
     const term_t before = c.status(1).term;
     u64 transfers = 0;
-    SUBCASE("a sleeper of 0.2 never admits a replacement") {
+    SUBCASE("an offline 0.2 member never accepts a replaced directory") {
         c.at(5).heard.never_admits_others = true;
         transfers = 2;
     }
@@ -363,7 +368,8 @@ TEST_CASE("the lead comes to rest at a voter that a sleeper knows, past all that
     CHECK(c.status(c.elect()).term.value <= before.value + transfers);
 }
 
-TEST_CASE("a leader that was replaced by hand steps aside for a sleeper of 0.2 that rejects it") {
+TEST_CASE(
+    "a manually replaced leader transfers leadership when a long-offline 0.2 member rejects it") {
     autopilot_cluster c(heals, 5, voters({1, 2, 3, 4, 5}));
     c.crash(5);
     c.crash(1);
@@ -387,14 +393,14 @@ TEST_CASE("a leader that was replaced by hand steps aside for a sleeper of 0.2 t
     CHECK(c.run_until([&] { return c.values(5).size() == 2; }, seconds(30)));
 }
 
-TEST_CASE("who replaces a voter that is away gets its vote") {
+TEST_CASE("a node that replaces a pending voter becomes a voter") {
     autopilot_cluster c(heals, 4);
     const u64 wiped = c.follower();
     c.add_learner(4);
     c.wipe_and_restart(wiped);
     std::size_t steps = 0;
-    SUBCASE("while it is no member") { steps = 1; }
-    SUBCASE("while it is a learner") { steps = 2; }
+    SUBCASE("while the voter is not a member") { steps = 1; }
+    SUBCASE("while the voter is a learner") { steps = 2; }
     REQUIRE(c.run_until([&] { return c.steps().size() == steps; }));
     c.crash(wiped);
     c.run(milliseconds(500));
@@ -405,7 +411,7 @@ TEST_CASE("who replaces a voter that is away gets its vote") {
     CHECK(c.members().away.empty());
 }
 
-TEST_CASE("a learner has replaced nobody just because the other id is no member") {
+TEST_CASE("replacing an unknown id by an existing learner fails instead of counting as complete") {
     autopilot_cluster c({}, 5);
     c.add_learner(4);
     CHECK(c.replace(9, 4).code == errc::invalid_change);
@@ -414,7 +420,7 @@ TEST_CASE("a learner has replaced nobody just because the other id is no member"
     CHECK(c.voter_count() == 3);
 }
 
-TEST_CASE("a replacement corrects the address of a newcomer that never answered, and no other") {
+TEST_CASE("a replacement corrects the new node's address only if that node has never responded") {
     autopilot_cluster c({}, 5);
     const u64 gone = c.follower();
     c.crash(4);
@@ -429,7 +435,7 @@ TEST_CASE("a replacement corrects the address of a newcomer that never answered,
     CHECK(c.replace(gone, 4, seconds(3), "right:1").code == errc::ok);
 }
 
-TEST_CASE("a directory that has returned once asks again when it comes in its successor's place") {
+TEST_CASE("a healed data directory that is restored in place of its successor is healed again") {
     autopilot_cluster c(heals);
     const u64 id = c.follower();
     c.wipe_and_restart(id);

@@ -1,4 +1,4 @@
-// Leaders whose disk hangs, is behind or is full: others lead, and the cluster goes on.
+// Tests that another node takes over from a leader whose disk hangs, lags or is full.
 
 #include <doctest/doctest.h>
 
@@ -8,7 +8,7 @@ using namespace node_tests;
 
 namespace {
 
-// What each of them told of the lead that it gave up.
+// Returns the reasons that node `id` reported for giving up leadership.
 std::vector<error> step_down_reasons(cluster& c, u64 id) {
     std::vector<error> given;
     for (const role_changed& each : c.at(id).heard.roles) {
@@ -23,7 +23,7 @@ u64 wait_for_other_leader(cluster& c, u64 than) {
 
 }  // namespace
 
-TEST_CASE("a leader whose log hangs hands over, and follows until its disk is back") {
+TEST_CASE("a leader whose log hangs transfers leadership, and catches up when its disk recovers") {
     // cockroach #41691, tikv #19626, lavinmq #2151
     cluster c(3);
     c.start_all();
@@ -45,18 +45,19 @@ TEST_CASE("a leader whose log hangs hands over, and follows until its disk is ba
     CHECK(c.leader() == next);
 }
 
-TEST_CASE("a leader whose log hangs steps down if nobody takes over, and waits for its disk") {
+TEST_CASE("a leader whose log hangs steps down if the transfer fails, and waits for its disk") {
     cluster c(3);
     c.start_all();
     const u64 hung = c.elect();
-    c.at(hung).heard.drops_timeout_now = true;  // who is to campaign never hears of it
+    c.at(hung).heard.drops_timeout_now = true;  // The transfer target never gets TimeoutNow.
     c.at(hung).disk.late = true;
     set_command request(2, 2);
     c.node(hung).propose(request);
     const u64 next = wait_for_other_leader(c, hung);
     CHECK(step_down_reasons(c, hung).size() == 1);
     CHECK(c.set(3, 3).code == errc::ok);
-    // The others are gone: it may not even ask for votes before its log has answered.
+    // The other nodes are unreachable. The node must not campaign until its log write has
+    // completed.
     for (u64 id = 1; id <= 3; ++id) {
         if (id != hung) c.cut_off(id);
     }
@@ -73,20 +74,20 @@ TEST_CASE("a leader whose log hangs steps down if nobody takes over, and waits f
     CHECK(next != hung);
 }
 
-TEST_CASE("a leader without room for its log hands over to one that has some") {
+TEST_CASE("a leader with a full disk transfers leadership to a node with free space") {
     cluster c(3);
     c.start_all();
     const u64 full = c.elect();
     REQUIRE(c.set(1, 1).code == errc::ok);
     c.at(full).disk.full = true;
     c.run(seconds(5));
-    CHECK(c.leader() == full);  // nobody wants to write: nobody is disturbed
+    CHECK(c.leader() == full);  // Without writes, a full disk causes no transfer.
     CHECK(c.set(2, 2).code == errc::busy);
     const u64 next = wait_for_other_leader(c, full);
     CHECK(c.set(2, 2).code == errc::ok);
     REQUIRE(step_down_reasons(c, full).size() == 1);
     CHECK(step_down_reasons(c, full)[0].code == errc::no_space);
-    // For a minute it leaves the lead to the other one, however often there is an election.
+    // For a minute the node does not campaign, even if there is an election.
     c.at(full).disk.full = false;
     REQUIRE(c.run_until([&] { return c.values(full).size() == 2; }));
     const u64 elections = c.status(full).elections;
@@ -95,7 +96,8 @@ TEST_CASE("a leader without room for its log hands over to one that has some") {
     CHECK(c.status(full).elections == elections);
 }
 
-TEST_CASE("three full disks do not send the lead round until the logs have no room for votes") {
+TEST_CASE(
+    "when all disks are full, leadership does not rotate and use up the space reserved for votes") {
     cluster c(3);
     c.start_all();
     c.elect();
@@ -104,7 +106,7 @@ TEST_CASE("three full disks do not send the lead round until the logs have no ro
     const term_t before = c.status(1).term;
     u64 refused = 0, read = 0;
     c.tick_length = milliseconds(20);
-    for (u32 round = 0; round < 3600 / 5; ++round) {  // an hour
+    for (u32 round = 0; round < 3600 / 5; ++round) {  // One hour in total.
         if (c.leader() != 0) {
             set_command request(2, 2);
             asked<operation> question;
@@ -127,5 +129,5 @@ TEST_CASE("three full disks do not send the lead round until the logs have no ro
     REQUIRE(c.leader() != 0);
     const u64 follower = c.follower();
     c.at(c.leader()).disk.full = c.at(follower).disk.full = false;
-    CHECK(c.set(3, 3).code == errc::ok);  // as soon as a majority has room
+    CHECK(c.set(3, 3).code == errc::ok);  // A quorum has free space again.
 }

@@ -1,5 +1,6 @@
 #pragma once
-// The parts of examples/custom_policies with the defects of example_defects.hpp, and their places.
+// The components of examples/custom_policies with the defects of example_defects.hpp, and the
+// fixtures that the conformance suites need for them.
 
 #include <deque>
 #include <optional>
@@ -17,7 +18,7 @@ namespace conform_support {
 using namespace raftkit;
 
 struct cached_database : custom::database {
-    std::optional<custom::database> synced;  // what a power cut leaves, if that is less
+    std::optional<custom::database> synced;  // The state after a power cut, if writes are unsynced.
 };
 
 class broken_ledger : public custom::ledger {
@@ -149,7 +150,8 @@ private:
     std::map<node_id, u64> known_;
     bool writing_ = false;
 };
-// Says that a poller wakes its node, and sends only after it was told the members.
+// Has attach(), so it claims that a poller wakes its node. It sends only after members() has been
+// called.
 struct attached_post : broken_post {
     using broken_post::broken_post;
     result<void> attach(poller&) { return {}; }
@@ -177,7 +179,8 @@ struct post_places {
     void clear() { posts.clear(); }
 };
 
-// The cabinet has no disk, so what one would cost beyond the bytes themselves is counted here.
+// The cabinet has no disk, so this struct counts the syncs and rewritten bytes that a disk would
+// see.
 struct cabinet_disk {
     cabinet_defect how{};
     u64 syncs = 0, rewritten = 0;

@@ -1,6 +1,5 @@
 #pragma once
-// Certificates that a test makes for itself, right and wrong ones, as files in a directory that
-// ends with it.
+// Creates valid and invalid certificates for tests, and stores them in a temporary directory.
 
 #include <doctest/doctest.h>
 
@@ -21,9 +20,9 @@ using tls::inner::held;
 inline constexpr i64 day = 86'400;
 
 struct wanted {
-    std::string names{};  // DNS:node-1.orders; empty: a CA
+    std::string names{};  // For example DNS:node-1.orders. Empty for a CA.
     std::string usage = "serverAuth,clientAuth";
-    i64 from = -day, to = 90 * day;  // from now
+    i64 from = -day, to = 90 * day;  // The validity period, in seconds from now.
     std::string subject = "leaf";
 };
 
@@ -51,7 +50,7 @@ struct certificate {
     }
 };
 
-// Without an issuer it signs itself.
+// Issues a certificate, which is self-signed if `issuer` is null.
 inline certificate issue(const wanted& what, const certificate* issuer) {
     const certificate it{{X509_new(), X509_free},
                          {EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"), EVP_PKEY_free}};
@@ -107,7 +106,7 @@ public:
                 .key_file = put(name + ".key", own.key_pem()),
                 .ca_file = put(name + "-ca.pem", trusted)};
     }
-    // Without the directory, which differs from run to run.
+    // Removes the directory's path from `text`, because it differs from run to run.
     std::string plain(std::string text) const {
         for (std::size_t at = 0; (at = text.find(path(""))) != text.npos;)
             text.erase(at, path_.size() + 1);

@@ -1,5 +1,6 @@
 #pragma once
-// Gives places on a simulated disk the counters by which the conformance suites judge costs.
+// Adds the sync and byte counters that the conformance suites' cost checks need to a fixture with a
+// simulated disk.
 
 #include <raftkit/testing/sim/disk.hpp>
 
@@ -10,7 +11,7 @@ struct counted_places : Places {
     using call = raftkit::testing::disk_call;
     raftkit::u64 syncs() const { return this->disk.count(call::sync); }
     raftkit::u64 bytes_moved() {
-        this->disk.keep_trace(true);  // only differences matter, so it may begin here
+        this->disk.keep_trace(true);  // Only differences matter, so tracing can start here.
         raftkit::u64 sum = 0;
         for (const auto& each : this->disk.trace()) {
             if (each.call == call::read || each.call == call::write) sum += each.bytes;

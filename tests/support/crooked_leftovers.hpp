@@ -1,6 +1,6 @@
 #pragma once
-// A sound crooked_store that also offers leftovers, and can be wrong about them in one way at a
-// time.
+// A crooked_store without defects of its own that also implements leftover(), which returns the
+// chunks of an interrupted install. That function can be given one defect at a time.
 
 #include <support/crooked_store.hpp>
 

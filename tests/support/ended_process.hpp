@@ -1,5 +1,5 @@
 #pragma once
-// Work in a process of its own, which may die of it, and its last words.
+// Runs a function that may crash in a child process, and captures its standard error output.
 
 #include <sys/wait.h>
 #include <unistd.h>
@@ -13,11 +13,11 @@
 
 namespace ended_process {
 
-// What such a process wrote, and whether it ended by itself.
+// The standard error output of the child process, and whether SIGABRT terminated it.
 struct ended {
     std::string said;
     bool aborted = false;
-    // Without its end.
+    // Returns the last line of the output, without its newline.
     std::string last_line() const {
         const std::string_view all = std::string_view(said).substr(0, said.size() - 1);
         return std::string(all.substr(all.rfind('\n') + 1));

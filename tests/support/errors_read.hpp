@@ -1,5 +1,5 @@
 #pragma once
-// What is written to the standard error output while one of these lives.
+// Captures the standard error output for the lifetime of an errors_read object.
 
 #include <doctest/doctest.h>
 
@@ -16,7 +16,7 @@ class errors_read {
 public:
     errors_read() : before_(::dup(STDERR_FILENO)) {
         REQUIRE(::pipe2(ends_, O_NONBLOCK) == 0);
-        REQUIRE(::fcntl(ends_[1], F_SETFL, 0) == 0);  // as a shell makes it: a write may wait
+        REQUIRE(::fcntl(ends_[1], F_SETFL, 0) == 0);  // Writes block, as in a shell's pipe.
         ::dup2(ends_[1], STDERR_FILENO);
         ::close(ends_[1]);
     }
@@ -39,7 +39,7 @@ private:
     int ends_[2];
 };
 
-// Without their times, which are checked.
+// Returns the new log lines without their timestamps, after checking the timestamps' format.
 inline std::string said(const errors_read& by) {
     const std::string text = by.text();
     constexpr std::string_view time = "0000-00-00T00:00:00.000Z ";

@@ -1,5 +1,5 @@
 #pragma once
-// The ways in which testing/conform/example_parts_test.cpp breaks the parts of
+// The defects that testing/conform/example_parts_test.cpp injects into the components of
 // examples/custom_policies, each with the check that must catch it.
 
 #include <support/conform_checks.hpp>

@@ -1,7 +1,8 @@
 #pragma once
-// A stream without cryptography that does all that a stream may: handshakes of several steps,
-// records of any size, input that the poller can't see, output that waits, an end at any byte. So
-// the transport's rules are tested where OpenSSL is not. A record is u16 bytes | those, inverted.
+// A stream without cryptography that uses every freedom of the stream interface: handshakes of
+// several steps, records of any size, buffered input that the poller cannot see, delayed output,
+// and a disconnect at any byte. It lets the transport be tested without OpenSSL. A record is a u16
+// length followed by the payload with all bits inverted.
 
 #include <array>
 #include <optional>
@@ -17,9 +18,9 @@ using namespace raftkit;
 
 struct odd_setup {
     u64 seed = 1, steps = 2, record_max = 100;
-    u64 ends_within = 0;    // bytes that a connection reads at most; 0: it never ends
-    duration step_takes{};  // of a handshake, of the processor
-    bool trickles = false;  // read() gives one byte, and so stops at the end of every frame
+    u64 ends_within = 0;    // A connection fails within this many bytes read; 0 means never.
+    duration step_takes{};  // The CPU time of one handshake step.
+    bool trickles = false;  // read() returns one byte, and so stops at the end of every frame.
     mutable u64 begun = 0;
 
     static tcp_streams::mode mode() noexcept { return tcp_streams::mode::secure; }
@@ -43,7 +44,8 @@ public:
         left_ = all.ends_within != 0 ? 1 + random_.below(all.ends_within) : ~u64{0};
         if (dialled_) out_ = "?";
     }
-    // As in TLS 1.3 the dialler has the last word, and its hello may come with it.
+    // As in TLS 1.3, the connecting side sends the last handshake message, and its hello may arrive
+    // together with it.
     result<void> secure(const tcp_socket& over) noexcept {
         const duration until = raftkit::detail::thread_time() + step_takes_;
         while (raftkit::detail::thread_time() < until) continue;
@@ -102,7 +104,7 @@ private:
     std::size_t size_at(std::size_t at) const {
         return load_le<u16>(reinterpret_cast<const std::byte*>(raw_.data() + at));
     }
-    // Everything, so that the poller has nothing more to tell.
+    // Reads all available bytes, so that the poller no longer reports the socket as readable.
     result<void> fill(const tcp_socket& from) {
         for (std::array<std::byte, 16384> piece{};;) {
             if (left_ == 0) return error{errc::io, 0, "odd: the end"};

@@ -1,4 +1,4 @@
-// A store of snapshots, used by a unit that sees declarations alone.
+// Uses the file snapshot store from a translation unit that sees only its declarations.
 
 #include "uses.hpp"
 

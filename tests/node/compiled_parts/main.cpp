@@ -1,5 +1,5 @@
-// The standard parts as a program with a compiled part uses them. Its argument is a folder for what
-// they store; what was there goes.
+// Uses the standard components in precompiled mode. The argument is a directory for their files;
+// its previous contents are deleted.
 
 #include "uses.hpp"
 

@@ -1,4 +1,4 @@
-// The one unit of a program that compiles the standard parts.
+// The only translation unit of this program that compiles the standard components.
 
 #define RAFTKIT_IMPL
 

@@ -1,4 +1,4 @@
-// A transport, used by a unit that sees declarations alone.
+// Uses the TCP transport from a translation unit that sees only its declarations.
 
 #include "uses.hpp"
 

@@ -1,5 +1,5 @@
-// A log with a runner of its own choice and a transport with a sink of its own, in a unit that
-// includes the bodies, too; beside them what is compiled already.
+// Uses a log with a non-default runner and a transport with a custom sink, next to the precompiled
+// components. This translation unit therefore includes the definitions too.
 
 #include "uses.hpp"
 

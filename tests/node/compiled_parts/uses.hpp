@@ -1,5 +1,5 @@
 #pragma once
-// What main() tries, each in a unit of its own.
+// The checks that main() runs. Each returns true if its component works.
 
 #include <string>
 

@@ -1,4 +1,4 @@
-// A log, used by a unit that sees declarations alone.
+// Uses the write-ahead log from a translation unit that sees only its declarations.
 
 #include "uses.hpp"
 

@@ -1,4 +1,4 @@
-// What a node says of itself when it has stopped.
+// Tests the status of a node that has stopped.
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 
 using namespace node_tests;
 
-TEST_CASE("a stopped leader names nobody as leader, and itself least of all") {
+TEST_CASE("a stopped leader reports that there is no leader") {
     for (const bool fails : {true, false}) {
         CAPTURE(fails);
         cluster c(1);

@@ -1,7 +1,9 @@
 #!/bin/sh
-# check.sh OBJECT [WORDS]: a node has no virtual function, no std::function and no type information of its
-# own; and none of WORDS, an extended regular expression. Only what a state machine throws becomes another
-# exception, which needs both (port/detail/machine_call.hpp).
+# Usage: check.sh OBJECT [PATTERN]
+# Checks that the object file of a node has no vtable or type information of raftkit, no
+# std::function, and no symbol that matches PATTERN, an extended regular expression. The only
+# exception is machine_threw, which wraps an exception from the state machine and needs a vtable
+# and type information (port/detail/machine_call.hpp).
 set -eu
 symbols=$(nm -C "$1")
 if ! printf '%s\n' "$symbols" | grep -q 'raftkit::.*node<.*>::poll'; then

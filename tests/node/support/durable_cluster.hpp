@@ -1,6 +1,7 @@
 #pragma once
-// Three voters and a newcomer whose logs are cut at their machines: the real log and store on
-// simulated disks, in virtual time. Snapshot work is slow, so that the log moves on meanwhile.
+// A cluster of three voters and one joining node, which compact their logs at the state machine's
+// durable_index(). It runs the real log and snapshot store on simulated disks, in virtual time.
+// Snapshot jobs are slow, so that the log advances while they run.
 
 #include <deque>
 
@@ -85,7 +86,7 @@ struct durable_cluster : basic_cluster<durable_host> {
         power_cut ? one.disk.power_cut() : one.disk.process_crash();
     }
 
-    // Runs a snapshot job every `ticks_a_job` ticks. A node whose disk has reached its planned
+    // Runs a snapshot job every `ticks_per_job` ticks. A node whose disk has reached its planned
     // crash loses power.
     void poll_if_due(u64 id) override {
         seat& one = at(id);
@@ -109,7 +110,7 @@ struct durable_cluster : basic_cluster<durable_host> {
         wait_for([&] { return leader() != 0; });
         return leader();
     }
-    // Every write has a key of its own.
+    // Proposes a write to a register that no other write uses.
     set_command& propose(u64 id) {
         set_command& request = writes.emplace_back(static_cast<u32>(writes.size()), 1);
         node(id).propose(request);
@@ -139,7 +140,8 @@ struct durable_cluster : basic_cluster<durable_host> {
         node(id).change_members(change);
         return change;
     }
-    // All members that run come to one state, which has every write that was acknowledged.
+    // Waits until all running members have the same state, and checks that this state contains
+    // every acknowledged write.
     void check_converged() {
         const auto has_converged = [&](u64 id, u64 with) {
             if (at(id).up == nullptr || node(with).members()->find({id}) == nullptr) return true;

@@ -1,6 +1,7 @@
 #pragma once
-// A machine that keeps its registers in one file of a simulated disk and has the log cut there. It
-// syncs only every few commands, and a restore counts as one.
+// A durable state machine that keeps its registers in one file on a simulated disk, and lets the
+// node compact the log up to durable_index(). It syncs after every `sync_every` changes. A restore
+// counts as one change.
 
 #include <doctest/doctest.h>
 
@@ -12,7 +13,8 @@ namespace durable_tests {
 
 using namespace raftkit;
 
-// By index, the chain that the first machine had there. All others must agree, in all their lives.
+// Maps each log index to the hash chain of the first state machine that applied it. Every other
+// state machine must reach the same value, also after a restart.
 using history = std::map<u64, u64>;
 
 class filed_registers {
@@ -24,7 +26,8 @@ public:
         : files_(disk.files()), sync_every_(sync_every), all_(&all) {
         if (!disk.exists("machine/state")) return;
         state = *testing::decode_registers(disk.content("machine/state"));
-        (void)files_.sync_directory("machine");  // the last process may have died before it did
+        // The previous process may have crashed before this sync.
+        (void)files_.sync_directory("machine");
         synced_ = state.at;
     }
 
