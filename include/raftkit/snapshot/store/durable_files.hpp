@@ -1,5 +1,5 @@
 #pragma once
-// Changes to files and directories that a power cut must not halve, for stores on a disk.
+// File and directory operations with which the disk-based stores survive a power failure.
 
 #include <array>
 #include <string>
@@ -12,10 +12,11 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace snapshot_disk {
 
-inline constexpr u64 shrink_step_bytes =
-    1u << 20;  // a file system that frees much at once stalls the log's syncs
+// Files are shrunk in steps of this size, because freeing much space at once stalls the log's
+// syncs.
+inline constexpr u64 shrink_step_bytes = 1u << 20;
 
-// A small file, synced. Its name is durable once its directory is.
+// Writes and syncs a small file. Its name is durable only after the caller syncs the directory.
 template <class Files>
 result<void> write_file(Files& files, const std::string& path, byte_span bytes,
                         file_mode mode) noexcept {
@@ -27,8 +28,7 @@ result<void> write_file(Files& files, const std::string& path, byte_span bytes,
     return files.sync_data(*file);
 }
 
-// Renames a directory. One that reports an error but has happened counts: what matters is where
-// things are now.
+// Renames a directory. A rename that reports an error but took effect is treated as a success.
 template <class Files>
 result<void> move_directory(Files& files, const std::string& from, const std::string& to) noexcept {
     const result<void> renamed = files.rename(from, to);
@@ -36,7 +36,8 @@ result<void> move_directory(Files& files, const std::string& from, const std::st
     return files.list(to) ? result<void>() : renamed;
 }
 
-// Gives a file's space back bit by bit, before it is removed. Failures cost space, nothing else.
+// Frees a file's space in small steps before the caller removes it. Errors are ignored, because
+// they only waste space.
 template <class Files>
 void shrink_file(Files& files, const std::string& path) noexcept {
     auto file = files.open(path, {.write = true});
@@ -49,7 +50,7 @@ void shrink_file(Files& files, const std::string& path) noexcept {
     }
 }
 
-// Creates a directory below an existing one, so that it is there after a power cut.
+// Creates a directory and syncs its parent, which must exist, so that it survives a power failure.
 template <class Files>
 result<void> make_durable_directory(Files& files, const std::string& path) noexcept {
     const result<void> made = files.make_directory(path);
@@ -59,7 +60,7 @@ result<void> make_durable_directory(Files& files, const std::string& path) noexc
                                                            : path.substr(0, slash + 1));
 }
 
-// Removes a directory of files; what is not there is removed already.
+// Removes a directory and the files directly in it. A missing file or directory is not an error.
 template <class Files>
 result<void> remove_tree(Files& files, const std::string& directory) noexcept {
     const result<std::vector<std::string>> names = files.list(directory);
@@ -69,7 +70,7 @@ result<void> remove_tree(Files& files, const std::string& directory) noexcept {
             if (!removed && removed.why().code != errc::not_found) return removed;
         }
     }
-    const result<void> removed = files.remove(directory);  // or it was a file
+    const result<void> removed = files.remove(directory);  // also works for a plain file
     if (!removed && removed.why().code != errc::not_found) return removed;
     return {};
 }

@@ -1,4 +1,4 @@
 #pragma once
-// Snapshots that a file store has published, for programs that read them without the store.
+// Lets an application read the published snapshots of a file store without opening the store.
 
 #include <raftkit/snapshot/store/file/published.hpp>

@@ -1,5 +1,5 @@
 #pragma once
-// Earlier names of snapshot/store/file/catalog.hpp and of what it has.
+// An earlier name of snapshot/store/file/catalog.hpp, with the former name of file_catalog.
 
 #include <raftkit/snapshot/store/file/catalog.hpp>
 

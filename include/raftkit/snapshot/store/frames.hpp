@@ -1,12 +1,12 @@
 #pragma once
-// What files and objects of snapshots have in common: how a snapshot's name says which it is, and
-// frames, the unit that is stored and checked.
+// The formats that the file and object stores share: the name of a snapshot, and the frame, which
+// is the unit of storage and verification.
 //
-//   frame    chunk_bytes of a section, the last one shorter | digest128 | u32 checksum
+//   frame    chunk_bytes of a section (fewer in the last frame) | digest128 | u32 checksum
 //
-// The checksum covers the snapshot's id, the section and the frame's number beside the bytes: a
-// frame of another place, or of another snapshot, is as wrong as a flipped bit. The digest is that
-// of the bytes alone: by it another snapshot is known to hold the same, without reading them.
+// The digest and the checksum form the frame's tail. The checksum also covers the snapshot id, the
+// section and the frame number, so a misplaced frame is detected like a flipped bit. The digest
+// covers only the data, so a store can find chunks that two snapshots share without reading them.
 
 #include <algorithm>
 #include <array>
@@ -24,7 +24,7 @@ namespace snapshot_disk {
 
 inline constexpr u32 frame_digest_bytes = 16, frame_tail_bytes = frame_digest_bytes + 4;
 
-// The part of the names that says which snapshot it is.
+// Formats `id` as it appears in directory and object names.
 inline std::string name_of(snapshot_id id) {
     std::array<char, 64> text;
     const int size = std::snprintf(text.data(), text.size(), "%020llu-%010llu-%016llx",
@@ -34,7 +34,8 @@ inline std::string name_of(snapshot_id id) {
     return std::string(text.data(), static_cast<std::size_t>(size));
 }
 
-// The number up to the next '-' or the end; none for anything that is not one, or does not fit.
+// Parses and consumes the number before the next '-' or the end of `from`. Returns nullopt if the
+// text is not a number or overflows.
 inline std::optional<u64> take_number(std::string_view& from, u64 base) noexcept {
     const std::string_view digits = from.substr(0, from.find('-'));
     from.remove_prefix(std::min(from.size(), digits.size() + 1));
@@ -50,7 +51,7 @@ inline std::optional<u64> take_number(std::string_view& from, u64 base) noexcept
     return value;
 }
 
-// The id that a name has after `prefix`; none unless it is exactly as name_of() writes it.
+// Parses the id that follows `prefix`. Returns nullopt unless the text exactly matches name_of().
 inline std::optional<snapshot_id> id_in(std::string_view name, std::string_view prefix) {
     if (!name.starts_with(prefix)) return std::nullopt;
     const std::string_view id_text = name.substr(prefix.size());
@@ -63,7 +64,7 @@ inline std::optional<snapshot_id> id_in(std::string_view name, std::string_view 
     return id;
 }
 
-// `digest`: as it stands after the bytes.
+// Computes a frame's checksum. `digest` is the digest in its stored encoding.
 inline u32 frame_crc(snapshot_id id, u32 section, u64 frame, byte_span bytes,
                      byte_span digest) noexcept {
     std::array<std::byte, 36> where;
@@ -76,7 +77,7 @@ inline u32 frame_crc(snapshot_id id, u32 section, u64 frame, byte_span bytes,
     return mask_crc(crc32c(digest, crc32c(bytes, crc32c(where))));
 }
 
-// What follows the bytes of a frame, whose digest is `digest`.
+// Returns the tail to store after `bytes`, whose digest is `digest`.
 inline std::array<std::byte, frame_tail_bytes> frame_tail(snapshot_id id, u32 section, u64 frame,
                                                           byte_span bytes,
                                                           const digest128& digest) noexcept {
@@ -87,8 +88,8 @@ inline std::array<std::byte, frame_tail_bytes> frame_tail(snapshot_id id, u32 se
     return tail;
 }
 
-// Whether `stored`, its tail included, is that frame as it was written.
-// Requires: stored.size() >= frame_tail_bytes.
+// Returns whether `stored`, which includes the tail, is intact and belongs at the given position.
+// `stored` must have at least frame_tail_bytes.
 inline bool is_frame(snapshot_id id, u32 section, u64 frame, byte_span stored) noexcept {
     const byte_span bytes = stored.first(stored.size() - frame_tail_bytes),
                     tail = stored.subspan(bytes.size());
@@ -96,7 +97,7 @@ inline bool is_frame(snapshot_id id, u32 section, u64 frame, byte_span stored) n
            frame_crc(id, section, frame, bytes, tail.first(frame_digest_bytes));
 }
 
-// What a section takes with the tails of its frames.
+// Returns the stored size of a section, including the tails of its frames.
 inline u64 stored_bytes(u64 section_bytes, u32 chunk_bytes) noexcept {
     const u64 frames = section_bytes / chunk_bytes + (section_bytes % chunk_bytes != 0 ? 1 : 0);
     return section_bytes + frames * frame_tail_bytes;

@@ -1,7 +1,5 @@
 #pragma once
-// Snapshots in memory: for tests, simulations and nodes that may lose everything with their
-// process. The same rules as on a disk (frame_builder.hpp); what is stored is immutable, and a
-// reader shares it, so removal under a reader is harmless.
+// A snapshot store that keeps its data in memory.
 
 #include <limits>
 #include <memory>
@@ -17,6 +15,11 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+/// Stores snapshots in memory, for tests, simulations, and nodes that may lose all of their state
+/// when the process exits. It validates writes like the disk-based stores (frame_builder.hpp).
+///
+/// The store and its writers must be used from one thread. Published data is immutable and shared
+/// with readers, so removing a snapshot does not disturb them.
 class memory_snapshots {
     using frames = detail::lean_vector<buffer>;
     using section_frames = detail::lean_vector<frames>;
@@ -28,24 +31,37 @@ public:
     class writer;
     class reader;
 
+    /// Creates a store without a size limit.
     memory_snapshots() : memory_snapshots(std::numeric_limits<u64>::max()) {}
+    /// Creates a store whose writers fail with `no_space` when the total exceeds `capacity_bytes`.
     explicit memory_snapshots(u64 capacity_bytes) : catalog_(std::make_shared<catalog>()) {
         catalog_->capacity_bytes = capacity_bytes;
     }
 
+    /// Reports the number of published snapshots. It cannot fail.
     result<store_report> recover(const identity& who) noexcept;
+    /// Starts a save if `asked` has no sections, and an install otherwise. Fails with
+    /// `invalid_option` if the id is already published.
     result<writer> create(const snapshot_manifest& asked) noexcept;
+    /// Returns a reader of the snapshot, or fails with `not_found`.
     result<reader> open(snapshot_id id) noexcept;
+    /// Returns the manifests of the published snapshots, newest first.
     result<std::vector<snapshot_manifest>> list() noexcept { return catalog_->manifests(); }
+    /// Removes the snapshot, or fails with `not_found`. Open readers remain usable.
     result<void> remove(snapshot_id id) noexcept;
+    /// Clears the snapshot's `installing` flag, or fails with `not_found`.
     result<void> settle(snapshot_id id) noexcept;
+    /// Removes a corrupt snapshot. This store keeps no copy for inspection.
     result<void> quarantine(snapshot_id id) noexcept { return remove(id); }
+    /// Returns the capacity minus the size of the published snapshots.
     result<u64> free_bytes() noexcept { return catalog_->capacity_bytes - catalog_->used_bytes; }
 
 private:
     std::shared_ptr<catalog> catalog_;
 };
 
+/// Writes one snapshot. After publish() or a failed write, further calls fail with
+/// `invalid_option`.
 class memory_snapshots::writer {
 public:
     writer(std::shared_ptr<catalog> to, detail::frame_builder builder) noexcept
@@ -53,6 +69,7 @@ public:
         sections_.resize(builder_.manifest().sections.size());
     }
 
+    /// Starts the next section of a save.
     result<void> begin_section(const section_meta& of) noexcept {
         if (catalog_ == nullptr) return ended();
         const result<void> begun = builder_.begin_section(of);
@@ -60,11 +77,17 @@ public:
         sections_.resize(builder_.manifest().sections.size());
         return begun;
     }
+    /// Stores a chunk. A save must write its chunks in order, and an install may use any order.
     result<void> write(const chunk& piece) noexcept;
+    /// Makes the snapshot visible, and returns its complete manifest. Fails with `corrupt` if the
+    /// data of an install does not match its manifest.
     result<snapshot_manifest> publish() noexcept;
+    /// Fills `into` with bytes that were already written to `section` at `offset`.
     result<void> read_back(u32 section, u64 offset, mutable_byte_span into) noexcept;
+    /// Records in the manifest how long the save took.
     void took(duration time) noexcept { builder_.took(time); }
-    bool holds(u32 section, u64 offset, u64 bytes) const noexcept {  // knowing_writer
+    /// Returns whether the writer already has the given range of `section`.
+    bool holds(u32 section, u64 offset, u64 bytes) const noexcept {
         return builder_.holds(section, offset, bytes);
     }
 
@@ -73,7 +96,7 @@ private:
         return {errc::invalid_option, 0, "snapshot/store/memory: the writer ended"};
     }
     result<void> keep(u32 section, u64 place, byte_span bytes) noexcept;
-    // How the builder gets frames back.
+    // Returns the callback with which the builder reads stored frames.
     auto frames_back() noexcept {
         return [this](u32 section, u64 place, mutable_byte_span into) -> result<void> {
             const byte_span kept = sections_[section].at(place).bytes();
@@ -85,17 +108,20 @@ private:
 
     std::shared_ptr<catalog> catalog_;  // null after publish and after an error
     detail::frame_builder builder_;
-    detail::lean_vector<flat_map<u64, buffer>> sections_;  // frames by their number, as they come
+    detail::lean_vector<flat_map<u64, buffer>> sections_;  // each section's frames, by number
     u64 bytes_ = 0;
 };
 
+/// Reads one published snapshot. A reader may be used on any thread, and may outlive the store.
 class memory_snapshots::reader {
 public:
     explicit reader(catalog::entry snapshot) noexcept : snapshot_(std::move(snapshot)) {}
 
+    /// Returns the manifest of the snapshot.
     const snapshot_manifest& manifest() const noexcept { return snapshot_.manifest; }
+    /// Returns up to `bytes_max` bytes of `section`, starting at `offset`.
     result<chunk> read(u32 section, u64 offset, u32 bytes_max) const noexcept;
-    // digesting_reader
+    /// Fills `into` with the digests of consecutive chunks, starting at chunk number `first`.
     result<void> digests(u32 section, u64 first, std::span<digest128> into) const noexcept;
 
 private:
@@ -172,7 +198,7 @@ inline result<snapshot_manifest> memory_snapshots::writer::publish() noexcept {
     if (to->find(whole->meta.id) != nullptr) {
         return error{errc::invalid_option, 0, "snapshot.publish: that id is stored"};
     }
-    if (whole->meta.bytes > to->capacity_bytes - to->used_bytes) {  // another writer was faster
+    if (whole->meta.bytes > to->capacity_bytes - to->used_bytes) {  // another writer used the space
         return error{errc::no_space, 0, "snapshot/store/memory.publish", whole->meta.bytes};
     }
     section_frames sections;

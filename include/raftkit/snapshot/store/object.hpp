@@ -1,19 +1,17 @@
 #pragma once
-// Snapshots as objects of a bucket: for S3 and what speaks like it, or any other ObjectClient
-// (adapters/s3_client.hpp is one). Objects appear whole or not at all, and cannot be appended to or
-// renamed; so each snapshot is a few large ones, and its manifest, which comes last, makes it
-// exist.
+// A snapshot store for S3, compatible services, or any other ObjectClient (see
+// adapters/s3_client.hpp). An object appears atomically and cannot be appended to or renamed. Each
+// snapshot is therefore stored as a few large objects, and exists once its manifest has been
+// written after them.
 //
 //   create ─▶ data/<id>-<draw>/0, 1, .. ─▶ publish: manifest/<id> ─▶ open, list
 //                │    │ suspend, crash                    │      │ quarantine
 //    error, drop │    ▼                            remove │      ▼
-//                │  staged/<id>: an install waits         │   corrupt/<id>-<draw>
-//                ▼  to be gone on with                    │
+//                │  staged/<id>: an install that          │   corrupt/<id>-<draw>
+//                ▼  can be resumed                        │
 //              erased: at once, or by recover()  ◀────────┘
 //
-// Whose snapshots they are stands in their names, so that any number of groups and nodes share a
-// bucket. Nothing keeps a second process with the same identity out: a node's log does. Who only
-// looks (`read_only`) sees what there was at its recover(), and disturbs nobody.
+// <draw> is a random number that distinguishes attempts to write the same snapshot.
 
 #include <raftkit/concepts/diagnose.hpp>
 #include <raftkit/snapshot/store/object/reader.hpp>
@@ -21,6 +19,12 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+/// Stores snapshots in a bucket. Calls may block on requests and must come from one work thread.
+///
+/// Object names include the node's identity, so any number of groups and nodes can share a bucket.
+/// The store does not lock out a second process with the same identity; the lock on the node's log
+/// does that. A `read_only` store sees the snapshots that existed at its recover(), and does not
+/// disturb the process that writes. Its modifying calls fail with `invalid_option`.
 template <class Client>
 class object_snapshots {
     static_assert(detail::diagnose_object_client<Client>::said);
@@ -30,29 +34,44 @@ public:
     using writer = object_snapshot_writer<Client>;
     using reader = object_snapshot_reader<Client>;
 
+    /// Makes no request. Call recover() before any other operation on the store.
     explicit object_snapshots(Client client, object_options options = {}, store_clock clock = {})
         : catalog_(std::make_shared<catalog>(std::move(client), std::move(options), clock)) {}
 
-    // Whose snapshots a bucket has: for who looks for those of a node that was lost.
+    /// Returns the identities of the nodes that have objects below `prefix`. Use it to find the
+    /// snapshots of a lost node.
     static result<std::vector<identity>> owners(Client& client, const std::string& prefix);
 
-    // `incompatible`, and nothing is changed, if a newer version wrote one of the snapshots.
+    /// Loads the snapshots of `who`, quarantines corrupt ones, and starts to erase abandoned
+    /// objects. Fails with `incompatible`, leaving all snapshots unchanged, if one has a newer
+    /// format.
     result<store_report> recover(const identity& who);
+    /// Starts a save if `asked` has no sections, and otherwise starts or resumes an install. Fails
+    /// with `invalid_option` if the id is published, or with `busy` if it is being written.
     result<writer> create(const snapshot_manifest& asked);
+    /// Returns a reader of the snapshot, or fails with `not_found`.
     result<reader> open(snapshot_id id);
+    /// Returns the manifests of the published snapshots, newest first.
     result<std::vector<snapshot_manifest>> list();
+    /// Erases the snapshot's manifest, or fails with `not_found`. Its data objects are erased
+    /// gradually after the last reader has been destroyed.
     result<void> remove(snapshot_id id);
+    /// Durably clears the snapshot's `installing` flag, or fails with `not_found`.
     result<void> settle(snapshot_id id);
+    /// Unlists a corrupt snapshot but keeps its objects for inspection, or fails with `not_found`.
     result<void> quarantine(snapshot_id id);
-    result<void> forget_staged();  // of an install that nobody went on with
+    /// Discards the suspended install, if there is one.
+    result<void> forget_staged();
+    /// Returns the size of the snapshot's data objects, including digests and checksums.
     u64 stored_bytes(const snapshot_manifest& of) const noexcept {
         return snapshot_disk::stored_bytes(of);
     }
+    /// Returns the name of the snapshot's manifest object, for diagnostics.
     std::string file_of(snapshot_id id, u32) const { return catalog_->manifest_name(id); }
 
 private:
     using names = std::vector<std::string>;
-    static constexpr u32 erased_per_call = 32;
+    static constexpr u32 erased_per_call = 32;  // bounds the cleanup requests of one call
 
     result<store_report> find_all();
     result<void> probe();
@@ -66,6 +85,7 @@ private:
     template <class Wanted>
     u32 find_left_over(const names& data, Wanted&& wanted);
     result<void> set_aside(snapshot_id id, u64 draw);
+    // Returns the reason why the store cannot be modified, or an empty error if it can.
     error unwritable() const noexcept {
         if (!catalog_->ready()) return detail::store_not_recovered();
         if (!catalog_->options.read_only) return {};
@@ -144,12 +164,12 @@ result<void> object_snapshots<Client>::forget_staged() {
     return {};
 }
 
-// The manifest gets another name, and keeps its objects.
+// Moves the snapshot's manifest to corrupt/ by copying and erasing it. The data objects remain.
 template <class Client>
 result<void> object_snapshots<Client>::set_aside(snapshot_id id, u64 draw) {
     const std::string name = catalog_->manifest_name(id);
     const auto bytes = snapshot_objects::get_whole(catalog_->client, name);
-    if (bytes.why().code == errc::not_found) return {};  // then there is nothing to erase, either
+    if (bytes.why().code == errc::not_found) return {};  // there is nothing to copy or erase
     if (!bytes) return bytes.why();
     const result<void> copied = catalog_->client.put(
         catalog_->root + "corrupt/" + snapshot_objects::attempt_name(id, draw), *bytes);

@@ -1,5 +1,5 @@
 #pragma once
-// Earlier names of snapshot/store/object/catalog.hpp and of what it has.
+// An earlier name of snapshot/store/object/catalog.hpp, with the former name of object_catalog.
 
 #include <raftkit/snapshot/store/object/catalog.hpp>
 

@@ -1,6 +1,7 @@
 #pragma once
-// A store recovers once. One that wraps it and fails in a later step of its own recover() is tried
-// again, as an archive is until its bucket answers or its key has come: the first step is not.
+// Lets a wrapping store retry its recover(), although the inner store may be recovered only once. A
+// later step can fail after the inner store has recovered, for example while an archive's bucket is
+// unreachable or its encryption key has not arrived. The retry then skips the inner store.
 
 #include <optional>
 
@@ -12,6 +13,7 @@ namespace detail {
 
 class inner_recovery {
 public:
+    // Calls `recover` unless an earlier call succeeded, and returns the inner store's report.
     template <class Recover>
     result<store_report> by(Recover recover) {
         if (kept_) return *kept_;
@@ -19,7 +21,8 @@ public:
         if (report) kept_ = *report;
         return report;
     }
-    // All steps are done: another recover() is the inner store's to refuse.
+    // Marks the outer recover() as complete. A further recover() then reaches the inner store,
+    // which decides whether to reject it.
     void end() noexcept { kept_.reset(); }
 
 private:

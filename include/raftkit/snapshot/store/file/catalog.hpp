@@ -1,7 +1,8 @@
 #pragma once
-// What a file store, its writers and its readers share: the listed snapshots, the names being
-// staged, and what waits to be reclaimed. One work thread uses it; only a stored_place is shared
-// with readers, which may read and end elsewhere, and after the store.
+// The state that a file store shares with its writers: the published snapshots, the suspended
+// install, and the directories that await deletion. Only the store's work thread may use the
+// catalog. Readers share only a stored_place, so they may run on other threads and outlive the
+// store.
 
 #include <atomic>
 #include <memory>
@@ -22,14 +23,16 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace snapshot_disk {
 
-// Where a snapshot stands now, and who reads it. It may move while a reader opens its files on
-// another thread: a name counts only as long as the lock is held.
+// The current directory of a snapshot, and the number of its readers. The store may rename the
+// directory while a reader opens files on another thread, so a reader may rely on the path only
+// while it holds the lock.
 class stored_place {
 public:
     explicit stored_place(std::string directory) noexcept : directory_(std::move(directory)) {}
 
-    // For the store's own thread, which alone moves it.
+    // Only the store's thread may call this. It needs no lock, because no other thread renames.
     const std::string& directory() const noexcept { return directory_; }
+    // Renames the directory to `to`. The caller must sync the parent directory.
     template <class Files>
     result<void> move(Files& files, std::string to) noexcept {
         const std::lock_guard held(moving_);
@@ -37,7 +40,7 @@ public:
         if (renamed) directory_ = std::move(to);
         return renamed;
     }
-    // Any thread: open(directory), while it stays there.
+    // Returns `open(directory)`, and blocks any rename during that call. Thread-safe.
     template <class Open>
     auto stays_for(Open&& open) noexcept {
         const std::lock_guard held(moving_);
@@ -55,13 +58,16 @@ template <class Files>
 struct file_catalog : detail::snapshot_catalog<stored_place> {
     Files files;
     std::string root;
-    std::optional<typename Files::handle> lock;  // held from recover() on
-    // An install that ended early, of this process or the last: its staging waits for a writer.
+    std::optional<typename Files::handle> lock;  // the store's lock file, which recover() acquires
+    // The manifest of an install that this process or the previous one left unfinished. Its staging
+    // directory is kept so that a later writer can resume it.
     std::optional<snapshot_manifest> suspended;
-    bool suspended_unproven = false;  // the last process may have seen a sync of it fail
-    detail::lean_vector<std::shared_ptr<stored_place>> trash;
-    bool renames_synced = true;  // into trash
-    u64 serial = 0;
+    // Whether an fsync of the suspended install may have failed, so that its data must be
+    // rewritten.
+    bool suspended_unproven = false;
+    detail::lean_vector<std::shared_ptr<stored_place>> trash;  // directories that await deletion
+    bool renames_synced = true;  // false while a rename to the trash or quarantine is not durable
+    u64 serial = 0;              // makes the names of trash directories unique
 
     file_catalog(Files with, std::string directory) noexcept
         : files(std::move(with)), root(std::move(directory)) {}
@@ -71,7 +77,7 @@ struct file_catalog : detail::snapshot_catalog<stored_place> {
         return root + "/" + std::string(prefix) + name_of(id);
     }
 
-    // Requires: no writer stages its id.
+    // Deletes the suspended install, if there is one. No writer may be using its staging directory.
     [[gnu::cold]] void drop_suspended() noexcept {
         if (!suspended) return;
         std::string gone = path(staging_prefix, suspended->meta.id);
@@ -79,8 +85,8 @@ struct file_catalog : detail::snapshot_catalog<stored_place> {
         if (!reclaim(gone)) trash.push_back(std::make_shared<stored_place>(std::move(gone)));
     }
 
-    // Takes a directory out of sight. Its files are touched only after the new name is durable: a
-    // power cut must not bring back the old name with half of its bytes.
+    // Renames a snapshot's directory to a trash name. Its files are modified only after the rename
+    // is durable. Otherwise a power failure could restore the old name with truncated files.
     [[gnu::cold]] result<void> move_to_trash(std::shared_ptr<stored_place> gone,
                                              snapshot_id id) noexcept {
         const result<void> renamed =
@@ -90,6 +96,7 @@ struct file_catalog : detail::snapshot_catalog<stored_place> {
         renames_synced = false;
         return sync_trash();
     }
+    // Makes earlier renames durable, including those whose sync failed before.
     result<void> sync_trash() noexcept {
         if (renames_synced) return {};
         const result<void> synced = files.sync_directory(root);
@@ -97,8 +104,8 @@ struct file_catalog : detail::snapshot_catalog<stored_place> {
         return synced;
     }
 
-    // Gives back the space of what nobody reads any more. Failures are retried by the next call, at
-    // last by the next recover(): they cost space, nothing else.
+    // Deletes the trash directories that have no readers. A failure only wastes space until the
+    // next call, or at the latest the next recover(), tries again.
     [[gnu::noinline]] void sweep() noexcept {
         if (trash.empty() || !sync_trash()) return;
         trash.erase_if([&](const std::shared_ptr<stored_place>& each) {
@@ -106,6 +113,7 @@ struct file_catalog : detail::snapshot_catalog<stored_place> {
         });
     }
 
+    // Shrinks the files of a directory gradually, then removes it. Returns whether that succeeded.
     bool reclaim(const std::string& directory) noexcept {
         const result<std::vector<std::string>> names = files.list(directory);
         if (names) {

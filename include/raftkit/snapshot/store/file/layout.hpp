@@ -1,17 +1,17 @@
 #pragma once
-// Where snapshots stand on a disk. What a name means never depends on how names sort
-// (known bug 51).
+// The directory layout of a file store. Snapshots are ordered by their parsed ids, never by the
+// text of their names (known bug 51).
 //
 //   snap/store.lock
-//        staging-<id>/                      being written; with the manifest of an install in it,
-//                                           it may be gone on with
+//        staging-<id>/                      a snapshot being written; resumable if it contains the
+//                                           manifest of an install
 //        snap-<index:020>-<term:010>-<nonce:016x>/
-//            section-000.snap ...           its frames (../frames.hpp); those of a referenced file
-//                                           without their bytes (reference.hpp)
-//            manifest.snap                  without a valid one the directory does not exist
-//            installing.snap                empty; present until settle()
-//        trash-<id>[-n]/                    removed, its space given back bit by bit
-//        snap-<id>.corrupt[-n]/             quarantined: for people, never read again
+//            section-000.snap ...           a section's frames (../frames.hpp); only their tails
+//                                           if it references an external file (reference.hpp)
+//            manifest.snap                  the snapshot is listed only if this file is valid
+//            installing.snap                an empty marker that settle() removes
+//        trash-<id>[-n]/                    a removed snapshot whose space is freed gradually
+//        snap-<id>.corrupt[-n]/             a quarantined snapshot, kept only for inspection
 
 #include <array>
 #include <cstdio>
@@ -32,21 +32,24 @@ inline constexpr const char* manifest_name = "manifest.snap";
 inline constexpr const char* installing_name = "installing.snap";
 inline constexpr const char* store_lock_name = "store.lock";
 
+/// Returns the name of the file that holds `section` within a snapshot's directory.
 inline std::string section_file_name(u32 section) {
     std::array<char, 32> text;
     const int size = std::snprintf(text.data(), text.size(), "section-%03u.snap", section);
     return std::string(text.data(), static_cast<std::size_t>(size));
 }
 
+/// Returns the id in the directory name of a published snapshot, or nullopt for any other name.
 inline std::optional<snapshot_id> published_id(std::string_view name) {
     return id_in(name, published_prefix);
 }
 
+/// Returns the offset of a frame within its section file.
 inline u64 place_of_frame(u64 frame, u32 chunk_bytes) noexcept {
     return frame * (u64{chunk_bytes} + frame_tail_bytes);
 }
-// Reads frame `frame`, whose length is known, into `into`, which has frame_tail_bytes more room at
-// its end, and checks it. `corrupt` for anything but the bytes that were written.
+/// Reads and verifies one frame. The size of `into` must be the frame's length plus
+/// frame_tail_bytes. Fails with `corrupt` unless the bytes are exactly those that were written.
 template <class Files>
 result<void> read_frame(Files& files, typename Files::handle& file, snapshot_id id, u32 section,
                         u64 frame, u32 chunk_bytes, mutable_byte_span into) noexcept {

@@ -1,9 +1,11 @@
 #pragma once
-// The files of a snapshot's sections while they are written. Linux tells an error of write-back to
-// those who have the file open, and may forget it with the file's pages (fsync(2)): who closes
-// first and opens again to sync may never hear that the disk refused something. So what was written
-// is synced before it is closed. The pieces of an install come for several sections in turn, copied
-// here and sent by a peer, and a sync a piece would be slow: a few files stay open.
+// Keeps section files open while a snapshot is written, and syncs each one before closing it.
+//
+// Linux reports a write-back error to descriptors that are open at the time, and may forget the
+// error when it evicts the file's pages (fsync(2)). Closing a file and reopening it to sync could
+// therefore miss the error. An install alternates between sections, because it copies some chunks
+// locally and receives others from a peer. Syncing at every switch would be slow, so a few files
+// stay open.
 
 #include <algorithm>
 #include <string>
@@ -24,9 +26,11 @@ template <class Files>
 class open_sections {
 public:
     using handle = typename Files::handle;
-    static constexpr std::size_t files_max = 3;  // copied, and sent: the end of one, the next one
+    // An install needs one file for local copies, and two where received chunks cross sections.
+    static constexpr std::size_t files_max = 3;
 
-    // The file of a section, which is created when it is missing. It is open until the next call.
+    // Returns the file of a section, and creates it if it is missing. The pointer is valid until
+    // the next call.
     result<handle*> get(Files& files, const std::string& directory, u32 section,
                         section_use use) noexcept {
         auto found =
@@ -45,7 +49,8 @@ public:
         open_.back().written |= use == section_use::writes;
         return &open_.back().file;
     }
-    // All that was written is on the disk, and nothing is open; also after an error.
+    // Syncs the files that were written, and closes all files even if a sync fails. Returns the
+    // first error.
     result<void> close(Files& files) noexcept {
         result<void> all;
         while (!open_.empty()) {
@@ -54,7 +59,7 @@ public:
         }
         return all;
     }
-    // Of what is removed next.
+    // Closes all files without syncing them, for a caller that is about to delete them.
     void drop() noexcept { open_.clear(); }
 
 private:
@@ -70,7 +75,7 @@ private:
         return first.written ? files.sync_data(first.file) : result<void>();
     }
 
-    std::vector<one> open_;  // the one that was used last is the last
+    std::vector<one> open_;  // ordered from least to most recently used
 };
 
 }  // namespace snapshot_disk

@@ -1,7 +1,5 @@
 #pragma once
-// Reads one stored snapshot. Every frame is checked before a byte of it leaves: a flipped bit is
-// `corrupt`, never wrong bytes (scenario D50). A reader is a pin: removal hides the snapshot, and
-// its files stay until the last reader closed.
+// The reader of a file store.
 
 #include <span>
 
@@ -16,20 +14,28 @@ namespace snapshot_disk {
 template <class Files>
 class published_snapshot;
 
+/// Reads one published snapshot. Every frame is verified before any of its bytes are returned, so a
+/// flipped bit yields `corrupt`, never wrong data (scenario D50). A reader pins its snapshot:
+/// removal unlists the snapshot, but its files remain until the last reader is destroyed.
 template <class Files>
 class file_snapshot_reader {
 public:
     explicit file_snapshot_reader(detail::owned<published_snapshot<Files>> of) noexcept;
     file_snapshot_reader(file_snapshot_reader&&) noexcept;
     file_snapshot_reader& operator=(file_snapshot_reader&&) noexcept;
-    // Any thread. Gives no space back itself: the store's next call does, on the work thread.
+    /// May run on any thread. The space of a removed snapshot is freed later, by the store's next
+    /// call on the work thread.
     ~file_snapshot_reader();
 
+    /// Returns the manifest of the snapshot.
     const snapshot_manifest& manifest() const noexcept;
+    /// Returns up to `bytes_max` bytes of `section`, starting at `offset`. Blocks on the disk.
     result<chunk> read(u32 section, u64 offset, u32 bytes_max) noexcept;
-    // For who checks the disk: memory may still have what the disk lost. Begins with the manifest.
+    /// Verifies the manifest on disk, and makes later reads bypass cached data. An integrity check
+    /// needs this, because the page cache may still hold data that the disk has lost.
     result<void> read_from_disk() noexcept;
-    // digesting_reader
+    /// Fills `into` with the stored digests of consecutive chunks, starting at chunk number
+    /// `first`.
     result<void> digests(u32 section, u64 first, std::span<digest128> into) noexcept;
 
 private:

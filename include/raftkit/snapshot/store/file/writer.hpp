@@ -1,10 +1,5 @@
 #pragma once
-// Writes one snapshot into a file store. Nothing is visible before publish() returns, and then it
-// is durable: sections, manifest and their names are synced before the rename, the rename before
-// the answer (known bugs 43, 44). After an error, or when it is dropped, its staging directory
-// goes; suspend(), or the death of the process, leaves that of an install for a later writer of the
-// same snapshot. That one reads back what is there: frames say themselves which they are, so there
-// is no other list of them, and what a power cut took is fetched again.
+// The writer of a file store.
 
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/port/apply.hpp>
@@ -17,6 +12,16 @@ namespace snapshot_disk {
 template <class Files>
 class staged_snapshot;
 
+/// Writes one snapshot into a file store. All calls block and belong on the store's work thread.
+///
+/// The snapshot is invisible until publish() returns, and durable from then on. The sections, the
+/// manifest and their names are synced before the rename, and the rename is synced before publish()
+/// returns (known bugs 43, 44).
+///
+/// An error or the destructor deletes the staging directory. After suspend() or a crash, the
+/// directory of an install remains for a later writer of the same snapshot. That writer reads the
+/// frames back. It needs no list of them, because each frame's checksum covers its position. Frames
+/// that a power failure destroyed are fetched again.
 template <class Files>
 class file_snapshot_writer {
 public:
@@ -25,18 +30,28 @@ public:
     file_snapshot_writer& operator=(file_snapshot_writer&&) noexcept;
     ~file_snapshot_writer();
 
+    /// Starts the next section of a save.
     result<void> begin_section(const section_meta& of) noexcept;
+    /// Stores a chunk. A save must write its chunks in order, and an install may use any order.
     result<void> write(const chunk& piece) noexcept;
+    /// Makes the snapshot durable and visible, and returns its complete manifest. Fails with
+    /// `corrupt` if the data of an install does not match its manifest.
     result<snapshot_manifest> publish() noexcept;
+    /// Records in the manifest how long the save took.
     void took(duration time) noexcept;
+    /// Fills `into` with bytes that were already written to section `number` at `offset`.
     result<void> read_back(u32 number, u64 offset, mutable_byte_span into) noexcept;
-    // resumable_writer
+    /// Verifies about 1 MiB of the data that an earlier writer left or that arrived out of order.
+    /// Returns the number of bytes examined, or 0 when none remain.
     result<u64> recheck() noexcept;
+    /// Returns whether the writer already has the given range of `section`.
     bool holds(u32 section, u64 offset, u64 bytes) const noexcept;
+    /// Closes the writer of an install, and keeps its data so that a later writer can resume. For a
+    /// save, it deletes the data and fails with `invalid_option`.
     result<void> suspend() noexcept;
 
 private:
-    detail::owned<staged_snapshot<Files>> of_;  // null: it was moved from
+    detail::owned<staged_snapshot<Files>> of_;  // null in a moved-from writer
 };
 
 }  // namespace snapshot_disk

@@ -1,5 +1,5 @@
 #pragma once
-// The bodies of basic_file_snapshots; those of recover() are in ../file/recover.hpp.
+// The member functions of basic_file_snapshots, except for recover() (../file/recover.hpp).
 
 #include <memory>
 #include <optional>
@@ -18,7 +18,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace snapshot_disk {
 
-// Who tries a removal again takes `not_found` for done: a sync that failed is made up for first.
+// Returns `not_found` only after pending renames are durable. A caller that retries a removal
+// treats `not_found` as success, so a sync that failed in the first attempt must be repeated.
 template <class Catalog>
 error not_found_after_sync(Catalog& of, snapshot_id id) noexcept {
     const result<void> synced = of.sync_trash();
@@ -106,7 +107,7 @@ result<void> basic_file_snapshots<Files>::remove(snapshot_id id) noexcept {
     return moved;
 }
 
-// The marker is a file of its own: unlinking it is atomic, and works on a full disk.
+// The `installing` flag is a separate file, because an unlink is atomic and works on a full disk.
 template <class Files>
 result<void> basic_file_snapshots<Files>::settle(snapshot_id id) noexcept {
     if (!catalog().ready()) return detail::store_not_recovered();
@@ -138,7 +139,9 @@ result<void> basic_file_snapshots<Files>::quarantine(snapshot_id id) noexcept {
     return catalog().sync_trash();
 }
 
-// It is trash from here on, which its reader keeps: no crash leaves two installs to go on with.
+// Opens the suspended install of another snapshot as a source of chunks for `wanted`. Its directory
+// first moves to the trash, where the reader pins it, so a crash never leaves two resumable
+// installs.
 template <class Files>
 result<typename basic_file_snapshots<Files>::reader> basic_file_snapshots<Files>::leftover(
     const snapshot_manifest& wanted) noexcept {
@@ -150,7 +153,8 @@ result<typename basic_file_snapshots<Files>::reader> basic_file_snapshots<Files>
     const result<u64> free = files().free_bytes(catalog().root);
     if (!free || *free / 2 < stored_bytes(wanted)) return detail::no_such_snapshot(wanted.meta.id);
     snapshot_manifest old = *std::exchange(staged, std::nullopt);
-    for (section_meta& each : old.sections) each.origin = section_origin::owned;  // as it is staged
+    // An install stages the bytes of every section, including those that were referenced.
+    for (section_meta& each : old.sections) each.origin = section_origin::owned;
     const auto place = std::make_shared<snapshot_disk::stored_place>(
         catalog().path(snapshot_disk::staging_prefix, old.meta.id));
     const std::string staged_as = place->directory();

@@ -1,6 +1,7 @@
 #pragma once
-// What an object store, its writers and its readers share. One work thread uses it; a reader has
-// its own copy of the client, and of the rest only what does not change.
+// The options of an object store, and the state that the store shares with its writers. Only the
+// store's work thread may use the catalog. A reader has its own copy of the client, and shares only
+// the immutable stored_place of its snapshot.
 
 #include <memory>
 #include <string>
@@ -15,14 +16,22 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+/// The options of object_snapshots.
 struct object_options {
-    std::string prefix = "raftkit";        // of all names
-    u64 object_bytes = 16u << 20;          // of a snapshot in one object: what a writer keeps
-    u64 read_bytes = 4u << 20;             // that a reader asks for at once, when it goes on
-    duration listed_within = seconds(30);  // a bucket may be late to list what it has
-    u64 seed = 0;                          // of what tells attempts apart; 0: from the system
-    bool read_only = false;                // changes nothing: another process writes there
+    /// The prefix of all object names.
+    std::string prefix = "raftkit";
+    /// The target size of a data object. A writer buffers this much in memory.
+    u64 object_bytes = 16u << 20;
+    /// The number of bytes that a reader requests at once while it reads sequentially.
+    u64 read_bytes = 4u << 20;
+    /// How long publish() waits for a new manifest to appear in the bucket's listing.
+    duration listed_within = seconds(30);
+    /// Seeds the random part of object names. With 0, the operating system provides the seed.
+    u64 seed = 0;
+    /// Prevents all changes to the bucket, for reading snapshots that another process writes.
+    bool read_only = false;
 
+    /// Fails with `invalid_option` if an option is out of range.
     result<void> validate() const noexcept {
         const auto wrong = [](const char* why) { return error{errc::invalid_option, 0, why}; };
         if (!is_object_name(prefix) || prefix.size() > 512)
@@ -36,9 +45,10 @@ struct object_options {
 
 namespace snapshot_objects {
 
-// Where one snapshot stands; it is there until nobody refers to this.
+// The location of one snapshot in the bucket. The objects of a removed snapshot are erased only
+// after all readers have released their pointers to its stored_place.
 struct stored_place {
-    std::string manifest, data;  // names; objects are data + their number
+    std::string manifest, data;  // the manifest's name, and the name prefix of the data objects
     frame_places frames;
 
     std::string object(u32 number) const {
@@ -47,12 +57,13 @@ struct stored_place {
         return data + text.data();
     }
 };
+// The decoded contents of a manifest object.
 struct stored_snapshot {
     snapshot_manifest manifest;
     frame_places frames;
 };
 
-// All of an object, whose length nobody knows; of one that is too long for a manifest, the begin.
+// Downloads an object of unknown length. An object too large to be a manifest is truncated.
 template <class Client>
 result<std::vector<std::byte>> get_whole(Client& client, const std::string& name) {
     constexpr std::size_t bytes_max = manifest_bytes_max + (std::size_t{256} << 20);
@@ -67,6 +78,7 @@ result<std::vector<std::byte>> get_whole(Client& client, const std::string& name
     }
 }
 
+// Decodes a manifest object. If `whole` is false, frames may be missing, as in a staged install.
 inline result<stored_snapshot> decode_stored(byte_span bytes, bool whole = true) {
     const u64 size = manifest_bytes_at(bytes);
     if (size > bytes.size()) return error{errc::corrupt, 0, "snapshot/store/object: a manifest"};
@@ -98,12 +110,13 @@ struct object_catalog : detail::snapshot_catalog<const stored_place> {
     Client client;
     object_options options;
     store_clock clock;
-    prng draws;        // names of attempts
-    std::string root;  // with its owner, from recover() on
-    std::optional<unfinished>
-        suspended;  // an install that ended early, of this process or the last
-    std::vector<std::shared_ptr<const stored_place>> trash;  // erased when their readers are gone
-    std::vector<std::string> left_over;                      // names to erase
+    prng draws;        // generates the random part of the name of each write attempt
+    std::string root;  // the name prefix of this node's objects; empty until recover()
+    // An install that this process or the previous one left unfinished.
+    std::optional<unfinished> suspended;
+    // Removed or abandoned snapshots, whose objects are erased once they have no readers.
+    std::vector<std::shared_ptr<const stored_place>> trash;
+    std::vector<std::string> left_over;  // the names of objects that await erasure
 
     bool ready() const noexcept { return !root.empty(); }
     std::string manifest_name(snapshot_id id) const {
@@ -120,20 +133,22 @@ struct object_catalog : detail::snapshot_catalog<const stored_place> {
     result<void> put_manifest(const snapshot_manifest& of, const stored_place& at) {
         return put_places(at.manifest, of, at);
     }
-    // What an install has so far, for the next process.
+    // Records the progress of an install, so that it can be resumed after a restart.
     result<void> put_staged(const snapshot_manifest& of, const stored_place& at) {
         const std::string name = staged_name(of.meta.id);
         std::erase(left_over, name);
         return put_places(name, of, at);
     }
+    // Schedules the objects of the suspended install, if there is one, for erasure.
     void drop_suspended() {
         if (!suspended) return;
         left_over.push_back(staged_name(suspended->manifest.meta.id));
         trash.push_back(std::make_shared<const stored_place>(std::move(suspended->place)));
         suspended.reset();
     }
-    // What a writer of `wanted` goes on with. One at a time: what is not gone on with makes room,
-    // also for a save that is newer.
+    // Returns the objects of the suspended install if a writer of `wanted` can resume it.
+    // `described` is true for an install. At most one suspended install is kept: any other install
+    // discards it, and so does a newer save.
     std::optional<stored_place> take_suspended(const snapshot_manifest& wanted, bool described) {
         std::optional<stored_place> found;
         if (suspended && described && suspended->manifest == wanted) {
@@ -144,7 +159,8 @@ struct object_catalog : detail::snapshot_catalog<const stored_place> {
         }
         return found;
     }
-    // recover() of the next process looks where list() looks.
+    // Polls until the bucket lists `name`, because recover() finds snapshots through that listing.
+    // Fails with `timed_out` after `options.listed_within`.
     result<void> wait_until_listed(const std::string& name) {
         const instant end = clock.now() + options.listed_within;
         for (duration pause = milliseconds(50);; pause = pause + pause) {
@@ -157,8 +173,8 @@ struct object_catalog : detail::snapshot_catalog<const stored_place> {
         }
     }
 
-    // Erases at most so many objects of what is gone: each is a request. What is left is left to
-    // the next call, at last to the next recover().
+    // Erases at most `count` obsolete objects, each with one request. The remaining objects are
+    // left for the next call, or at the latest for the next recover().
     void sweep(u32 count) {
         for (std::size_t at = 0; at < trash.size();) {
             if (trash[at].use_count() > 1) {

@@ -1,20 +1,22 @@
 #pragma once
-// How an object store finds itself; the bodies of object_snapshots::recover (object.hpp).
+// The implementation of object_snapshots::recover() (../object.hpp).
 //
-//   manifest/<id> that decodes, with its objects     listed
-//   one that a late listing still has                gone; its objects stay until none has it
-//   one that is damaged, or lacks an object          set aside in corrupt/, reported
-//   one of a newer format                            incompatible: refuse, change nothing
-//   the newest install that is not complete, and     kept for a writer of the same snapshot
-//      newer than what is listed
-//   objects that no manifest names, here or aside    erased, a few with each call to the store
+//   Found in the bucket                              Action
+//   a valid manifest with all of its objects         list the snapshot
+//   an erased manifest that is still in the listing  keep its objects until the listing drops it
+//   a corrupt manifest, or a missing data object     move the manifest to corrupt/, and report it
+//   a manifest in a newer format                     fail with `incompatible`, and change nothing
+//   the newest unfinished install, if it is newer    keep it for a writer of the same snapshot
+//      than every published snapshot
+//   objects of no published or quarantined manifest  erase them, a few in each call to the store
 //
-// A listing may be late both ways, or wrong: an index that lost a name, a cache, a server that
-// takes a page for the last one. So what it lacks is asked for by name before it counts as missing,
-// and nothing is erased on the word of one answer. For a manifest that other answer is a get(): it
-// does not come from the index, is never late, and is one request for each attempt that seems to be
-// left over, of which there are few. What is staged or set aside costs less, and is listed once
-// more.
+// A listing may lag behind both writes and erasures. It may also be wrong because of a lost index
+// entry, a cache, or a server that ends pagination early. Recovery therefore requests an unlisted
+// object by name before treating it as missing, and never erases anything because of one response.
+//
+// For a manifest, the second check is a get(), which bypasses the index and is never stale. It
+// costs one request for each apparently abandoned attempt, and those are rare. Staged and
+// quarantined data is less valuable, so its second check is another listing.
 
 #include <raftkit/snapshot/store/object.hpp>
 
@@ -36,7 +38,8 @@ result<store_report> object_snapshots<Client>::recover(const identity& who) {
     return report;
 }
 
-// One request an owner: what comes after all of its names is asked for next.
+// Needs one request per owner, because each request skips all remaining names of the previous
+// owner.
 template <class Client>
 result<std::vector<identity>> object_snapshots<Client>::owners(Client& client,
                                                                const std::string& prefix) {
@@ -53,11 +56,12 @@ result<std::vector<identity>> object_snapshots<Client>::owners(Client& client,
         const auto who = snapshot_objects::owner_in(
             std::string_view(next).substr(root.size(), end - root.size()));
         if (who) all.push_back(*who);
-        last = next.substr(0, end) + "/~";  // no name has a ~
+        last = next.substr(0, end) + "/~";  // '~' sorts after every character allowed in a name
     }
 }
 
-// A bucket that can't be written to is reported at the start, not after the first save.
+// Writes and erases a test object, so that an unwritable bucket is reported at startup instead of
+// at the first save.
 template <class Client>
 result<void> object_snapshots<Client>::probe() {
     const std::string name = catalog_->root + "probe";
@@ -65,7 +69,7 @@ result<void> object_snapshots<Client>::probe() {
     return put ? catalog_->client.erase(name) : put;
 }
 
-// Without the folder itself, in order.
+// Returns the sorted names of all objects in `folder`, relative to that folder.
 template <class Client>
 result<std::vector<std::string>> object_snapshots<Client>::names_below(const char* folder) {
     const std::string prefix = catalog_->root + folder;
@@ -90,7 +94,7 @@ result<store_report> object_snapshots<Client>::find_all() {
     for (const result<names>* each : {&manifests, &aside, &staged, &data}) {
         if (!*each) return each->why();
     }
-    names wanted;  // what begins like this stays
+    names wanted;  // the name prefixes of the data objects to keep
     std::vector<std::pair<snapshot_id, error>> damaged;
     for (const std::string& name : with_unlisted(*manifests, *data)) {
         const std::optional<snapshot_id> id = snapshot_disk::id_in(name, "");
@@ -136,7 +140,8 @@ result<store_report> object_snapshots<Client>::find_all() {
     return report;
 }
 
-// And the names of those that a listing may lack: there are objects that seem to have none.
+// Returns `manifests` plus the ids of data objects that have no listed manifest, because the
+// listing may have omitted those manifests.
 template <class Client>
 std::vector<std::string> object_snapshots<Client>::with_unlisted(const names& manifests,
                                                                  const names& data) {
@@ -149,7 +154,8 @@ std::vector<std::string> object_snapshots<Client>::with_unlisted(const names& ma
     return all;
 }
 
-// What is damaged may have been changed on its way: that is seen by who reads it twice.
+// Loads a manifest object, and retries once if it is corrupt, because it may have been corrupted in
+// transit.
 template <class Client>
 result<snapshot_objects::stored_snapshot> object_snapshots<Client>::load_again(
     const std::string& name, bool whole) {
@@ -159,7 +165,8 @@ result<snapshot_objects::stored_snapshot> object_snapshots<Client>::load_again(
                    : std::move(stored);
 }
 
-// `not_found`: the listing that has it is late.
+// Adds a snapshot to the catalog after checking that all of its objects exist. Fails with
+// `not_found` if the manifest does not exist, for example because the listing was stale.
 template <class Client>
 result<void> object_snapshots<Client>::list_stored(snapshot_id id, const names& data) {
     auto stored = load_again(catalog_->manifest_name(id));
@@ -182,7 +189,8 @@ result<void> object_snapshots<Client>::list_stored(snapshot_id id, const names& 
     return {};
 }
 
-// The newest; a damaged one is only worth its space.
+// Selects the newest resumable install. The records of outdated or corrupt installs are scheduled
+// for erasure.
 template <class Client>
 result<void> object_snapshots<Client>::find_suspended(const names& staged, names& wanted) {
     auto& best = catalog_->suspended;
@@ -194,7 +202,7 @@ result<void> object_snapshots<Client>::find_suspended(const names& staged, names
             catalog_->supersedes(*id) || (best && older(*id, best->manifest.meta.id));
         auto found = outdated ? error{errc::corrupt} : load_again(record, false);
         const errc code = found.why().code;
-        if (code == errc::not_found) {  // but listed
+        if (code == errc::not_found) {  // the record is listed but does not exist
             wanted.push_back(name + "-");
             continue;
         }
@@ -208,7 +216,8 @@ result<void> object_snapshots<Client>::find_suspended(const names& staged, names
     return {};
 }
 
-// Whether another look finds what the first one did not, or nothing can be seen.
+// Lists the objects of `id` in `folder` again. Returns true if that finds a name that is not in
+// `known`, or if the listing fails.
 template <class Client>
 bool object_snapshots<Client>::has_more(const char* folder, std::string_view id,
                                         const names& known) {
@@ -219,7 +228,8 @@ bool object_snapshots<Client>::has_more(const char* folder, std::string_view id,
     });
 }
 
-// How many attempts left something that nobody wants.
+// Schedules the objects of abandoned write attempts for erasure, and returns the number of those
+// attempts. Objects whose names contain no snapshot id do not belong to this store and are kept.
 template <class Client>
 template <class Wanted>
 u32 object_snapshots<Client>::find_left_over(const names& data, Wanted&& wanted) {
@@ -230,7 +240,7 @@ u32 object_snapshots<Client>::find_left_over(const names& data, Wanted&& wanted)
         const std::string_view attempt = std::string_view(name).substr(0, name.find('/'));
         if (attempt != last) {
             const std::string_view id = snapshot_objects::id_of_object(name);
-            stays = !snapshot_disk::id_in(id, "") || wanted(attempt, id);  // or not ours
+            stays = !snapshot_disk::id_in(id, "") || wanted(attempt, id);
             attempts += stays ? 0 : 1;
             last = attempt;
         }

@@ -1,6 +1,6 @@
 #pragma once
-// Packs of which little or nothing is needed any more: what is marked stays, the rest gives its
-// space back.
+// Mark-and-sweep garbage collection for chunk_pool. The sweep deletes packs that hold no marked
+// chunk, and compacts packs that are small or mostly unmarked.
 
 #include <raftkit/snapshot/store/deduplicating/chunk_pool.hpp>
 
@@ -27,7 +27,7 @@ template <class Files>
 std::vector<u64> chunk_pool<Files>::sweep(u32 users) noexcept {
     const std::lock_guard held(guard_);
     std::vector<u64> alone(users);
-    flat_map<u64, u64> used;  // bytes of marked chunks in each pack
+    flat_map<u64, u64> used;  // the bytes of marked chunks in each pack
     for (const auto& [id, each] : places_) {
         if (each.users == 0) continue;
         used[each.pack] += each.bytes;
@@ -39,7 +39,7 @@ std::vector<u64> chunk_pool<Files>::sweep(u32 users) noexcept {
         if (left == nullptr) {
             unused.push_back(serial);
         } else {
-            if (*left < bytes / 2) sparse = {serial};  // one at a time: each may take long
+            if (*left < bytes / 2) sparse = {serial};  // rewriting is slow, so do one
             if (bytes < small_pack_bytes) small.push_back(serial);
         }
     }
@@ -62,18 +62,20 @@ void chunk_pool<Files>::forget_pack(u64 serial) noexcept {
     if (reading_.pack == serial) reading_.file.reset();
 }
 
-// It shrinks only after its new name is durable: half of a pack would count as damage.
+// Deletes a pack. The file is shrunk only after its rename to the trash is durable, because
+// recovery would report a truncated pack as corrupt.
 template <class Files>
 void chunk_pool<Files>::remove_pack(u64 serial) noexcept {
     const std::string trash = path_of(chunk_pack::trash_prefix, serial);
     if (!files_.rename(path_of(chunk_pack::pack_prefix, serial), trash)) return;
     forget_pack(serial);
-    if (!files_.sync_directory(directory_)) return;  // the next recover() does the rest
+    if (!files_.sync_directory(directory_)) return;  // the next recover() deletes the file
     snapshot_disk::shrink_file(files_, trash);
     (void)files_.remove(trash);
 }
 
-// What is still used moves to a pack of its own, and is found there when that one is durable.
+// Copies the marked chunks of `packs` into one new pack, and deletes the old packs. Lookups switch
+// to the new pack only after it is durable.
 template <class Files>
 void chunk_pool<Files>::write_anew(const std::vector<u64>& packs) noexcept {
     result<builder> fresh = builder::begin(files_, directory_, ++last_serial_);
@@ -83,7 +85,7 @@ void chunk_pool<Files>::write_anew(const std::vector<u64>& packs) noexcept {
         if (each.users != 0 && std::ranges::count(packs, each.pack) != 0)
             moved.emplace_back(id, each);
     }
-    std::ranges::sort(moved, {}, [](const auto& each) {  // as it stands on the disk
+    std::ranges::sort(moved, {}, [](const auto& each) {  // read them in disk order
         return std::pair(each.second.pack, each.second.offset);
     });
     result<void> written;
@@ -92,7 +94,7 @@ void chunk_pool<Files>::write_anew(const std::vector<u64>& packs) noexcept {
         bytes.resize(each.bytes);
         written = fetch(each, bytes, false);
         if (written.why().code == errc::corrupt) {
-            places_.erase(id);  // a snapshot that needs it will say so
+            places_.erase(id);  // reading a snapshot that needs this chunk will report corruption
             written = {};
             continue;
         }

@@ -1,5 +1,5 @@
 #pragma once
-// Chunks on their way into the open pack, and out of any pack.
+// The functions of chunk_pool that append chunks to the open pack and read chunks from any pack.
 
 #include <raftkit/snapshot/store/deduplicating/chunk_pool.hpp>
 
@@ -32,8 +32,8 @@ result<void> chunk_pool<Files>::sync() noexcept {
     return open_ ? finish_open() : result<void>();
 }
 
-// What a failed sync was for may be gone although it reads back (fsyncgate): it is never used
-// again.
+// Makes the open pack durable. If that fails, the pack and its chunks are discarded, because after
+// a failed fsync the data may be missing on disk even though it can still be read (fsyncgate).
 template <class Files>
 result<void> chunk_pool<Files>::finish_open() noexcept {
     const u64 serial = open_->serial();

@@ -1,5 +1,6 @@
 #pragma once
-// What a pool finds on its disk: its key, and the tables of its packs. A damaged pack is set aside.
+// Recovery of a chunk_pool: loads its hash key and the table of each pack. A corrupt pack is
+// renamed and reported.
 
 #include <raftkit/snapshot/store/deduplicating/chunk_pool.hpp>
 
@@ -32,11 +33,12 @@ result<void> chunk_pool<Files>::recover(std::vector<std::string>& aside) noexcep
         if (!moved) return moved;
         aside.push_back(path + ".corrupt");
     }
-    return files_.sync_directory(
-        directory_);  // a pack whose rename nobody synced is used from now on
+    // An earlier process may have renamed a pack without syncing, and that pack is now in use.
+    return files_.sync_directory(directory_);
 }
 
-// A key that is lost costs space: what is stored keeps its names, and nothing new has them.
+// Loads the hash key, or generates one if it is missing or corrupt. Losing the key only wastes
+// space: stored chunks keep their ids, but new chunks are no longer deduplicated against them.
 template <class Files>
 result<void> chunk_pool<Files>::load_key() noexcept {
     const std::string path = directory_ + "/pool.key", fresh = path + ".new";
@@ -60,7 +62,8 @@ result<void> chunk_pool<Files>::load_key() noexcept {
     return written;
 }
 
-// Of a chunk that is in two packs the newer copy counts: the older one may be damaged.
+// Adds the chunks of a pack to the index. If a chunk is in two packs, the newer copy is used,
+// because the older one may be corrupt.
 template <class Files>
 result<void> chunk_pool<Files>::load_pack(u64 serial) noexcept {
     auto file = files_.open(path_of(chunk_pack::pack_prefix, serial), {});

@@ -1,5 +1,5 @@
 #pragma once
-// The bodies of file_snapshot_reader, which passes on to the snapshot that it holds.
+// The member functions of file_snapshot_reader, which forward to its published_snapshot.
 
 #include <memory>
 #include <utility>
@@ -10,8 +10,6 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace snapshot_disk {
-
-// ------------------------------------------------------------------
 
 template <class Files>
 file_snapshot_reader<Files>::file_snapshot_reader(

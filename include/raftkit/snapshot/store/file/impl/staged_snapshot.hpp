@@ -1,6 +1,6 @@
 #pragma once
-// What is staged of a snapshot: its frames as they come, a life of it that was cut short, and how
-// it becomes visible.
+// The implementation of file_snapshot_writer. It writes frames into a staging directory, resumes an
+// interrupted install, and publishes the snapshot by renaming that directory.
 
 #include <memory>
 #include <optional>
@@ -20,7 +20,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace snapshot_disk {
 
-inline constexpr u64 recheck_bytes = u64{1} << 20;  // a step
+inline constexpr u64 recheck_bytes = u64{1} << 20;  // bounds the work of one recheck() call
 
 inline error ended_writer() noexcept {
     return {errc::invalid_option, 0, "snapshot/store/file: the writer ended"};
@@ -29,7 +29,8 @@ inline error ended_writer() noexcept {
 template <class Files>
 class staged_snapshot {
 public:
-    // Requires: `builder` may be stored; nobody stages its id.
+    // Creates the staging directory, or adopts that of a suspended install of the same snapshot.
+    // The caller must have checked that the id is neither published nor reserved by another writer.
     static result<detail::owned<staged_snapshot>> begin(
         std::shared_ptr<file_catalog<Files>> catalog, detail::frame_builder builder) noexcept;
 
@@ -44,7 +45,7 @@ public:
         if (catalog_ == nullptr) return ended_writer();
         return builder_.read_back(number, offset, into, frames_back());
     }
-    // resumable_writer
+    // The next three functions implement the resumable_writer concept.
     result<u64> recheck() noexcept;
     bool holds(u32 section, u64 offset, u64 bytes) const noexcept {
         return builder_.holds(section, offset, bytes);
@@ -71,7 +72,8 @@ private:
                              const digest128& digest) noexcept;
     result<void> store_part(const chunk& piece) noexcept;
     result<void> end_section(u32 number) noexcept;
-    // How the builder gets frames back: one is read with its tail, for which `into` has no room.
+    // Returns the callback with which the builder reads stored frames. It needs a temporary buffer,
+    // because a frame is verified together with its tail, and `into` has no space for the tail.
     auto frames_back() noexcept {
         return [this, whole = std::vector<std::byte>()](
                    u32 number, u64 frame, mutable_byte_span into) mutable -> result<void> {
@@ -91,20 +93,21 @@ private:
     result<void> make_visible(const snapshot_manifest& whole) noexcept;
     void discard() noexcept;
 
-    std::shared_ptr<file_catalog<Files>> catalog_;  // null after publish and after an error
+    std::shared_ptr<file_catalog<Files>> catalog_;  // null after publish, suspend or an error
     detail::frame_builder builder_;
     std::string directory_;
     open_sections<Files> sections_;
-    // By the section that is being saved.
+    // The external file that the current section of a save references, if any.
     detail::lean_optional<referenced_file<Files>> referenced_;
     steady_writes writes_;
-    std::size_t early_bytes_ = 0;  // of a saved frame that is not whole yet, but written
+    // the bytes of a save's incomplete frame that are already written
+    std::size_t early_bytes_ = 0;
     struct {
-        bool due = false;
-        bool unproven = false;  // what is found is written again
+        bool due = false;       // true while frames of a resumed install remain to be verified
+        bool unproven = false;  // true if valid frames must be rewritten; see take_over()
         u32 section = 0;
         u64 frame = 0;
-    } recheck_;  // the frame of an earlier life that is looked at next
+    } recheck_;  // the position of the next frame to verify in a resumed install
 };
 
 template <class Files>
@@ -112,7 +115,8 @@ result<detail::owned<staged_snapshot<Files>>> staged_snapshot<Files>::begin(
     std::shared_ptr<file_catalog<Files>> catalog, detail::frame_builder builder) noexcept {
     const snapshot_manifest& wanted = builder.manifest();
     const bool resumes = builder.described() && catalog->suspended && *catalog->suspended == wanted;
-    // One at a time: what is not gone on with makes room, also for a save that is newer.
+    // At most one suspended install is kept. Any other install replaces it, and so does a newer
+    // save.
     const bool in_place = catalog->suspended && catalog->suspended->meta.id == wanted.meta.id;
     if (in_place) catalog->suspended.reset();
     const bool outdated = catalog->suspended && older(catalog->suspended->meta.id, wanted.meta.id);
@@ -130,7 +134,7 @@ result<detail::owned<staged_snapshot<Files>>> staged_snapshot<Files>::begin(
 
 template <class Files>
 result<void> staged_snapshot<Files>::start_afresh() noexcept {
-    const result<void> cleared = remove_tree(files(), directory_);  // of an earlier one
+    const result<void> cleared = remove_tree(files(), directory_);  // left by an earlier writer
     if (!cleared) return cleared;
     const result<void> created = files().make_directory(directory_);
     if (!created || !builder_.described()) return created;
@@ -139,9 +143,10 @@ result<void> staged_snapshot<Files>::start_afresh() noexcept {
     return write_file(files(), directory_ + "/" + manifest_name, encoded, new_file);
 }
 
-// The last life may have died while it published, or before it had synced anything, or because a
-// sync failed: then pages count as clean that the disk never had, and only what is written again is
-// written by the next sync (fsyncgate).
+// Adopts the staging directory of an earlier writer, which may have crashed while publishing,
+// before syncing anything, or after a failed fsync. After a failed fsync, the kernel treats pages
+// as clean that never reached the disk, so they become durable only if they are rewritten
+// (fsyncgate).
 template <class Files>
 result<void> staged_snapshot<Files>::take_over() noexcept {
     const result<void> removed = files().remove(directory_ + "/" + installing_name);
@@ -164,13 +169,15 @@ result<u64> staged_snapshot<Files>::recheck() noexcept {
         bytes += *looked;
     }
     if (bytes != 0) return bytes;
-    // publish() would read back all that came out of order, and nobody could stop it.
+    // Digest out-of-order data in bounded steps. Otherwise publish() would read all of it back in
+    // one long call that cannot be cancelled.
     const result<u64> digested = builder_.catch_up(recheck_bytes, frames_back());
     if (!digested) discard();
     return digested;
 }
 
-// One frame, or the step to the next section: 0 bytes.
+// Verifies the next frame of a resumed install, and adopts it if it is valid. Returns the frame's
+// size, or 0 if the call only advanced past the end of a section.
 template <class Files>
 result<u64> staged_snapshot<Files>::recheck_frame() noexcept {
     const snapshot_manifest& whole = builder_.manifest();
@@ -216,7 +223,7 @@ result<void> staged_snapshot<Files>::suspend() noexcept {
         return error{errc::invalid_option, 0, "snapshot.suspend: a save begins anew"};
     }
     const bool synced = bool(sections_.close(files()));
-    directory_.clear();  // it stays
+    directory_.clear();  // keeps discard() from deleting the directory
     catalog_->drop_suspended();
     catalog_->suspended = builder_.manifest();
     catalog_->suspended_unproven = !synced || (recheck_.due && recheck_.unproven);
@@ -275,8 +282,8 @@ result<void> staged_snapshot<Files>::store_frame(u32 number, u64 frame, byte_spa
                          pieces);
 }
 
-// The end of a piece that fills no frame: it goes to its place at once, for whoever saves little at
-// a time does not want it all to be written with the last of it.
+// Writes the trailing bytes of `piece` that do not fill a frame yet. A caller that saves in small
+// chunks wants the I/O spread out, not concentrated in the call that completes the frame.
 template <class Files>
 result<void> staged_snapshot<Files>::store_part(const chunk& piece) noexcept {
     const u64 end = piece.offset + piece.bytes.size(), frame = end / builder_.chunk_bytes();
@@ -290,7 +297,7 @@ result<void> staged_snapshot<Files>::store_part(const chunk& piece) noexcept {
                          place_of_frame(frame, builder_.chunk_bytes()) + part - fresh, pieces);
 }
 
-// All of it is durable, and closed.
+// Syncs and closes the section's file, and creates it first if the section is empty.
 template <class Files>
 result<void> staged_snapshot<Files>::end_section(u32 number) noexcept {
     const result<handle*> file = section(number, section_use::writes);
@@ -301,7 +308,7 @@ template <class Files>
 result<snapshot_manifest> staged_snapshot<Files>::publish() noexcept {
     if (catalog_ == nullptr) return ended_writer();
     result<snapshot_manifest> whole = publish_steps();
-    discard();  // of what was published, only the reservation of its name
+    discard();  // after a success, this only releases the id
     return whole;
 }
 
@@ -309,7 +316,7 @@ template <class Files>
 result<snapshot_manifest> staged_snapshot<Files>::publish_steps() noexcept {
     result<snapshot_manifest> whole = builder_.finish(frames_back());
     if (!whole) return whole;
-    // An empty section has its file, too, and nobody wrote to it.
+    // Create the files of an install's empty sections, for which no chunk was written.
     for (u32 number = 0; number < whole->sections.size() && builder_.described(); ++number) {
         if (whole->sections[number].bytes != 0) continue;
         const result<handle*> made = section(number, section_use::writes);
@@ -322,7 +329,8 @@ result<snapshot_manifest> staged_snapshot<Files>::publish_steps() noexcept {
     return whole;
 }
 
-// manifest, marker -> names in the directory -> rename -> its name.
+// Publishes the snapshot in four steps: write the marker and the manifest, sync the staging
+// directory, rename it, and sync its parent.
 template <class Files>
 result<void> staged_snapshot<Files>::make_visible(const snapshot_manifest& whole) noexcept {
     if (whole.meta.installing) {
@@ -330,7 +338,7 @@ result<void> staged_snapshot<Files>::make_visible(const snapshot_manifest& whole
             write_file(files(), directory_ + "/" + installing_name, {}, new_file);
         if (!marked) return marked;
     }
-    if (!builder_.described()) {  // else it has been there from the beginning
+    if (!builder_.described()) {  // an install wrote its manifest when it started
         std::vector<std::byte> encoded;
         encode(whole, encoded);
         const result<void> written =
@@ -346,12 +354,13 @@ result<void> staged_snapshot<Files>::make_visible(const snapshot_manifest& whole
     directory_.clear();
     const result<void> synced = files().sync_directory(catalog_->root);
     if (!synced) {
-        // Perhaps it is durable, perhaps not: it must not be listed now and gone after a power cut.
+        // The rename may not be durable. Withdraw the snapshot, because a listed snapshot must not
+        // vanish after a power failure.
         (void)catalog_->move_to_trash(std::make_shared<stored_place>(published), id());
         return synced;
     }
     catalog_->insert(whole, std::make_shared<stored_place>(published));
-    // What was being fetched is of no use below a snapshot that is here.
+    // A suspended install is obsolete once a snapshot that is at least as new is published.
     if (catalog_->suspended && !older(id(), catalog_->suspended->meta.id))
         catalog_->drop_suspended();
     return {};
@@ -363,9 +372,9 @@ void staged_snapshot<Files>::discard() noexcept {
     sections_.drop();
     referenced_.reset();
     if (!directory_.empty()) {
-        // First what makes it look worth going on with: the disk may not do more.
+        // Remove the manifest first, so that the directory is not resumed if the rest fails.
         (void)files().remove(directory_ + "/" + manifest_name);
-        (void)remove_tree(files(), directory_);  // else the next recover() does
+        (void)remove_tree(files(), directory_);  // on failure, the next recover() removes it
     }
     catalog_->release(id());
     catalog_.reset();

@@ -1,5 +1,5 @@
 #pragma once
-// The bodies of file_snapshot_writer, which passes on to the snapshot that it holds.
+// The member functions of file_snapshot_writer, which forward to its staged_snapshot.
 
 #include <utility>
 
@@ -9,8 +9,6 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace snapshot_disk {
-
-// ------------------------------------------------------------------
 
 template <class Files>
 file_snapshot_writer<Files>::file_snapshot_writer(detail::owned<staged_snapshot<Files>> of) noexcept
