@@ -32,7 +32,7 @@ raftkit::result<void> metrics_port::open(const loop_calls& loop, const std::stri
     accepts_.fd = listener_.fd();
     accepts_.call = [this](raftkit::u32) { accept(); };
     if (loop.watch(accepts_, raftkit::poll_in)) return {};
-    return raftkit::error{raftkit::errc::io, errno, "io/poller"};
+    return raftkit::error{raftkit::errc::io, errno, "io/poller.add"};
 }
 
 // Accepts one connection per event-loop iteration, because each may request all metrics.

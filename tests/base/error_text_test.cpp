@@ -6,6 +6,8 @@
 
 #include <doctest/doctest.h>
 
+#include <raftkit/core/options.hpp>
+
 using namespace raftkit;
 
 namespace {
@@ -66,6 +68,41 @@ TEST_CASE("to_string: which file, why, and what to do") {
     CHECK(to_string(torn).starts_with("corruption detected in w-1: a torn frame. "));
     CHECK(to_string(error{errc::corrupt, 0, "my file: bad header"}) ==
           to_string(error{errc::corrupt, 0, "wal: my file: bad header"}));
+}
+
+TEST_CASE("to_string: an error about an option shows the offending values") {
+    core::options options;
+    options.election_timeout_min = seconds(3);
+    options.election_timeout_max = milliseconds(1500);
+    const error why = options.validate().why();
+    CHECK(std::string_view(why.where) ==
+          "election_timeout_max: above election_timeout_min, at most 10 min");
+    const std::string text =
+        "invalid option or argument: election_timeout_max (1500 ms) must be above "
+        "election_timeout_min (3 s) and at most 10 minutes";
+    CHECK(to_string(why) == text);
+
+    // A later failure of the same check does not change the message of the earlier one.
+    options.election_timeout_max = duration{-7};
+    CHECK(has(to_string(options.validate().why()), "election_timeout_max (-7 ns) must"));
+    CHECK(to_string(why) == text);
+
+    const auto& errors = detail::option_errors;
+    CHECK(has(to_string(errors.file_mode.with({0666, detail::option_value::octal})), " (0666) "));
+    CHECK(has(to_string(errors.object_prefix.with(std::string("a@#%"))), " (\"a@#%\") "));
+    CHECK(has(to_string(errors.object_prefix.with(std::string(600, 'a'))), "a...\") "));
+    CHECK(to_string(errors.bootstrap_level.with(2)).ends_with("feature level 1, not 2"));
+}
+
+TEST_CASE("to_string: a definition applies to its whole `where`, which may end with details") {
+    const std::string where = detail::core_errors.log_term_newer.where;
+    const auto text_of = [](const std::string& of) {
+        return to_string(error{errc::corrupt, 0, of.c_str()});
+    };
+    CHECK(has(text_of(where), "a newer term than the snapshot at the snapshot's index. "));
+    CHECK(
+        has(text_of(where + " (index 7)"), "than the snapshot at the snapshot's index (index 7)"));
+    CHECK_FALSE(has(text_of(where + "es"), "than the snapshot"));
 }
 
 TEST_CASE("a name is that of the error's own file, or none") {

@@ -1,68 +1,56 @@
-"""Finds every (code, where) pair that the library's headers can put into an `error`.
+"""Reads the definitions of errors, and finds every (code, where) pair that the library's headers can produce.
 
-Three forms are recognized without help:
+A `where` is a literal or the name of a definition in base/detail/errors. Four forms are recognized without help:
 
-    {errc::busy, 0, "literal"}     also with a named constant, or with a conditional in either place
-    refuse(errc::busy, "literal")  any call that takes a code and then a literal
-    invalid("literal")             a function or lambda of the same file that passes its parameter on as `where`
+    {errc::busy, 0, WHERE}         also with a named constant, or with a conditional in either place
+    refuse(errc::busy, WHERE)      any call that takes a code and then a `where`
+    invalid(WHERE)                 a function or lambda of the same file that passes its parameter on as `where`
+    option_errors.name.with(...)   always has the code invalid_option
 
-INDIRECT lists the rest. `find_errors` raises an exception if a header builds an error in a way that none of these
-rules explains, so a new form cannot go unnoticed. The simulator (`testing/`) is not scanned.
+INDIRECT lists the rest. `find_errors` raises an exception if no rule gives the code of a definition, so a new form
+cannot go unnoticed. The simulator (`testing/`) is not scanned.
 """
 
+import functools
 import re
+from dataclasses import dataclass
 
 from pages import ROOT
 
 HEADERS = ROOT / "include/raftkit"
 
-FILE_CODES = "io not_found no_space"
 REQUEST_CODES = "cancelled timed_out stopped"
 
-# (header, pattern, codes): each literal of the header that starts with the pattern is a `where` of these codes.
+# (pattern, codes): each defined `where` that starts with the pattern occurs with these codes.
 INDIRECT = [
-    ("adapters/s3_client.hpp", r"s3_client\.", "io"),
-    ("adapters/sodium_cipher.hpp", "key_file: ", "unauthentic"),
-    ("adapters/tls_stream.hpp", "transport: ", "foreign"),
-    ("core/impl/configuration.hpp", "configuration: ", "invalid_option"),
-    ("core/recovered.hpp", r"\w+ ", "corrupt"),
-    ("io/files.hpp", r"io/files\.", FILE_CODES),
-    ("io/poller.hpp", r"io/poller\.(add|change)", "io not_found"),
-    ("io/detail/private_file.hpp", r"io/files\.", FILE_CODES),
-    ("io/socket.hpp", r"io/socket\.[a-z_]+$", "io"),
-    ("node/driver/keyed.hpp", "propose$", "busy not_leader not_member not_started invalid_option reply_lost"),
-    ("node/driver/requests.hpp", "request$", REQUEST_CODES),
-    ("node/impl/first_start.hpp", "first start: (node|waits)", "not_leader"),
-    ("node/detail/requests/keyed_requests.hpp", "request$", REQUEST_CODES),
-    ("node/detail/leader/member_replacement.hpp", "request$", REQUEST_CODES),
-    ("node/detail/leader/member_replacement.hpp", "replace_member: begun", "outcome_unknown"),
-    ("node/pending.hpp", "propose($|: applied)", "outcome_unknown"),
-    ("node/requests.hpp", "request$", REQUEST_CODES),
-    ("node/requests.hpp", "change_members: committed", "outcome_unknown"),
-    ("node/detail/snapshots/install.hpp", "sender: ", "timed_out"),
-    ("node/detail/snapshots/install.hpp", "sender$", "no_snapshot no_space"),
-    ("node/startup/recovered.hpp", "the |beyond repair", "corrupt"),
-    ("node/detail/startup/repair.hpp", "beyond repair", "corrupt"),
-    ("snapshot/coordinator.hpp", "snapshot_now$", "cancelled timed_out"),
-    ("snapshot/store/file/reference.hpp", "snapshot/store/file: .* missing", "corrupt"),
-    ("storage/wal/impl/scrub.hpp", "wal/scrub: ", "corrupt"),
-    ("storage/wal/recover.hpp", "wal: (node|the log|the newest|a frame)", "corrupt"),
-    ("transport/tcp/greet.hpp", "transport: (of another|another|runs)", "foreign"),
-    ("transport/detail/tcp/reasons.hpp", "transport: (?!damaged|hangs)", "foreign"),
-    ("transport/detail/tcp/reasons.hpp", "transport: damaged", "corrupt"),
-    ("transport/detail/tcp/reasons.hpp", "transport: hangs", "too_large"),
-    ("transport/wire/notes.hpp", r"transport/wire\.\w+$", "corrupt"),
+    (r"s3_client\.", "io"),
+    ("key_file: (a changed|a key as|a pipe|another|no such)", "unauthentic"),
+    ("configuration: ", "invalid_option"),
+    ("the |no snapshot reaches|beyond repair", "corrupt"),
+    (r"io/files\.", "io not_found no_space"),
+    (r"io/poller\.(add|change)", "io not_found"),
+    (r"io/socket\.[a-z_]+$", "io"),
+    ("propose$", "busy not_leader not_member not_started invalid_option reply_lost"),
+    ("propose($|: applied)|replace_member: begun|change_members: committed", "outcome_unknown"),
+    ("request$", REQUEST_CODES),
+    ("sender: the peer", "timed_out"),
+    ("sender$", "no_snapshot no_space"),
+    ("snapshot/store/file: .* missing", "corrupt"),
+    ("wal/scrub: |wal: (node|the log|the newest segment( is|'s)|a frame (before|that))", "corrupt"),
+    ("transport: (?!damaged|hangs|no hello)", "foreign"),
+    ("transport: damaged", "corrupt"),
+    ("transport: hangs", "too_large"),
+    (r"transport/wire\.(about|message|\w+_checksum)$", "corrupt"),
 ]
-
-# These headers only copy a `where` that another header, or a third-party library, has made.
-FORWARDING = {"adapters/zstd_codec.hpp", "node/detail/startup/damage_verdicts.hpp", "node/recover_offline.hpp",
-              "node/detail/snapshots/install.hpp", "snapshot/manifest.hpp"}
+# The same kind of rule for literals that have no definition.
+INDIRECT_LITERALS = [("first start: (node|waits)", "not_leader"), ("snapshot_now$", "cancelled timed_out")]
 
 STRING = r'"(?:[^"\\\n]|\\.)*"'
 NOISE = re.compile(rf"({STRING})|//[^\n]*|/\*.*?\*/|(?<!\w)'(?:[^'\\\n]|\\.)+'", re.S)
 ADJACENT = re.compile(rf"{STRING}(?:\s*{STRING})*")
 PUNCTUATION = re.compile(rf"{STRING}|[(){{}},]")
-CONSTANT = re.compile(rf"constexpr (?:const )?char\*? (\w+)(?:\[\])? =\s*({STRING});")
+CONSTANT = re.compile(rf"constexpr (?:const )?(?:char\*?|auto&) (\w+)(?:\[\])? =\s*({STRING});")
+NAMED = re.compile(r"(?:raftkit::)?(?:detail::)?\b(\w+_errors\.\w+|\w+_where)\b(\.with\()?")
 CODE = re.compile(r"(?<!u64\()(?<!u64>\()(?<![=!]= )errc::(\w+)")
 
 
@@ -92,8 +80,59 @@ def literals_in(text):
     return [each[1:-1].replace('\\"', '"') for each in re.findall(STRING, text)]
 
 
+@dataclass(frozen=True)
+class Definition:
+    name: str  # such as "io_errors.open"
+    where: str
+    header: str
+    array: str  # the character array that holds `where`, if there is one
+    value_count: int  # the number of option values that its text shows
+
+
+@functools.cache
+def definitions():
+    """Returns the members of the groups in base/detail/errors, in the order of their declarations."""
+    found = []
+    for path in sorted((HEADERS / "base/detail/errors").glob("*.hpp")):
+        text = code_of(path)
+        arrays = {name: literals_in(value)[0] for name, value in CONSTANT.findall(text)}
+        for body, group in re.findall(r": error_group \{(.*?)^\} (\w+);", text, re.S | re.M):
+            wheres = dict(arrays)
+            for name, first, rest in re.findall(rf"(?:cause|message) (\w+)\{{\s*({STRING}|\w+)(.*?)\}};$", body,
+                                                re.S | re.M):
+                wheres[name] = wheres.get(first) or literals_in(first)[0]
+                found.append(Definition(f"{group}.{name}", wheres[name], str(path.relative_to(HEADERS.parent)),
+                                        first if first in arrays else "", rest.count("%")))
+    return found
+
+
+def is_where(literal, before):
+    """Tells whether a literal that equals a defined `where` is one. `before` is the code that precedes it.
+
+    A single word such as "apply" also has other uses, so it counts only in the place of an error's `where`."""
+    return not literal.isidentifier() or bool(re.search(r"(, 0,|unknown_outcome\([^()]*,|where =)\s*$", before))
+
+
+@functools.cache
+def library_code():
+    """Returns the code of each header that can raise an error, by its path."""
+    return {name: code_of(path) for path in sorted(HEADERS.rglob("*.hpp"))
+            if not (name := str(path.relative_to(HEADERS))).startswith(("testing/", "base/"))}
+
+
+def with_literals(text):
+    """Replaces each name of a definition by its `where`."""
+    wheres = {name: each.where for each in definitions() for name in (each.name, each.array)}
+
+    def literal(found):
+        if found[1] not in wheres:
+            return found[0]
+        return f'with(errc::invalid_option, "{wheres[found[1]]}", ' if found[2] else f'"{wheres[found[1]]}"'
+    return NAMED.sub(literal, text)
+
+
 def scan(text, constants):
-    """Returns the pairs of one header, and the constructions whose code or `where` is a variable."""
+    """Returns the pairs of one header."""
     def wheres_in(argument):
         if re.search(r"[({+]", re.sub(STRING, "", argument)):
             return []  # A nested call or error is visited by itself, and a `where` is never a sum.
@@ -101,13 +140,10 @@ def scan(text, constants):
                                         if word in constants]
 
     lists = list(argument_lists(text))
-    pairs, helpers, unexplained = set(), {}, []
+    pairs, helpers = set(), {}
     for offset, name, bracket, arguments in lists:
         at = next((k for k, each in enumerate(arguments) if CODE.search(each) and "{" not in each), None)
         if at is None:
-            if bracket == "{" and len(arguments) in (3, 4) and (name == "error" or not name and arguments[1] == "0"):
-                if name == "error" or '"' in arguments[2]:
-                    unexplained.append(arguments)
             continue
         codes = CODE.findall(arguments[at])
         if name in ("unknown_outcome", "end_all"):
@@ -119,33 +155,29 @@ def scan(text, constants):
         owners = re.findall(rf"(\w+)(?: = \[&?\])?\([^()]*const char\* {re.escape(arguments[2])}\b", text[:offset])
         if owners:
             helpers.setdefault(owners[-1], set()).update(codes)
-        else:
-            unexplained.append(arguments)
     for _, name, bracket, arguments in lists:
         if bracket == "(" and name in helpers:
             pairs.update((code, where) for code in helpers[name] for each in arguments for where in wheres_in(each))
-    return pairs, unexplained
+    return pairs
 
 
 def find_errors():
     """Returns the sorted (code, where) pairs of the library."""
-    paths = {str(path.relative_to(HEADERS)): path for path in HEADERS.rglob("*.hpp")}
-    listed = {header for header, _, _ in INDIRECT}
-    texts = {name: code_of(path) for name, path in paths.items()
-             if not name.startswith(("testing/", "base/")) and (name in listed or "err" in path.read_text())}
-    constants = {name: literals_in(value)[0] for text in texts.values() for name, value in CONSTANT.findall(text)
+    texts = [with_literals(text) for text in library_code().values()]
+    constants = {name: literals_in(value)[0] for text in texts for name, value in CONSTANT.findall(text)
                  if ": " in value}
-    pairs, problems = set(), []
-    for name, text in texts.items():
-        found, unexplained = scan(text, constants)
-        pairs |= found
-        if name not in listed and name not in FORWARDING:
-            problems += [f"{name}: add {{{', '.join(each)}}} to INDIRECT or FORWARDING" for each in unexplained]
-    for name, pattern, codes in INDIRECT:
-        wheres = [each for each in literals_in(texts.get(name, "")) if re.match(pattern, each)]
-        pairs.update((code, where) for code in codes.split() for where in wheres)
-        if not wheres:
-            problems.append(f"{name}: no literal matches the pattern {pattern!r} of INDIRECT")
+    pairs = {pair for text in texts if "errc::" in text for pair in scan(text, constants)}
+    defined = {each.where for each in definitions()}
+    literals = {literal for text in texts for literal in literals_in(text)}
+    problems = []
+    for rules, candidates in ((INDIRECT, defined), (INDIRECT_LITERALS, literals)):
+        for pattern, codes in rules:
+            wheres = [each for each in candidates if re.match(pattern, each)]
+            pairs.update((code, where) for code in codes.split() for where in wheres)
+            if not wheres:
+                problems.append(f"no `where` matches the pattern {pattern!r}")
+    problems += [f'"{where}" is never raised, or its code must be added to INDIRECT'
+                 for where in sorted(defined - {where for _, where in pairs})]
     if problems:
         raise ValueError("\n".join(problems))
     return sorted(pairs, key=lambda pair: (pair[1], pair[0]))

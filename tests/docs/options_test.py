@@ -2,7 +2,8 @@
 
 The names, types and defaults in options.md are generated from the headers (RAFTKIT_REWRITE=1 updates them). The
 other columns are written by hand. The test compiles a program that calls validate() on both sides of each limit in
-the Range column, and compares the Changeable column with the options that reconfigure() rejects."""
+the Range column, and checks that each rejection shows the offending value. It also compares the Changeable column with
+the options that reconfigure() rejects."""
 
 import os
 import re
@@ -13,6 +14,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from declarations import Tokens, declarations_in, is_function, variables_of
+from error_sources import definitions
 from pages import MANUAL, ROOT, check_generated, prose_of
 
 PAGE = MANUAL / "reference/options.md"
@@ -86,6 +88,7 @@ UNITS = {"": 1, "KiB": 2**10, "MiB": 2**20, "GiB": 2**30, "TiB": 2**40, "ms": 10
 
 PROGRAM = """
 #include <cstdio>
+#include <raftkit/base/error_text.hpp>
 using namespace raftkit;
 
 // Enables the options that make other limits apply.
@@ -96,6 +99,8 @@ node_options valid_node() {
     options.lease_reads = options.care.takes_back = true;
     return options;
 }
+
+void print(error why) { std::printf("%s\\t%s\\n", why.where, to_string(why).c_str()); }
 
 int main() {
 """
@@ -216,21 +221,24 @@ def range_problems(options: list[Option]) -> Iterator[str]:
     for option, inside, outside in probes:
         target = "o." + option.member() + {"`duration`": ".ns", "`node_id`": ".value"}.get(option.type, "")
         for value in (inside, outside or inside):
-            code += f"{{ auto o = {option.struct.valid}; {target} = {value}; std::puts(o.validate().why().where); }}\n"
+            code += f"{{ auto o = {option.struct.valid}; {target} = {value}; print(o.validate().why()); }}\n"
     with tempfile.TemporaryDirectory() as folder:
         compiler = [os.environ.get("CXX", "clang++-16"), "-std=c++20", "-w", "-pthread", f"-I{ROOT}/include"]
         subprocess.run([*compiler, "-xc++", "-", "-o", f"{folder}/ranges"], input=code + "}\n", text=True, check=True)
         lines = subprocess.run([f"{folder}/ranges"], capture_output=True, text=True, check=True).stdout.splitlines()
     for (option, inside, outside), accepted, rejected in zip(probes, lines[0::2], lines[1::2], strict=True):
+        accepted, (rejected, message) = accepted.split("\t")[0], rejected.split("\t")
         # Another option may conflict with the value inside the range; only an error about this option counts.
         if accepted.partition(":")[0].split(".")[-1] == option.name.split(".")[-1]:
             yield f"{option.name}: the range is '{option.range}', but {inside} is rejected: {accepted}"
         elif outside and rejected in ("", accepted):
             yield f"{option.name}: the range is '{option.range}', but {outside} is accepted"
+        elif outside and not option.name.startswith("who.") and not re.search(r" \(-?\d+( [mn]?s)?\)", message):
+            yield f"{option.name}: the message does not show the rejected value: {message}"
 
 
 def row_problems(options: list[Option]) -> Iterator[str]:
-    fixed = set(re.findall(r'return fixed\("(\w+):', (HEADERS / "node/driver/requests.hpp").read_text("utf-8")))
+    fixed = {each.where.partition(":")[0] for each in definitions() if each.where.endswith(": cannot be changed")}
     for option in options:
         if not option.range or not option.meaning or (option.struct.valid == NODE and not option.changeable):
             yield f"{option.name}: fill in the empty cells of its row"

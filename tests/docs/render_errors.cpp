@@ -1,14 +1,12 @@
 // Prints the messages of errors for error_messages_test.py.
 //
 // Each input line is CODE, ERRNO, DETAIL, SUBJECT and WHERE, separated by tabs, and produces one
-// line with the message. After the input, each table row that no error matched is printed as
-// "unused: PLACE".
+// line with the message.
 
 #include <raftkit/base/error_text.hpp>
 
 #include <deque>
 #include <iostream>
-#include <set>
 #include <string>
 
 namespace {
@@ -22,7 +20,6 @@ raftkit::errc code_named(const std::string& name) {
 }  // namespace
 
 int main() {
-    std::set<const void*> used_rows;
     std::deque<std::string> wheres;  // The table of subjects keeps pointers to these.
     std::string code, os, detail, subject;
     const auto read_field = [](std::string& into) -> bool {
@@ -32,18 +29,6 @@ int main() {
         std::getline(std::cin, wheres.emplace_back());
         const raftkit::error why = raftkit::detail::about_numbered(
             {code_named(code), std::stoi(os), wheres.back().c_str(), std::stoull(detail)}, subject);
-        used_rows.insert(raftkit::detail::find_placed_phrase(why));
-        used_rows.insert(raftkit::detail::find_plain_cause(why.where));
         std::cout << to_string(why) << '\n';
-    }
-    for (const auto table : raftkit::detail::phrase_tables) {
-        for (const auto& row : table) {
-            if (!used_rows.contains(&row)) std::cout << "unused: " << row.place << '\n';
-        }
-    }
-    for (const auto table : raftkit::detail::cause_tables) {
-        for (const auto& row : table) {
-            if (!used_rows.contains(&row)) std::cout << "unused: " << row.where << '\n';
-        }
     }
 }

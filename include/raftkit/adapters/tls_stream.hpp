@@ -12,6 +12,7 @@
 #include <string>
 
 #include <raftkit/adapters/tls_session.hpp>
+#include <raftkit/base/detail/errors/adapters.hpp>
 #include <raftkit/transport/impl/tcp_transport.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -70,8 +71,7 @@ public:
             return error{errc::invalid_option, 0, "tls::peers: load() credentials for nodes first"};
         if (used->secrets().empty() && !is_name_pattern(peer_name_))
             return error{errc::invalid_option, 0, "tls::peers: give a name like node-{id}.orders"};
-        if (try_again <= duration{})
-            return error{errc::invalid_option, 0, "tls::peers: give try_again above 0"};
+        if (try_again <= duration{}) return detail::tls_errors.try_again.with(try_again);
         keys_.set_own_name(name_of(peer_name_, who.self, who.group));
         seen_ = keys_.generation();
         return {};

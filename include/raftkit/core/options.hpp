@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include <raftkit/base/block_pool.hpp>
+#include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/core/types.hpp>
 
@@ -46,38 +47,43 @@ struct options {
 inline result<void> options::validate() const noexcept {
     const auto invalid = [](const char* row) { return error{errc::invalid_option, 0, row}; };
     if (heartbeat_interval < milliseconds(1) || heartbeat_interval > minutes(1)) {
-        return invalid("heartbeat_interval: 1 ms to 1 min");
+        return detail::option_errors.heartbeat_interval.with(heartbeat_interval);
     }
     if (election_timeout_min < heartbeat_interval * 5) {
-        return invalid("election_timeout_min: at least 5 heartbeat intervals");
+        return detail::option_errors.election_timeout_min.with(election_timeout_min,
+                                                               heartbeat_interval);
     }
     if (election_timeout_max <= election_timeout_min || election_timeout_max > minutes(10)) {
-        return invalid("election_timeout_max: above election_timeout_min, at most 10 min");
+        return detail::option_errors.election_timeout_max.with(election_timeout_max,
+                                                               election_timeout_min);
     }
     if (lease_reads && !check_quorum) return invalid("lease_reads: needs check_quorum");
     if (lease_drift_max.ns < 0 || (lease_reads && lease_drift_max >= election_timeout_min)) {
-        return invalid("lease_drift_max: below election_timeout_min");
+        return detail::option_errors.lease_drift_max.with(lease_drift_max, election_timeout_min);
     }
-    if (inflight_messages_max < 1) return invalid("inflight_messages_max: at least 1");
+    if (inflight_messages_max < 1)
+        return detail::option_errors.inflight_messages_max.with(inflight_messages_max);
     if (message_bytes_max < 4096 || message_bytes_max > 64u << 20) {
-        return invalid("message_bytes_max: 4 KiB to 64 MiB");
+        return detail::option_errors.message_bytes_max.with(message_bytes_max);
     }
     if (command_bytes_max < 1 || command_bytes_max > 64u << 20) {
-        return invalid("command_bytes_max: 1 B to 64 MiB");
+        return detail::option_errors.command_bytes_max.with(command_bytes_max);
     }
     if (inflight_bytes_max < message_bytes_max) {
-        return invalid("inflight_bytes_max: at least message_bytes_max");
+        return detail::option_errors.inflight_bytes_max.with(inflight_bytes_max, message_bytes_max);
     }
     if (uncommitted_bytes_max < command_bytes_max) {
-        return invalid("uncommitted_bytes_max: at least command_bytes_max");
+        return detail::option_errors.uncommitted_bytes_max.with(uncommitted_bytes_max,
+                                                                command_bytes_max);
     }
     if (tail_resident_bytes < block_bytes)
-        return invalid("tail_resident_bytes: at least one block");
+        return detail::option_errors.tail_resident_bytes.with(tail_resident_bytes);
     if (tail_bytes_max < std::max<u64>(inflight_bytes_max, block_bytes))
-        return invalid("tail_bytes_max: at least inflight_bytes_max and one block");
-    if (apply_batch_entries_max < 1) return invalid("apply_batch_entries_max: at least 1");
-    if (apply_bytes_max < 1) return invalid("apply_bytes_max: at least 1");
-    if (priority > 100) return invalid("priority: 0 to 100");
+        return detail::option_errors.tail_bytes_max.with(tail_bytes_max, inflight_bytes_max);
+    if (apply_batch_entries_max < 1)
+        return detail::option_errors.apply_batch_entries_max.with(apply_batch_entries_max);
+    if (apply_bytes_max < 1) return detail::option_errors.apply_bytes_max.with(apply_bytes_max);
+    if (priority > 100) return detail::option_errors.priority.with(priority);
     return {};
 }
 

@@ -32,7 +32,7 @@ struct standard {
     bool held = false;             // state: something was due, but too early
 
     result<void> validate() const noexcept {
-        if (apart.ns < 0) return error{errc::invalid_option, 0, "min_spacing.apart: not negative"};
+        if (apart.ns < 0) return detail::option_errors.min_spacing_apart.with(apart);
         return detail::validate_all(relative_bytes, entries, interval);
     }
     trigger_verdict due(const growth& since, instant now) noexcept {

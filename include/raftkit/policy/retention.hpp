@@ -1,6 +1,7 @@
 #pragma once
 // Which snapshots stay. The node keeps the newest one and every pinned one whatever a policy says.
 
+#include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/concepts/policies.hpp>
 
@@ -13,7 +14,7 @@ struct newest {
     u32 count = 2;
 
     result<void> validate() const noexcept {
-        if (count == 0) return error{errc::invalid_option, 0, "newest.count: at least 1"};
+        if (count == 0) return detail::option_errors.newest_count.with(count);
         return {};
     }
     constexpr bool keeps(const kept_snapshot& asked, instant) const noexcept {

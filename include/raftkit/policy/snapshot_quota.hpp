@@ -20,6 +20,7 @@
 #include <memory>
 #include <mutex>
 
+#include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/concepts/policies.hpp>
 #include <raftkit/port/mailbox.hpp>
@@ -31,9 +32,8 @@ struct quota_limits {
     u32 installs_max = 4;
 
     result<void> validate() const noexcept {
-        const auto invalid = [](const char* row) { return error{errc::invalid_option, 0, row}; };
-        if (saves_max == 0) return invalid("snapshot_quota.saves_max: at least 1");
-        if (installs_max == 0) return invalid("snapshot_quota.installs_max: at least 1");
+        if (saves_max == 0) return detail::option_errors.saves_max.with(saves_max);
+        if (installs_max == 0) return detail::option_errors.installs_max.with(installs_max);
         return {};
     }
 };

@@ -9,6 +9,7 @@
 #include <mutex>
 #include <utility>
 
+#include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/concepts/policies.hpp>
 #include <raftkit/policy/detail/parts.hpp>
@@ -109,15 +110,13 @@ struct adaptive {
 
     result<void> validate() const noexcept {
         if (busy_bytes_per_second < pace::rate_min) {
-            return error{errc::invalid_option, 0,
-                         "adaptive.busy_bytes_per_second: at least 4 KiB/s"};
+            return detail::option_errors.busy_bytes_per_second.with(busy_bytes_per_second);
         }
         if (least_bytes_per_second < pace::rate_min) {
-            return error{errc::invalid_option, 0,
-                         "adaptive.least_bytes_per_second: at least 4 KiB/s"};
+            return detail::option_errors.least_bytes_per_second.with(least_bytes_per_second);
         }
         if (log_slowdown_percent > 1000) {
-            return error{errc::invalid_option, 0, "adaptive.log_slowdown_percent: at most 1000"};
+            return detail::option_errors.log_slowdown_percent.with(log_slowdown_percent);
         }
         return {};
     }
@@ -149,8 +148,7 @@ struct token_bucket {
 
     result<void> validate() const noexcept {
         if (bytes_per_second < pace::rate_min) {
-            return error{errc::invalid_option, 0,
-                         "token_bucket.bytes_per_second: at least 4 KiB/s"};
+            return detail::option_errors.token_bucket_rate.with(bytes_per_second);
         }
         return {};
     }

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/base/instant.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/core/types.hpp>
@@ -30,16 +31,19 @@ struct tcp_options {
 
     // invalid_option; `where` names it. Never clamps.
     result<void> validate() const noexcept {
-        const auto bad = [](const char* where) { return error{errc::invalid_option, 0, where}; };
         if (reconnect_min <= duration{} || reconnect_min > reconnect_max)
-            return bad("tcp_options.reconnect_min");
+            return detail::option_errors.tcp_reconnect_min.with(reconnect_min, reconnect_max);
         if (message_bytes_max < 4096 || message_bytes_max > (64u << 20))
-            return bad("tcp_options.message_bytes_max");
-        if (command_bytes_max > (64u << 20)) return bad("tcp_options.command_bytes_max");
+            return detail::option_errors.tcp_message_bytes_max.with(message_bytes_max);
+        if (command_bytes_max > (64u << 20))
+            return detail::option_errors.tcp_command_bytes_max.with(command_bytes_max);
         if (buffer_bytes_max < 2 * u64{body_bytes_max()})
-            return bad("tcp_options.buffer_bytes_max");
-        if (greeting_max <= duration{}) return bad("tcp_options.greeting_max");
-        if (silence_seconds_max == 0) return bad("tcp_options.silence_seconds_max");
+            return detail::option_errors.tcp_buffer_bytes_max.with(
+                buffer_bytes_max, message_bytes_max, command_bytes_max);
+        if (greeting_max <= duration{})
+            return detail::option_errors.tcp_greeting_max.with(greeting_max);
+        if (silence_seconds_max == 0)
+            return detail::option_errors.tcp_silence_seconds_max.with(silence_seconds_max);
         return {};
     }
     // The most that one frame may ask a receiver to reserve. The slack holds headers, and manifests

@@ -11,7 +11,7 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 struct phrase {
-    const char* what = nullptr;
+    const char* text = nullptr;
     const char* remedy = "";
 };
 
@@ -112,7 +112,7 @@ inline const char* remedy_of(int os, bool of_socket) noexcept {
 }
 
 // Whether a part of the kit says more about such an error than its code does.
-constexpr bool needs_words(errc code) noexcept {
+constexpr bool shows_cause(errc code) noexcept {
     switch (code) {
         case errc::reply_lost:
         case errc::not_leader:

@@ -1,132 +1,172 @@
 #pragma once
-// How the text of an error is put together.
+// Finds the definition of an error and builds its message. base/README.md lists the rules.
 
 #include <algorithm>
 #include <cstring>
-#include <iterator>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include <raftkit/base/detail/errors/adapters.hpp>
+#include <raftkit/base/detail/errors/core.hpp>
+#include <raftkit/base/detail/errors/io.hpp>
+#include <raftkit/base/detail/errors/node.hpp>
+#include <raftkit/base/detail/errors/options.hpp>
+#include <raftkit/base/detail/errors/snapshot.hpp>
+#include <raftkit/base/detail/errors/storage.hpp>
+#include <raftkit/base/detail/errors/store.hpp>
+#include <raftkit/base/detail/errors/transport.hpp>
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/error_text.hpp>
-#include <raftkit/base/impl/error_phrases.hpp>
+#include <raftkit/base/impl/code_phrases.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// A part of the kit, whose words come after a colon.
-RAFTKIT_INLINE bool begins_with_part(std::string_view where) noexcept {
-    return some_of(kit_places, [&](std::string_view place) { return where.starts_with(place); });
+// The definitions that apply to an error. `message.text` and `cause` are null if there is none.
+class error_lookup {
+public:
+    [[gnu::cold]] explicit error_lookup(const error& why) noexcept {
+        search_all(why, core_errors, io_errors, key_file_errors, membership_errors, node_errors,
+                   option_errors, request_errors, s3_errors, snapshot_errors, storage_errors,
+                   store_errors, tls_errors, transport_errors);
+    }
+
+    phrase message;
+    const char* cause = nullptr;
+    std::string_view details;  // the end of `where` if it was added at run time: " (index 7)"
+
+private:
+    template <class... Group>
+    void search_all(const error& why, const Group&... groups) noexcept {
+        (search(why, reinterpret_cast<const char*>(&groups), sizeof groups), ...);
+    }
+    // Compares strings instead of addresses, because a `where` may have been copied.
+    void search(const error& why, const char* group, std::size_t bytes) noexcept {
+        const std::string_view where(why.where);
+        error_group::cause each;
+        for (std::size_t at = 0; at < bytes; at += sizeof each) {
+            std::memcpy(&each, group + at, sizeof each);
+            if (!where.starts_with(each.where)) continue;
+            const std::string_view rest = where.substr(std::strlen(each.where));
+            if (!rest.empty() && !rest.starts_with(" (")) continue;
+            if (!each.complete) {
+                cause = each.text;
+                details = rest;
+            } else if (each.only_if == nullptr || each.only_if(why)) {
+                message = {each.text, each.remedy};
+            }
+        }
+    }
+};
+
+// A `where` without a definition is shown as it is, unless it begins with one of these names of
+// the library's components. In that case only the text after its colon is shown.
+inline constexpr std::string_view component_prefixes[] = {
+    "archive",  "bootstrap_from", "capture",         "chained",         "change_members",
+    "chunk_p",  "code",           "configuration: ", "coordinator",     "copy_",
+    "core",     "dedup",          "discard_",        "drive/",          "image.",
+    "manifest", "memory_",        "merge",           "no_snapshots",    "node",
+    "object",   "once: ",         "open: ",          "persistent_map",  "policy/",
+    "propose",  "read",           "receiver",        "reconfigure",     "recover_offline",
+    "replace",  "restore_",       "s3_client: ",     "save_job",        "scrub",
+    "snapshot", "transfer",       "transport",       "verify_snapshot", "wal"};
+
+RAFTKIT_INLINE bool begins_with_component(std::string_view where) noexcept {
+    return some_of(component_prefixes,
+                   [&](std::string_view prefix) { return where.starts_with(prefix); });
 }
-RAFTKIT_INLINE std::string_view without_part(std::string_view where) noexcept {
+RAFTKIT_INLINE std::string_view without_component(std::string_view where) noexcept {
     const std::size_t colon = where.find(": ");
     return colon == where.npos ? std::string_view() : where.substr(colon + 2);
 }
 
-// Returns the first row of `phrase_tables` that matches the error, or null.
-RAFTKIT_INLINE const placed_phrase* find_placed_phrase(const error& why) noexcept {
-    const std::string_view where(why.where);
-    for (const auto table : phrase_tables) {
-        for (const placed_phrase& each : table) {
-            if (each.only_if != nullptr && !each.only_if(why)) continue;
-            const bool word = each.place.find_first_of(":./ ") == where.npos;
-            if (word ? where == each.place : where.starts_with(each.place)) return &each;
-        }
-    }
-    return nullptr;
-}
-
-// Returns the row of `cause_tables` for `where`, or null. `where` may end with details in
-// parentheses that were added at run time, such as " (index 7)".
-RAFTKIT_INLINE const plain_cause* find_plain_cause(std::string_view where) noexcept {
-    for (const auto table : cause_tables) {
-        for (const plain_cause& each : table) {
-            if (!where.starts_with(each.where)) continue;
-            const std::string_view rest = where.substr(each.where.size());
-            if (rest.empty() || rest.starts_with(" (")) return &each;
-        }
-    }
-    return nullptr;
-}
-
-RAFTKIT_INLINE std::string text_of_cause(const plain_cause& row, std::string_view where) {
-    return std::string(row.text).append(where.substr(row.where.size()));
-}
+// The `where` of a node's first start is assembled at run time and contains node ids, so it has no
+// definition. Its message is the `where` with each of these fragments replaced.
+inline constexpr error_group::cause first_start_fragments[] = {
+    {"waits for the instruction to found a cluster",
+     "this node is waiting for the instruction to bootstrap a cluster"},
+    {"If it exists and this node has lost its data, do not: start the other members, and add this "
+     "node again",
+     "If the cluster already exists and this node has lost its data, do not bootstrap. Instead, "
+     "start the other members and add this node again"},
+    {"waits for node", "waiting for node"},
+    {": every member must be started once",
+     ". A new cluster forms only after every member has started"},
+};
 
 RAFTKIT_INLINE std::string reword_first_start(std::string_view where) {
     std::string text(where);
-    for (const plain_cause& each : first_start_fragments) {
+    for (const auto& each : first_start_fragments) {
         if (const std::size_t at = text.find(each.where); at != text.npos)
-            text.replace(at, each.where.size(), each.text);
+            text.replace(at, std::strlen(each.where), each.text);
     }
     return text;
 }
 
+// Builds the message of one error.
 class error_text {
 public:
     explicit error_text(const error& why) : why_(why), subject_(subject_of(why)) {}
 
     [[gnu::cold]] std::string write() {
         const std::string_view where(why_.where);
-        const placed_phrase* known = find_placed_phrase(why_);
-        bool words = false;
-        const bool memory = why_.code == errc::busy || why_.code == errc::no_space;
-        phrase wording = phrase_of(why_.code, number_in(why_) != 0);
-        if (known != nullptr) {
-            wording = known->text;
-        } else if (memory && where.find(" memory") != where.npos) {
+        if (where.starts_with("first start: ")) return reword_first_start(where);
+        const error_lookup found(why_);
+        phrase wording = found.message;
+        const bool lacks_resource = why_.code == errc::busy || why_.code == errc::no_space;
+        if (wording.text == nullptr && lacks_resource && where.find(" memory") != where.npos)
             wording = {"out of memory", "Give the process more memory, or reduce its memory use"};
-        } else {
-            words = true;
-        }
-        add(wording.what);
-        if (*wording.what == '\0') text_ = reword_first_start(where);
-        if (words) add_words(where);
-        // That somebody else has it is said in better words than the system's.
+        const bool complete = wording.text != nullptr;
+        if (!complete) wording = phrase_of(why_.code, number_in(why_) != 0);
+        expand(wording.text);
+        if (!complete) add_cause(found, where);
+        // EAGAIN means that a lock is held, which the message says more clearly than strerror().
         if (why_.os != 0 && why_.os != EAGAIN) text_.append(": ").append(std::strerror(why_.os));
         const char* remedy = wording.remedy;
         if (*remedy == '\0') remedy = remedy_of(why_.os, where.starts_with("io/socket"));
         if (*remedy != '\0') text_ += ". ";
-        add(remedy);
+        expand(remedy);
         return std::move(text_);
     }
 
 private:
-    void add_words(std::string_view where) {
-        if (const plain_cause* row = find_plain_cause(where)) {
-            if (*row->text != '\0') text_.append(": ").append(text_of_cause(*row, where));
+    void add_cause(const error_lookup& found, std::string_view where) {
+        if (found.cause != nullptr) {
+            if (*found.cause == '\0') return;
+            text_ += ": ";
+            expand(found.cause);
+            text_ += found.details;
             return;
         }
-        // An option's name counts.
-        if (why_.code != errc::invalid_option && begins_with_part(where))
-            where = needs_words(why_.code) ? without_part(where) : "";
+        // The `where` of an invalid option is shown in full, because it begins with the option.
+        if (why_.code != errc::invalid_option && begins_with_component(where))
+            where = shows_cause(why_.code) ? without_component(where) : "";
         if (!where.empty()) text_.append(": ").append(where);
     }
 
-    [[gnu::cold]] void add(std::string_view words) {
-        for (std::size_t at = 0; at < words.size(); ++at) {
-            const std::size_t end = words[at] == '[' ? words.find(']', at) : words.npos;
-            if (end == words.npos) {
-                add(words[at]);
-                continue;
+    // Appends `pattern` with the placeholders of errors/definition.hpp replaced.
+    [[gnu::cold]] void expand(std::string_view pattern) {
+        for (std::size_t at = 0; at < pattern.size(); ++at) {
+            const std::size_t end = pattern[at] == '[' ? pattern.find(']', at) : pattern.npos;
+            if (end != pattern.npos) {
+                const std::string_view choices = pattern.substr(at + 1, end - at - 1);
+                const std::size_t bar = std::min(choices.find('|'), choices.size());
+                expand(subject_.empty() ? choices.substr(std::min(bar + 1, choices.size()))
+                                        : choices.substr(0, bar));
+                at = end;
+            } else if (pattern[at] == '#') {
+                text_ += std::to_string(number_in(why_));
+            } else if (pattern[at] == '@') {
+                text_ += subject_;
+            } else if (pattern[at] != '%') {
+                text_ += pattern[at];
+            } else if (!subject_.empty()) {
+                const std::size_t size = std::min(subject_.find(value_separator), subject_.size());
+                text_.append(" (").append(subject_, 0, size).append(")");
+                subject_.erase(0, size + 1);
             }
-            std::string_view choice = words.substr(at + 1, end - at - 1);
-            const std::size_t bar = std::min(choice.find('|'), choice.size());
-            choice = subject_.empty() ? choice.substr(std::min(bar + 1, choice.size()))
-                                      : choice.substr(0, bar);
-            for (const char each : choice) add(each);
-            at = end;
-        }
-    }
-    [[gnu::cold]] void add(char each) {
-        if (each == '#') {
-            text_ += std::to_string(number_in(why_));
-        } else if (each == '@') {
-            text_ += subject_;
-        } else {
-            text_ += each;
         }
     }
 
@@ -141,12 +181,13 @@ RAFTKIT_INLINE const char* kept_text(std::string_view text) noexcept {
 }
 
 RAFTKIT_INLINE std::string damage_words(const char* where) {
-    if (const plain_cause* row = find_plain_cause(where); row != nullptr && *row->text != '\0')
-        return text_of_cause(*row, where);
-    std::string_view words(where);
-    const bool sentence = words.find(": ") == words.npos && words.find(' ') != words.npos;
-    if (!sentence && begins_with_part(words)) words = without_part(words);
-    return std::string(words.empty() ? "the contents do not match their checksum" : words);
+    const error_lookup found({errc::corrupt, 0, where});
+    if (found.cause != nullptr && *found.cause != '\0')
+        return std::string(found.cause).append(found.details);
+    std::string_view text(where);
+    const bool sentence = text.find(": ") == text.npos && text.find(' ') != text.npos;
+    if (!sentence && begins_with_component(text)) text = without_component(text);
+    return std::string(text.empty() ? "the contents do not match their checksum" : text);
 }
 
 }  // namespace detail

@@ -35,30 +35,34 @@ RAFTKIT_INLINE result<void> node_options::validate() const noexcept {
         if (const error why = check_configuration(*bootstrap)) return invalid(why.where);
         if (bootstrap->joint || bootstrap->index)
             return invalid("bootstrap: must not be joint or have an index");
-        if (bootstrap->level != 1) return invalid("bootstrap: a cluster begins at level 1");
+        if (bootstrap->level != 1)
+            return detail::option_errors.bootstrap_level.with(bootstrap->level);
         if (bootstrap->find(who.self) == nullptr)
             return invalid("bootstrap: does not name who.self");
     }
     if (result<void> core = core::options::validate(); !core) return core.why();
     if (result<void> snapshots = snapshot_options::validate(*this); !snapshots)
         return snapshots.why();
-    if (operations_max < 1) return invalid("operations_max: at least 1");
+    if (operations_max < 1) return detail::option_errors.operations_max.with(operations_max);
     if (persist_batches_max < 1 || persist_batches_max > 64)
-        return invalid("persist_batches_max: 1 to 64");
+        return detail::option_errors.persist_batches_max.with(persist_batches_max);
     if (apply_slice.ns <= 0 || apply_slice > heartbeat_interval) {
-        return invalid("apply_slice: above 0, at most heartbeat_interval");
+        return detail::option_errors.apply_slice.with(apply_slice, heartbeat_interval);
     }
-    if (events_per_poll < 1) return invalid("events_per_poll: at least 1");
-    if (close_timeout.ns < 0) return invalid("close_timeout: not negative");
-    if (progress_interval < milliseconds(10)) return invalid("progress_interval: at least 10 ms");
+    if (events_per_poll < 1) return detail::option_errors.events_per_poll.with(events_per_poll);
+    if (close_timeout.ns < 0) return detail::option_errors.close_timeout.with(close_timeout);
+    if (progress_interval < milliseconds(10))
+        return detail::option_errors.progress_interval.with(progress_interval);
     if (digest_interval.ns != 0 && digest_interval < milliseconds(10))
-        return invalid("digest_interval: at least 10 ms, or 0");
-    if (level_after.ns < 0) return invalid("level_after: not negative");
-    if (care.steady.ns <= 0) return invalid("care.steady: above 0");
+        return detail::option_errors.digest_interval.with(digest_interval);
+    if (level_after.ns < 0) return detail::option_errors.level_after.with(level_after);
+    if (care.steady.ns <= 0) return detail::option_errors.care_steady.with(care.steady);
     if (care.takes_back && care.return_after < election_timeout_max)
-        return invalid("care.return_after: at least election_timeout_max");
+        return detail::option_errors.care_return_after.with(care.return_after,
+                                                            election_timeout_max);
     if (care.replaces_after.ns != 0 && care.replaces_after < election_timeout_max)
-        return invalid("care.replaces_after: at least election_timeout_max, or 0");
+        return detail::option_errors.care_replaces_after.with(care.replaces_after,
+                                                              election_timeout_max);
     if (first_start == start_rule::returns && first_start_trusted)
         return invalid("first_start: `returns` not together with first_start_trusted");
     return {};

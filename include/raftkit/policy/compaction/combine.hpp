@@ -4,6 +4,7 @@
 
 #include <tuple>
 
+#include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/policy/detail/parts.hpp>
 
@@ -65,7 +66,7 @@ struct delayed {
     instant due = never;
 
     result<void> validate() const noexcept {
-        if (by.ns < 0) return error{errc::invalid_option, 0, "delayed.by: not negative"};
+        if (by.ns < 0) return detail::option_errors.delayed_by.with(by);
         return detail::validate_all(part);
     }
     index_t keep_from(const log_shape& log) noexcept {

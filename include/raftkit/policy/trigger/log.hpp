@@ -4,6 +4,7 @@
 
 #include <limits>
 
+#include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/concepts/policies.hpp>
 
@@ -20,7 +21,7 @@ struct entries {
     u64 count = 100'000;
 
     result<void> validate() const noexcept {
-        if (count == 0) return error{errc::invalid_option, 0, "entries.count: at least 1"};
+        if (count == 0) return detail::option_errors.entries_count.with(count);
         return {};
     }
     // A count of 0 is never due: a save at every question would be the dangerous reading of it.
@@ -33,7 +34,7 @@ struct bytes {
     u64 count = 256u << 20;
 
     result<void> validate() const noexcept {
-        if (count == 0) return error{errc::invalid_option, 0, "bytes.count: at least 1"};
+        if (count == 0) return detail::option_errors.bytes_count.with(count);
         return {};
     }
     constexpr trigger_verdict due(const growth& since, instant) const noexcept {
@@ -50,7 +51,7 @@ struct relative_bytes {
 
     result<void> validate() const noexcept {
         if (ratio == 0 && bytes_min == 0) {
-            return error{errc::invalid_option, 0, "relative_bytes: ratio or bytes_min above 0"};
+            return detail::option_errors.relative_bytes.with(ratio, bytes_min);
         }
         return {};
     }

@@ -3,6 +3,7 @@
 // alone; every follower has a log of its own to bound and saves as its part says. What they hold
 // back is bounded in time or in bytes: a peer that never gets well must not fill the leader's disk.
 
+#include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/concepts/policies.hpp>
 #include <raftkit/policy/detail/parts.hpp>
@@ -24,10 +25,9 @@ struct unless_catching_up {
     bool held = false;      // state: something was due, but a peer needs the log
 
     result<void> validate() const noexcept {
-        if (patience.ns < 0)
-            return error{errc::invalid_option, 0, "unless_catching_up.patience: not negative"};
+        if (patience.ns < 0) return detail::option_errors.catching_up_patience.with(patience);
         if (in_step > behind_max)
-            return error{errc::invalid_option, 0, "unless_catching_up.in_step: below behind_max"};
+            return detail::option_errors.catching_up_in_step.with(in_step, behind_max);
         return detail::validate_all(part);
     }
     constexpr bool catching_up(const growth& since) const noexcept {

@@ -5,6 +5,7 @@
 //   a restart =  restore of the newest snapshot  +  replay of what was applied since
 //                restore_cost, as measured          apply_cost, as measured
 
+#include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/concepts/policies.hpp>
 
@@ -19,8 +20,7 @@ struct recovery_time {
     duration bound = seconds(30);
 
     result<void> validate() const noexcept {
-        if (bound < milliseconds(10))
-            return error{errc::invalid_option, 0, "recovery_time.bound: at least 10 ms"};
+        if (bound < milliseconds(10)) return detail::option_errors.recovery_time_bound.with(bound);
         return {};
     }
     constexpr trigger_verdict due(const growth& since, instant) const noexcept {

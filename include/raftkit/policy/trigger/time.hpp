@@ -6,6 +6,7 @@
 
 #include <limits>
 
+#include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/base/prng.hpp>
 #include <raftkit/concepts/policies.hpp>
 #include <raftkit/policy/detail/parts.hpp>
@@ -37,10 +38,9 @@ struct interval {
 };
 
 inline result<void> interval::validate() const noexcept {
-    if (period < milliseconds(5))
-        return error{errc::invalid_option, 0, "interval.period: at least 5 ms"};
+    if (period < milliseconds(5)) return detail::option_errors.interval_period.with(period);
     if (jitter_percent > 100)
-        return error{errc::invalid_option, 0, "interval.jitter_percent: 0 to 100"};
+        return detail::option_errors.interval_jitter_percent.with(jitter_percent);
     return {};
 }
 
@@ -74,7 +74,7 @@ struct min_spacing {
     bool held = false;  // state: something was due, but too early
 
     result<void> validate() const noexcept {
-        if (apart.ns < 0) return error{errc::invalid_option, 0, "min_spacing.apart: not negative"};
+        if (apart.ns < 0) return detail::option_errors.min_spacing_apart.with(apart);
         return detail::validate_all(part);
     }
     trigger_verdict due(const growth& since, instant now) noexcept {

@@ -13,6 +13,7 @@
 #include <atomic>
 #include <optional>
 
+#include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/snapshot/store/decorator.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -24,7 +25,7 @@ struct retry_options {
 
     result<void> validate() const noexcept {
         if (attempts != 0 && delay >= duration{}) return {};
-        return error{errc::invalid_option, 0, "retrying: at least 1 attempt, and no delay below 0"};
+        return detail::option_errors.retrying.with(attempts, delay);
     }
 };
 

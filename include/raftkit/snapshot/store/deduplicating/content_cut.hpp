@@ -9,6 +9,7 @@
 #include <bit>
 
 #include <raftkit/base/bytes.hpp>
+#include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/base/prng.hpp>
 #include <raftkit/base/result.hpp>
 
@@ -21,9 +22,9 @@ struct cut_options {
 
     result<void> validate() const noexcept {
         if (bytes_min < 64 || bytes_min >= bytes_average)
-            return error{errc::invalid_option, 0, "bytes_min: 64 to below the average"};
+            return detail::option_errors.bytes_min.with(bytes_min, bytes_average);
         if (bytes_max <= bytes_average || bytes_max > 1u << 20)
-            return error{errc::invalid_option, 0, "bytes_max: above the average, to 1 MiB"};
+            return detail::option_errors.bytes_max.with(bytes_max, bytes_average);
         return {};
     }
 };

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/base/prng.hpp>
 #include <raftkit/concepts/object_client.hpp>
 #include <raftkit/snapshot/detail/store/catalog.hpp>
@@ -33,12 +34,11 @@ struct object_options {
 
     /// Fails with `invalid_option` if an option is out of range.
     result<void> validate() const noexcept {
-        const auto wrong = [](const char* why) { return error{errc::invalid_option, 0, why}; };
         if (!is_object_name(prefix) || prefix.size() > 512)
-            return wrong("object.prefix: letters, digits and -_./, at most 512");
+            return detail::option_errors.object_prefix.with(prefix);
         if (object_bytes == 0 || object_bytes > 1u << 30)
-            return wrong("object.object_bytes: 1 B to 1 GiB");
-        if (read_bytes > 1u << 30) return wrong("object.read_bytes: at most 1 GiB");
+            return detail::option_errors.object_bytes.with(object_bytes);
+        if (read_bytes > 1u << 30) return detail::option_errors.object_read_bytes.with(read_bytes);
         return {};
     }
 };

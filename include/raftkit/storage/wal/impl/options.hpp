@@ -1,6 +1,7 @@
 #pragma once
 // Defaults and ranges of the WAL's options.
 
+#include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/storage/wal/options.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -17,17 +18,19 @@ RAFTKIT_INLINE result<void> wal_options::validate() const noexcept {
     const auto invalid = [](const char* row) { return error{errc::invalid_option, 0, row}; };
     if (directory.empty()) return invalid("directory: where the log is kept");
     if (segment_bytes < 16u << 10 || segment_bytes > u64{1} << 40) {
-        return invalid("segment_bytes: 16 KiB to 1 TiB");
+        return detail::option_errors.segment_bytes.with(segment_bytes);
     }
-    if (segment_bytes % 4096 != 0) return invalid("segment_bytes: a multiple of 4 KiB");
-    if (spare_segments < 1 || spare_segments > 8) return invalid("spare_segments: 1 to 8");
-    if (sync_inline_max.ns < 0) return invalid("sync_inline_max: not negative");
+    if (segment_bytes % 4096 != 0)
+        return detail::option_errors.segment_alignment.with(segment_bytes);
+    if (spare_segments < 1 || spare_segments > 8)
+        return detail::option_errors.spare_segments.with(spare_segments);
+    if (sync_inline_max.ns < 0) return detail::option_errors.sync_inline_max.with(sync_inline_max);
     if (prepare_delays.empty()) return invalid("prepare_delays: at least one");
     for (const duration each : prepare_delays) {
-        if (each < milliseconds(1)) return invalid("prepare_delays: at least 1 ms each");
+        if (each < milliseconds(1)) return detail::option_errors.prepare_delay.with(each);
     }
     if ((file_mode & ~u32{0777}) != 0 || (file_mode & 0600) != 0600 || (file_mode & 0002) != 0) {
-        return invalid("file_mode: readable and writable by the owner, not world-writable");
+        return detail::option_errors.file_mode.with({file_mode, detail::option_value::octal});
     }
     return {};
 }

@@ -1,6 +1,6 @@
 #pragma once
 // Why two nodes don't talk, as an error that names the other one and its address. The sentences are
-// those of base/impl/error_phrases.hpp.
+// those of base/detail/errors/transport.hpp.
 
 #include <string>
 #include <string_view>

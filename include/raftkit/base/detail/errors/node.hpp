@@ -1,0 +1,249 @@
+#pragma once
+// The errors of a node: commands and reads, membership changes and feature levels, and its
+// startup, repair and shutdown.
+
+#include <raftkit/base/detail/errors/definition.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+// Callers compare this `where` by address. Unlike a literal, an array has only one address.
+inline constexpr char covered_by_snapshot_where[] = "propose: applied by way of a snapshot";
+
+// clang-format off
+inline constexpr struct request_error_group : error_group {
+    message apply_failed{"apply",
+        "the state machine failed in apply, so the outcome of this command is unknown",
+        "The command may fail on every member. Fix the state machine before you restart the nodes"};
+    cause no_answer{"caller: lost", "the member did not reply"};
+    cause unknown_header{"once: a command in an unknown frame",
+        "a log entry has an unknown header for idempotent requests"};
+    cause table_version{"once: a table of another version",
+        "the deduplication table was written by another version of raftkit"};
+    message table_too_large{"once: a table of wider bounds",
+        "the snapshot's deduplication table exceeds this node's limit of # bytes",
+        "Start the node with the same once::bounds as the other members"};
+    cause table_without_state{"once: a table without a state",
+        "the snapshot contains a deduplication table but no state"};
+    message forgotten{"once: forgotten",
+        "the outcome of the request is unknown, because it is too old or its client has moved past "
+        "it", "Read the state to find out whether the command was executed"};
+    message until_too_far{"once: its `until` is too far ahead",
+        "the request's `until` is further in the future than the cluster allows",
+        "Take `until` from latest_until() on a member of this cluster"};
+    message reply_not_kept{"once: its reply was not kept",
+        "the request was already executed, but its reply was too large to keep, or was dropped "
+        "from the deduplication table to save space", "Read the state to see the command's effect"};
+    message never_executed{"once: never",
+        "the request was not executed and never will be, because it was settled or has expired",
+        "To run the command, send it with a new request id"};
+    message no_clock{"once: no clock", "exactly_once requires a wall clock, and this node has none",
+        "Call use_clocks() before open(). A simulation supplies its own clock"};
+    cause no_memory_for_reply{"once: no memory for it", "the node ran out of memory for the reply"};
+    message bad_id{"once: no such key", "the request id is invalid",
+        "Use a session of 1 to 64 bytes, a number of at least 1, and an `until` from "
+        "latest_until()"};
+    message not_enabled{"once: the cluster has not agreed",
+        "idempotent requests are not enabled in this cluster yet",
+        "When every member runs this version of the application, raise the feature level"};
+    message reply_has_pointer{"once: the reply contains a pointer",
+        "the request was executed, but its reply contains a pointer or a view, so it cannot be "
+        "forwarded to another member or stored for a retry",
+        "Make apply return a std::string, or a struct that holds its data by value"};
+    message previous_pending{"once: the request before it is open",
+        "the previous request of this session has no outcome yet",
+        "Retry or settle the previous request, then send this request again"};
+    cause table_missing{"once: the snapshot lacks its table of requests",
+        "the snapshot has no deduplication table"};
+    message table_full{"once: the table is full",
+        "the deduplication table is full, and none of its sessions has expired yet",
+        "Try again later. Let each client use one session for many requests"};
+    cause table_corrupt{"once: the table of requests is damaged",
+        "the deduplication table cannot be decoded"};
+    message too_large_to_forward{"once: too large to pass on",
+        "the request exceeds 64 KiB, so a follower cannot forward it",
+        "Send the request to the leader, node #"};
+    cause propose{"propose"};
+    message reply_type_differs{"propose: a reply of another type",
+        "the command was executed, but its reply does not have the size of this application's "
+        "reply type",
+        "Do not send the command again. Check that all members use the same reply type"};
+    cause index_in_snapshot{"propose: a snapshot covers its index",
+        "this node installed a snapshot that covers the command's log index"};
+    cause overwritten{"propose: another entry is committed there",
+        "a different entry was committed at the command's log index"};
+    cause covered_by_snapshot{covered_by_snapshot_where, index_in_snapshot.text};
+    message covered_by_snapshot_message{covered_by_snapshot,
+        "the command was executed, but its reply is lost, because this node installed a snapshot "
+        "instead of applying the entry",
+        "Do not send the command again. Read the state to see its effect",
+        has_code<errc::reply_lost>};
+    message cancelled{"propose: cancelled",
+        "the request was cancelled before it entered the log, and nothing was executed"};
+    message no_space{"propose: no space for the log",
+        "the node's disk has no space left for the log, and nothing was executed",
+        "Free some disk space. No acknowledged write is lost"};
+    message timed_out{"propose: too late",
+        "the request timed out before it entered the log, and nothing was executed",
+        "Try again, or use a longer timeout"};
+    message read_after_failure{"read: apply failed",
+        "the node cannot serve reads, because its state machine failed to apply a command"};
+    message read_not_member{"read: not among the leader's members",
+        "this node cannot serve reads, because it is not in the leader's configuration",
+        "Send the read to a member, or add this node to the cluster"};
+    message read_needs_protocol_2{"read: the leader speaks wire 1",
+        "this node cannot serve the read, because the leader, node #, supports only protocol "
+        "version 1", "Send the read to the leader, or upgrade the leader"};
+    cause request{"request"};
+} request_errors;
+
+inline constexpr struct membership_error_group : error_group {
+    message add_as_learner{"change_members: add a new node as a learner first, then promote it",
+        "a new node cannot be added directly as a voter",
+        "Add it as a learner, and promote it when it has caught up"};
+    message unfinished{"change_members: committed, not yet left",
+        "the wait ended before the membership change had finished, so the change may still "
+        "complete", "Read the current configuration before you try again"};
+    message unchanged{"change_members: nothing changes",
+        "the cluster already has this configuration"};
+    message level_not_connected{"level: a member is not connected",
+        "the feature level cannot be raised, because node # is not connected and its software "
+        "version is unknown", "Start or remove that node, then try again"};
+    message must_upgrade{"level: a member must be upgraded",
+        "node # runs a software version that cannot store the cluster's newest configuration, so "
+        "it receives no entries, and writes may be blocked", "Start the new version on that node"};
+    message level_unsupported{"level: a member's program knows less",
+        "the feature level cannot be raised, because node # runs a software version that does not "
+        "support the next level", "Upgrade or remove that node, then try again"};
+    message pending_needs_level_2{"level: a voter to come needs level 2",
+        "the cluster is at feature level 1, which does not support pending voters",
+        "Raise the feature level, or add the node as a learner and promote it manually"};
+    message cluster_command_version{"level: the cluster has newer commands",
+        "the cluster uses command version #, which this application's state machine does not "
+        "support", "Start this node with the same application version as the other members"};
+    message cluster_idempotent{"level: the cluster has requests with keys",
+        "the cluster has enabled idempotent requests, which this application's state machine does "
+        "not support", "Start this node with the same application version as the other members"};
+    message log_command_version{"level: the log has newer commands",
+        "the log may contain commands of command version #, which this application's state machine "
+        "does not support", "Use the application version of the cluster that wrote the log"};
+    message log_idempotent{"level: the log has requests with keys",
+        "the log may contain idempotent requests, which this application's state machine does not "
+        "support", "Wrap the state machine in exactly_once, as in the cluster that wrote the log"};
+    cause raise_level{"raise_level"};
+    message already_voter{"replace_member: a voter already", "node # is already a voter",
+        "Choose a learner or a new id as the replacement, or simply remove the old member"};
+    message replacement_begun{"replace_member: begun",
+        "the replacement has started, but it is not known whether it has finished",
+        "Check that the new member is running, then repeat the request on the leader. The "
+        "replacement continues where it stopped"};
+    message other_address{"replace_member: elsewhere",
+        "the new member is already a learner at [@|a different address]",
+        "Use that address, or remove the learner and try again"};
+    message not_member{"replace_member: no member", "node # is not a member",
+        "Give the id of the member that you want to replace"};
+    message same_id{"replace_member: the same id", "node # cannot replace itself",
+        "Give the new member a different id. To keep the id, remove the member, add it again and "
+        "promote it"};
+    message replacement_timed_out{"replace_member: too late",
+        "node # did not catch up before the timeout, so no member was replaced",
+        "Check that the node is running and was started to join this cluster, then try again"};
+    message transfer_running{"transfer: one is running",
+        "a leadership transfer is already in progress"};
+} membership_errors;
+
+inline constexpr struct node_error_group : error_group {
+    message slow_peer{"a peer takes entries more slowly than they come",
+        "a member keeps falling behind, because it receives entries more slowly than the leader "
+        "appends them"};
+    cause no_snapshot_to_repair{"beyond repair: no other voter has a snapshot",
+        "no other voter can supply a snapshot to repair this node"};
+    message no_snapshot_to_repair_message{no_snapshot_to_repair,
+        "this node's data is corrupt[ in @], and no other voter has a copy",
+        "Keep the directory. Recover the remaining data with inspect recover, or restore a backup "
+        "into a new directory. Either may lack the latest writes"};
+    cause no_copy_to_repair{"beyond repair: no other voter has what is damaged",
+        "no other voter has a copy of the corrupt data"};
+    message no_copy_to_repair_message{no_copy_to_repair, no_snapshot_to_repair_message.text,
+        no_snapshot_to_repair_message.remedy};
+    cause beyond_repair{
+        "beyond repair: remove this member, add it as a learner on an empty directory, promote it",
+        "this node cannot repair its data automatically"};
+    message beyond_repair_message{beyond_repair,
+        "this node's data is corrupt[ in @], and the node cannot repair it automatically",
+        "Keep the directory, and remove this member on the leader. After the removal has "
+        "succeeded, add the node as a learner with a new directory, then promote it"};
+    message late_bootstrap{"bootstrap_from: once, before open()",
+        "bootstrap_from() was called too late", "Call it only once, before open()"};
+    cause no_snapshot_store{"no_snapshots: this node was built without a snapshot store",
+        "this node was built without a snapshot store"};
+    message corrupt_entries{"node: a peer's entries are damaged",
+        "a peer sent corrupt log entries, which were dropped",
+        "If this happens again, check the network and the memory of both hosts"};
+    message witness{"node: a witness", "this node is a witness and stores no data",
+        "Send the request to another member"};
+    message cancelled{"node: cancelled before it was begun",
+        "the request was cancelled before the node started it, and nothing was executed"};
+    cause closed{"node: closed", "the node was closed"};
+    cause leadership_lost{"node: leadership lost", "the node lost leadership"};
+    message no_space{"node: no space for the log", "the disk has no space left for the log",
+        "Free some disk space. No acknowledged write is lost"};
+    message too_many_operations{"node: operations_max",
+        "too many requests are pending on this node (operations_max), and nothing was executed",
+        "Try again in a moment"};
+    cause recovering{"node: recovering", "it is recovering its data directory"};
+    cause removed{"node: removed from the cluster", "the node was removed"};
+    cause failed{"node: stopped by a failure", "the node stopped because of a failure"};
+    message slow_log{"node: the others store faster than this node's log",
+        "this node writes its log more slowly than the other members", "Check this host's disk"};
+    message timed_out{"node: too late before it was begun",
+        "the request timed out before the node started it, and nothing was executed",
+        "Try again, or use a longer timeout"};
+    message recover_snapshot_gap{
+        "none that reaches its log. If the state machine cuts the log at its durable_index(), "
+        "recover with state_in_machine and copy its files; otherwise the snapshots are lost, so "
+        "recover another member", "no snapshot contains the state up to the start of the log",
+        "If the state machine compacts the log at its durable_index(), recover with "
+        "state_in_machine and copy the state machine's files. Otherwise the snapshots are lost, so "
+        "recover another member"};
+    message blocking_on_loop{"open: a call that waits, on the loop's own thread",
+        "a blocking call was made on the node's event loop, where it would deadlock",
+        "Make the call from another thread, or use the overload that takes a callback"};
+    cause no_configuration{"open: no members yet", "it has not received a configuration yet"};
+    cause recover_needs_into{"recover_offline: into which directory?",
+        "recover_offline requires `into`, the path of the new data directory"};
+    message recover_not_member{"recover_offline: the members lack this node",
+        "the new configuration does not include node #, whose data is being recovered"};
+    message recover_target_exists{"recover_offline: the new directory must not exist",
+        "the new directory[ @] already exists", "Choose a path that does not exist yet"};
+    message recover_no_state{"recover_offline: there is no state to recover",
+        "there is no state to recover[ in @]", "Give the path of a node's data directory"};
+    message recover_wrong_role{
+        "recover_offline: this node must be the only voter, others may learn",
+        "node # has the wrong role in the new configuration",
+        "Make the recovered node the only voter, and list any other nodes as learners"};
+    cause recover_needs_directory{"recover_offline: which directory?",
+        "recover_offline requires `directory`, the data directory to recover"};
+    cause log_before_applied{
+        "the log ends before what the machine applied: acknowledged entries are lost",
+        "the log ends before the state machine's last applied entry, so acknowledged entries are "
+        "lost"};
+    cause state_before_log{
+        "the log was cut at durable_index(), and the state machine now lacks entries before it: "
+        "put its newest files back, or start with corruption::repair to get the state from the "
+        "leader",
+        "the state machine lacks entries that were compacted at its durable_index(). Restore its "
+        "newest files, or start with corruption::repair to fetch the state from the leader"};
+    cause applied_term_differs{"the machine applied an entry of another term than the log's",
+        "the state machine's last applied entry has a different term in the log"};
+    cause state_ahead_of_vote{
+        "the machine is of a newer term than the node remembers: its vote is lost",
+        "the state machine has a newer term than the node's stored term, so the node's vote is "
+        "lost"};
+} node_errors;
+// clang-format on
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END
