@@ -1,24 +1,27 @@
 #pragma once
-// Runs a node in your asio::io_context, on a strand of its own, however many threads run the
-// context. See docs/guides/threading.md. Define RAFTKIT_BOOST_ASIO to use Boost.Asio.
+// Runs a node in an application's asio::io_context. The node gets its own strand, so any number of
+// threads may run the context. See docs/guides/threading.md. Define RAFTKIT_BOOST_ASIO to use
+// Boost.Asio.
 //
-// It keeps the rules of node/drive/manual.hpp: it polls once at the start, whenever the descriptor
-// is readable, and when the returned instant has come, never twice at once. That leaves you these:
+// The drive follows the rules of node/drive/manual.hpp. It polls the node at startup, when the
+// descriptor is readable, and at the returned deadline, and never concurrently. The application
+// must follow these rules:
 //
-// - Never call the node's open() or poll(). Every request wakes the drive by itself.
-// - What node.hpp allows to any thread is allowed anywhere. What it allows to "the thread of
-//   poll()" is allowed on get_executor(): propose(command, operation), machine(), members() ...
-// - apply and callbacks run on that strand unless `apply_on` names another executor. They must not
+// - Never call the node's open() or poll(). Every request wakes the drive automatically.
+// - Thread-safe functions of node.hpp may be called anywhere. Functions that must run on the thread
+//   of poll(), such as propose(command, operation), machine() and members(), must run on
+//   get_executor().
+// - `apply` and callbacks run on the strand unless `apply_on` names another executor. They must not
 //   block, throw, or destroy the drive.
-// - To end, call stop() and let the context run: waiting operations finish, on_closed is called,
-//   and the drive leaves no work behind.
-// - Destroy the drive before the node and before the context. Any thread may do so, also without
-//   stop(): it waits for a running poll, and handlers that are still queued do nothing. Operations
-//   that were waiting then never finish, and must outlive the node.
+// - To shut down, call stop() and keep the context running. Pending operations complete, on_closed
+//   is called, and the drive leaves no work in the context.
+// - Destroy the drive before the node and the context. Any thread may do so, even without stop().
+//   The destructor waits for a running poll, and handlers that are still queued do nothing. Pending
+//   operations then never complete, and must outlive the node.
 
 #if defined(RAFTKIT_BOOST_ASIO)
 #define RAFTKIT_ASIO_NAMESPACE on_boost_asio
-#include <utility>  // Boost 1.74 uses it without including it
+#include <utility>  // Boost 1.74 uses this header without including it
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/io_context.hpp>
@@ -53,7 +56,8 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace drive {
-inline namespace RAFTKIT_ASIO_NAMESPACE {  // so that a program may have units of both kinds
+// The inline namespace lets an application mix translation units that use Asio and Boost.Asio.
+inline namespace RAFTKIT_ASIO_NAMESPACE {
 
 #if defined(RAFTKIT_BOOST_ASIO)
 namespace asio_names = ::boost::asio;
@@ -63,35 +67,39 @@ namespace asio_names = ::asio;
 namespace asio_errors = ::asio;
 #endif
 
+/// Runs the event loop of a node on an Asio strand. The top of this file lists the rules.
 template <class Node>
 class asio_drive {
 public:
     using executor_type = asio_names::strand<asio_names::any_io_executor>;
 
-    // If `on` is a strand of yours, the node runs inside it.
+    /// Attaches `driven` to an executor. If `on` is a strand, the node runs inside that strand.
     asio_drive(const asio_names::any_io_executor& on, Node& driven)
         : state_(std::make_shared<state>(on, driven)) {}
     asio_drive(asio_names::io_context& on, Node& driven) : asio_drive(on.get_executor(), driven) {}
     asio_drive(asio_drive&&) = delete;
     ~asio_drive() { state_->detach(); }
 
-    // Once. Recovers the node on the calling thread. `on_closed` runs on the strand when the node
-    // has closed, with the failure that stopped it, if any; it may destroy the drive and the node.
+    /// Recovers the node on the calling thread, and starts its event loop. Call it only once.
+    /// `on_closed` runs on the strand after the node has closed, and receives the error that
+    /// stopped the node, if any. It may destroy the drive and the node.
     result<void> open(std::function<void(error)> on_closed = {}) {
         return state_->open(std::move(on_closed));
     }
+    /// Returns the strand on which the node runs. Thread-safe.
     executor_type get_executor() const noexcept { return state_->strand; }
 
-    // Any thread, after open(). Begins to close, and returns at once; the hand-over of leadership
-    // and a last snapshot get at most `patience`.
+    /// Starts to close the node, and returns immediately. The leadership transfer and the final
+    /// snapshot may take at most `patience`. Thread-safe; call it after open().
     void stop(duration patience) { state_->post_turn(monotonic_now() + patience); }
     template <class Rep, class Period>
     void stop(std::chrono::duration<Rep, Period> patience) {
         stop(duration::from(patience));
     }
-    // Any thread. A closed node is not watched any more: whoever submits an operation and then sees
-    // ended() calls refuse_late(), which finishes it with errc::stopped on the strand.
+    /// Returns whether the node has closed and is no longer polled. Thread-safe.
     bool ended() const noexcept { return state_->ended; }
+    /// Fails the operations that were submitted after the node closed with errc::stopped, on the
+    /// strand. Call it if ended() is true after submitting an operation. Thread-safe.
     void refuse_late() { state_->post_turn(); }
 
 private:
@@ -99,7 +107,7 @@ private:
     std::shared_ptr<state> state_;
 };
 
-// Shared with the handlers, which may outlive the drive.
+// The drive's state is shared with its Asio handlers, which may outlive the drive.
 template <class Node>
 class asio_drive<Node>::state : public std::enable_shared_from_this<state> {
 public:
@@ -142,15 +150,16 @@ private:
 
     void turn(std::optional<instant> close_by = {}) {
         std::unique_lock hold(guard_);
-        if (!manual_ || (!descriptor_ && !ended)) return;  // destroyed, or never opened
+        // The drive may have been destroyed, or never opened.
+        if (!manual_ || (!descriptor_ && !ended)) return;
         instant next = poll();
-        if (close_by && !node_.closed()) {  // after a poll, so that the node knows the time
+        if (close_by && !node_.closed()) {  // poll first, so the node's clock is current
             node_.close(*close_by);
             next = poll();
         }
         if (!node_.closed()) return wait(next);
         if (ended.exchange(true)) return;
-        poll();  // refuses what was submitted before ended() could be seen
+        poll();  // rejects operations that were submitted before ended() became true
         stop_waiting();
         const error cause = node_.status().stop_cause;
         const error why = cause && cause.code != errc::stopped ? cause : wait_failed_;
@@ -168,21 +177,22 @@ private:
 
     void wait(instant next) {
         const auto self = this->shared_from_this();
-        // Asio's epoll is edge-triggered, but each async_wait arms the descriptor again, so what a
-        // poll has left unread completes the next wait.
+        // Asio's epoll is edge-triggered, but each async_wait rearms the descriptor. Events that
+        // poll() left unread therefore complete the next wait.
         if (!std::exchange(watching_, true)) {
             descriptor_->async_wait(
                 asio_names::posix::descriptor_base::wait_read,
                 [self](const asio_errors::error_code& why) { self->readable(why); });
         }
         const instant now = monotonic_now();
-        if (next <= now) {  // through the queue, so that the host's handlers get their turn
+        if (next <= now) {  // post, so that the application's handlers can run in between
             if (std::exchange(posted_, true)) return;
             asio_names::post(strand, [self] {
                 self->posted_ = false;
                 self->turn();
             });
-        } else if (next < timer_at_) {  // an early poll is cheaper than a new timer at every turn
+            // an early poll is cheaper than resetting the timer each time
+        } else if (next < timer_at_) {
             timer_at_ = next;
             timer_->expires_after(std::chrono::nanoseconds((next - now).ns));
             timer_->async_wait([self](const asio_errors::error_code& cancelled) {
@@ -205,7 +215,8 @@ private:
         timer_.reset();
     }
 
-    // The strand orders the turns. The lock is for open() and the destructor, which are outside it.
+    // The strand serializes the polls. The lock covers open() and the destructor, which run outside
+    // the strand.
     std::mutex guard_;
     Node& node_;
     std::optional<manual<Node>> manual_;

@@ -1,13 +1,8 @@
 #pragma once
-// A cipher for codec::sealed, over libsodium 1.0.18 or later: link `-lsodium`. It is
-// XChaCha20-Poly1305, whose nonces are long enough to be drawn for ever. Its keys are those of a
-// file (policy/codec/key_file.hpp), which can be read again while it is in use.
+// An XChaCha20-Poly1305 cipher for codec::sealed. It needs libsodium 1.0.18 or later: link with
+// `-lsodium`. The nonces are long enough to be generated randomly without risk of a collision.
 //
-//   a sealed chunk:   24 bytes of nonce | as many as the plain one has | 16 bytes of tag
-//
-// Copies are one cipher, and any thread may use them: keep one for reload(), and give the store
-// another. Keys and the file's text are only in memory of sodium_malloc(), which stays out of swap
-// and core dumps where the system allows it, and is wiped when its last user is done.
+//   an encrypted chunk:   24-byte nonce | ciphertext, as long as the plaintext | 16-byte tag
 
 #include <sodium.h>
 
@@ -26,6 +21,13 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace codec {
 
+/// Encrypts snapshot chunks with keys from a key file (policy/codec/key_file.hpp), which can be
+/// reloaded while the cipher is in use.
+///
+/// Thread-safe. Copies share their keys, so give one copy to the store and keep another for
+/// reload(). The keys and the file's text are kept only in memory from sodium_malloc(). That memory
+/// is excluded from swap and core dumps where the system allows it, and is wiped after its last
+/// use.
 class sodium_cipher {
     static constexpr u32 nonce_bytes = crypto_aead_xchacha20poly1305_ietf_NPUBBYTES;
     static constexpr std::size_t key_bytes = crypto_aead_xchacha20poly1305_ietf_KEYBYTES;
@@ -35,15 +37,24 @@ public:
     static constexpr u32 id = 3;
     static constexpr u32 overhead = nonce_bytes + crypto_aead_xchacha20poly1305_ietf_ABYTES;
 
-    // Blocks. A file that only its owner can read (io/detail/private_file.hpp), or a pipe.
+    /// Loads the keys from `path`, and blocks while reading. The path must name a pipe, or a file
+    /// that only its owner can read (io/detail/private_file.hpp).
     static result<sodium_cipher> from_file(const std::string& path);
-    // Blocks. Snapshots that are begun afterwards get the last line's key; one that is being
-    // written keeps its own. After an error the keys are as they were.
+    /// Reads the key file again, and blocks while reading. Snapshots that start afterwards use the
+    /// key on the last line, while a snapshot in progress keeps its key. Fails with
+    /// `invalid_option` if the file is a pipe or an existing id has a different key. A failure
+    /// leaves the keys unchanged.
     result<void> reload();
 
+    /// Returns the id of the key for new snapshots.
     u64 key() const noexcept { return keys()->ids.back(); }
+    /// Encrypts `plain` with the key whose id is `with`, and authenticates `bound` as associated
+    /// data. `into` must be `overhead` bytes longer than `plain`. Returns false if the key is
+    /// unknown.
     bool seal(u64 with, byte_span bound, byte_span plain, mutable_byte_span into) const noexcept;
+    /// Decrypts `sealed` into `into`. Returns false if the key is unknown or authentication fails.
     bool open(u64 with, byte_span bound, byte_span sealed, mutable_byte_span into) const noexcept;
+    /// Returns the `unauthentic` error that explains why open() failed with the key id `with`.
     error refusal(u64 with) const noexcept;
 
 private:
@@ -56,11 +67,11 @@ private:
     };
     using secret_bytes = std::unique_ptr<std::byte, wipes>;
 
-    // One reading of the file. It never changes, so a chunk is sealed without a lock.
+    // The keys from one reading of the file. They are immutable, so encryption needs no lock.
     struct key_ring {
         std::vector<u64> ids;
         secret_bytes secrets;  // key_bytes for each id
-        bool repeatable;
+        bool repeatable;       // false if the file is a pipe, which cannot be read again
 
         const unsigned char* find(u64 wanted) const noexcept {
             for (std::size_t at = 0; at < ids.size(); ++at) {
@@ -72,8 +83,8 @@ private:
     using shared_ring = std::shared_ptr<const key_ring>;
     struct home {
         std::string path;
-        std::mutex reloading;  // held while the disk is waited for: no chunk needs it
-        std::mutex guard;      // of `ring`
+        std::mutex reloading;  // held during file I/O, so encryption never takes it
+        std::mutex guard;      // protects `ring`
         shared_ring ring;
     };
 
@@ -100,7 +111,8 @@ static_assert(explaining_cipher<sodium_cipher>);
 
 inline result<sodium_cipher> sodium_cipher::from_file(const std::string& path) {
     if (sodium_init() < 0) return error{errc::io, 0, "libsodium can't start: install it again"};
-    // That there is no such file would be said with its name.
+    // Reject a key that was passed instead of a path, because the error for a missing file would
+    // reveal it.
     if (key_file::parse(path, "")) return error{errc::invalid_option, 0, "key_file: a key as name"};
     result<shared_ring> found = read_keys(path);
     if (!found) return found.why();
@@ -112,7 +124,8 @@ inline result<sodium_cipher> sodium_cipher::from_file(const std::string& path) {
 
 inline auto sodium_cipher::read_keys(const std::string& path) -> result<shared_ring> {
     const error no_memory{errc::no_space, 0, "codec::sodium_cipher: no memory for keys"};
-    constexpr std::size_t room = key_file::bytes_max + 1;  // so that more is noticed
+    // the extra byte detects an oversized file
+    constexpr std::size_t room = key_file::bytes_max + 1;
     const secret_bytes text = allocate(room);
     if (text == nullptr) return no_memory;
     const auto file = raftkit::detail::read_private_file(path, {text.get(), room});
@@ -139,7 +152,7 @@ inline result<void> sodium_cipher::reload() {
         return raftkit::detail::about({errc::invalid_option, 0, "key_file: a pipe"}, path);
     result<shared_ring> now = read_keys(path);
     if (!now) return now.why();
-    // With two keys under one id, no file could open all snapshots any more.
+    // If one id were used for two keys, no key file could decrypt all snapshots any more.
     for (const u64 each : before->ids) {
         const unsigned char* const secret = (*now)->find(each);
         if (secret == nullptr || sodium_memcmp(secret, before->find(each), key_bytes) == 0)

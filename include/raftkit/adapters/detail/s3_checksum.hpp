@@ -1,7 +1,7 @@
 #pragma once
-// The header Content-MD5: S3 compares it with the bytes of a put, and a bucket with Object Lock
-// takes none without a checksum. Of all that S3 knows, this is the one that those who speak like it
-// know as well. It finds damage on the way, not an adversary.
+// Computes the Content-MD5 header. S3 checks it against the uploaded bytes, and a bucket with
+// Object Lock rejects uploads without a checksum. MD5 is used because S3-compatible services
+// support it too. It detects corruption in transit, but does not protect against an attacker.
 
 #include <algorithm>
 #include <array>
@@ -16,7 +16,7 @@ namespace detail {
 
 using md5_sum = std::array<u32, 4>;
 
-// RFC 1321: 2^32 times the sine of 1, 2, 3, ...
+// The constants of RFC 1321: the integer part of 2^32 * abs(sin(i)) for i from 1 to 64.
 inline constexpr u32 md5_sines[64] = {
     0xd76aa478, 0xe8c7b756, 0x242070db, 0xc1bdceee, 0xf57c0faf, 0x4787c62a, 0xa8304613, 0xfd469501,
     0x698098d8, 0x8b44f7af, 0xffff5bb1, 0x895cd7be, 0x6b901122, 0xfd987193, 0xa679438e, 0x49b40821,
@@ -52,7 +52,7 @@ inline md5_sum md5_of(byte_span bytes) noexcept {
     md5_sum sum = {0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476};
     const u64 bits = u64{bytes.size()} * 8;
     for (; bytes.size() >= 64; bytes = bytes.subspan(64)) add_md5_block(sum, bytes.data());
-    // The rest, a bit that ends it, zeros, and the length in the last 8 bytes of a block.
+    // The final blocks hold the remaining bytes, a 1 bit, zero padding, and the 8-byte length.
     std::array<std::byte, 128> end{};
     std::copy(bytes.begin(), bytes.end(), end.begin());
     end[bytes.size()] = std::byte{0x80};
@@ -62,7 +62,7 @@ inline md5_sum md5_of(byte_span bytes) noexcept {
     return sum;
 }
 
-// The value of Content-MD5: the 16 bytes in Base64 (RFC 1864).
+// Returns the value of the Content-MD5 header: the 16-byte digest in Base64 (RFC 1864).
 inline std::string content_md5(byte_span bytes) {
     constexpr char signs[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     const md5_sum sum = md5_of(bytes);

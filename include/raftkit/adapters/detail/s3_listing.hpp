@@ -1,7 +1,7 @@
 #pragma once
-// What S3 answers to ListObjectsV2, read with suspicion: its reference says that an answer of 200
-// may hold anything, and proxies answer 200 as well. Whoever takes half a page for a whole one, or
-// a page without names for the end, erases what is still needed.
+// A strict parser for S3's ListObjectsV2 response. S3 documents that a 200 response may contain
+// invalid XML, and a proxy may also respond with 200. Mistaking a truncated page for a complete
+// one, or an empty page for the last one, would make the store erase objects that are still needed.
 //
 //   <?xml ..?><ListBucketResult ..>.. <IsTruncated>true</IsTruncated>
 //     <NextContinuationToken>..</NextContinuationToken>  <Contents><Key>a%2Fb</Key>..</Contents> ..
@@ -25,7 +25,8 @@ struct s3_page {
     std::string next;  // the token of the next page, if this is not the last
 };
 
-// What stands between the tags, from `at` on, which then is after them; none if they don't.
+// Returns the text of the first element `name` at or after `at`, and advances `at` past it. Returns
+// nullopt if there is no complete element.
 inline std::optional<std::string_view> xml_element(std::string_view text, std::string_view name,
                                                    std::size_t& at) {
     const std::string begin = "<" + std::string(name) + ">", end = "</" + std::string(name) + ">";
@@ -56,7 +57,7 @@ inline std::string from_xml(std::string_view text) {
     return plain;
 }
 
-// `encoding-type=url`: a name as a form sends it, with + for a space.
+// Decodes a key from a listing with `encoding-type=url`, which uses %XX, and + for a space.
 inline std::string from_url(std::string_view text) {
     const auto digit = [&](std::size_t at) {
         const std::string_view digits = "0123456789abcdef0123456789ABCDEF";
@@ -73,7 +74,7 @@ inline std::string from_url(std::string_view text) {
     return plain;
 }
 
-// None: it is no whole page of a listing.
+// Parses one page of a listing. Returns nullopt if `text` is not a complete, valid page.
 inline std::optional<s3_page> s3_page_of(std::string_view text) {
     constexpr std::string_view blank = " \t\r\n";
     const std::size_t end = text.find_last_not_of(blank) + 1, root = text.find("<ListBucketResult");

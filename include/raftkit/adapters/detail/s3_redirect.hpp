@@ -1,10 +1,10 @@
 #pragma once
-// Where S3 sends one request for a while (307), such as in the first minutes of a bucket:
+// Validates a temporary redirect (307), which S3 sends, for example, for a newly created bucket:
 //
 //   https://s3.amazonaws.com/backups/a  ─▶  https://backups.s3-eu-west-1.amazonaws.com/a?rk=e2c6
 //
-// S3 sends nobody out of its own domain. Whoever does is somebody in between, and gets neither the
-// bytes nor the session token.
+// S3 never redirects outside its own domain. Such a redirect comes from an intermediary and is not
+// followed, so the intermediary's target receives neither the data nor the session token.
 
 #include <curl/curl.h>
 
@@ -40,7 +40,7 @@ private:
     std::unique_ptr<CURLU, frees> url_;
 };
 
-// The parts of a query stand in order: that is how a request is signed.
+// Sorts the query parameters of `url`, as the request signature requires.
 inline std::string with_query_in_order(const std::string& url) {
     const std::size_t mark = url.find('?');
     if (mark == url.npos) return url;
@@ -53,7 +53,8 @@ inline std::string with_query_in_order(const std::string& url) {
     return ordered;
 }
 
-// `location`, if who is asked at `url` may send requests there.
+// Returns the URL to follow, or nullopt unless `location` is in the domain of `url`, has the same
+// scheme, and contains no credentials.
 inline std::optional<std::string> s3_redirected(const std::string& url,
                                                 const std::string& location) {
     const url_parts from(url), to(location);

@@ -1,9 +1,9 @@
 #pragma once
-// What S3 answers instead of what it was asked for, and what that means for the request:
+// Converts an S3 error response into an error, and decides whether to retry the request:
 //
 //   <Error><Code>SlowDown</Code><Message>..</Message> ..</Error>
 //
-// Only the code is read. What stands beside it may quote the request, with its session token.
+// Only the <Code> element is read, because the others may quote the request and its session token.
 
 #include <algorithm>
 #include <iterator>
@@ -18,13 +18,13 @@ namespace detail {
 
 enum class s3_repeat : u8 {
     no,
-    later,             // S3 itself says that it passes
-    with_credentials,  // that are new
+    later,             // S3 reports the condition as temporary
+    with_credentials,  // retry after fetching new credentials
 };
 
 struct s3_refusal {
-    error why;                // `detail`: the status of HTTP
-    std::string_view code{};  // S3's own word for it; empty if somebody else answered
+    error why;                // its `detail` is the HTTP status
+    std::string_view code{};  // S3's error code; empty if the response has none
     s3_repeat repeat = s3_repeat::no;
 };
 
@@ -50,7 +50,8 @@ inline constexpr s3_reason s3_reasons[] = {
     {"BadDigest", errc::io, "s3_client: damaged on the way", s3_repeat::later},
     {"IncompleteBody", errc::io, "s3_client: damaged on the way", s3_repeat::later},
 
-    // The clock may be right in a moment: it often is wrong until a machine has found its time.
+    // Clock skew is reported as a temporary error, because a host's clock is often wrong only until
+    // its first synchronization.
     {"RequestTimeTooSkewed", errc::io, "s3_client: clocks differ"},
     {"ExpiredToken", errc::unauthentic, "s3_client: credentials ended",
      s3_repeat::with_credentials},
@@ -65,7 +66,7 @@ inline constexpr s3_reason s3_reasons[] = {
     {"PermanentRedirect", errc::invalid_option, "s3_client: region"},
 };
 
-// Empty if there is none, or if it is no word.
+// Returns the error code of a response. The result is empty unless the code has 1 to 64 letters.
 inline std::string_view s3_code_of(std::string_view text) {
     const std::size_t begins = text.find("<Error");
     if (begins == text.npos) return {};
@@ -76,8 +77,9 @@ inline std::string_view s3_code_of(std::string_view text) {
     return word && code.size() <= 64 ? code : std::string_view();
 }
 
-// No error: it is an answer. S3 names its reason, sometimes after a 200 that came too early;
-// without one a 404 or 416 says nothing about the object.
+// Classifies a response, and returns an empty `why` for a success. S3 can send an error body after
+// a 200 status. A 404 or 416 without an S3 error code says nothing about the object, because it may
+// come from a proxy.
 inline s3_refusal s3_refusal_of(long status, std::string_view text) {
     const bool fine = status >= 200 && status < 300;
     if (fine && text.find("<Error") == text.npos) return {};
@@ -93,7 +95,7 @@ inline s3_refusal s3_refusal_of(long status, std::string_view text) {
     if (status == 401 || status == 403) return because(errc::unauthentic, s3_refused);
     if (status == 413) return because(errc::too_large, s3_refused);
     if (status == 507) return because(errc::no_space, s3_refused);
-    // 307: for a while another place has the bucket. 409: another request was there first.
+    // 307 is a temporary redirect, and 409 is a conflict with a concurrent request.
     const bool passes = status < 300 || status == 307 || status == 408 || status == 409 ||
                         status == 429 || status >= 500;
     if (!passes) return because(errc::invalid_option, s3_refused);
