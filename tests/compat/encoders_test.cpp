@@ -59,7 +59,7 @@ constexpr encoder_row encoder_rows[] = {
     {"core/snapshot_meta.hpp", 14, released_bytes,
      "what names a snapshot, with a list of version 1"},
     {"node/impl/options.hpp", 3, released_bytes, "what a cluster's id is the digest of"},
-    {"node/detail/requests/keyed_requests.hpp", 1, nothing,
+    {"node/detail/requests/idempotent_requests.hpp", 1, nothing,
      "the name of a node's session, for frames of keys"},
     {"node/state_digest.hpp", 4, released_bytes, "the claim of a digest"},
     {"policy/codec/chain.hpp", 2, released_bytes, "what its codecs write"},

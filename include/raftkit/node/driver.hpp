@@ -16,16 +16,16 @@
 
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/node/detail/background.hpp>
-#include <raftkit/node/detail/leader/expected_directories.hpp>
+#include <raftkit/node/detail/leader/autopilot.hpp>
+#include <raftkit/node/detail/leader/leader_health.hpp>
 #include <raftkit/node/detail/leader/level_keeper.hpp>
 #include <raftkit/node/detail/leader/member_replacement.hpp>
-#include <raftkit/node/detail/leader/overwritten_raise.hpp>
-#include <raftkit/node/detail/leader/preferred_leader.hpp>
-#include <raftkit/node/detail/leader/steward.hpp>
-#include <raftkit/node/detail/leader/unwell_leader.hpp>
-#include <raftkit/node/detail/peers/other_members.hpp>
-#include <raftkit/node/detail/requests/keyed_requests.hpp>
-#include <raftkit/node/detail/requests/read_questions.hpp>
+#include <raftkit/node/detail/leader/overwritten_level.hpp>
+#include <raftkit/node/detail/leader/priority_transfer.hpp>
+#include <raftkit/node/detail/peers/bootstrap_mismatch.hpp>
+#include <raftkit/node/detail/peers/expected_directories.hpp>
+#include <raftkit/node/detail/requests/idempotent_requests.hpp>
+#include <raftkit/node/detail/requests/read_index_requests.hpp>
 #include <raftkit/node/detail/snapshots.hpp>
 #include <raftkit/node/detail/startup/startup.hpp>
 #include <raftkit/node/parts.hpp>

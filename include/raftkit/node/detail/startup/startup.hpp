@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/node/detail/startup/damage_verdicts.hpp>
+#include <raftkit/node/detail/startup/corruption_handler.hpp>
 #include <raftkit/node/detail/startup/plan.hpp>
 #include <raftkit/node/parts.hpp>
 #include <raftkit/policy/detail/parts.hpp>

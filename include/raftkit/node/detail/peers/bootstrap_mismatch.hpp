@@ -23,5 +23,5 @@ struct other_members {
 RAFTKIT_NAMESPACE_END
 
 #if RAFTKIT_BODIES
-#include <raftkit/node/impl/other_members.hpp>
+#include <raftkit/node/impl/bootstrap_mismatch.hpp>
 #endif

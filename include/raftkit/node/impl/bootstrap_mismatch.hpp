@@ -5,7 +5,7 @@
 #include <utility>
 
 #include <raftkit/base/detail/few.hpp>
-#include <raftkit/node/detail/peers/other_members.hpp>
+#include <raftkit/node/detail/peers/bootstrap_mismatch.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
