@@ -1,11 +1,9 @@
 #pragma once
-// Notices that the machine slept: a leader's lease ends by a clock that stood still meanwhile, and
-// the promises of its followers ran out.
+// Detects that the host was suspended. The monotonic clock stops during a suspension, so a leader's
+// lease would still seem valid although its followers' promises have expired.
 //
-//   lease begins ... looks .... sleeps .... a read comes -> looks -> core.slept() -> core.read()
-//
-// A look that comes after the request, and before its lease is judged, leaves no gap: whatever
-// happens after the look, nobody else had written anything until then.
+// The node checks after a read has arrived and before it consults the lease. A suspension after
+// the check is harmless, because no other leader can have written anything before the check.
 
 #include <algorithm>
 
@@ -17,11 +15,11 @@ namespace suspension {
 
 class watch {
 public:
-    // Shorter sleeps pass for clocks that differ (`lease_drift_max`).
+    /// A shorter suspension counts as clock drift, which `lease_drift_max` covers.
     static constexpr duration unnoticed_max = microseconds(100);
 
-    // Whether it slept since the last look. The first one can't know, and says yes, as in every
-    // doubt. A thread that had to wait between the two clocks looks again.
+    /// Returns true if the host may have been suspended since the last call, and so always on the
+    /// first call. The clocks are read again if the thread was preempted between the two readings.
     bool slept(clock so_far) noexcept {
         reading now = so_far();
         for (int again = 0; again < 3 && now.most - now.least > unnoticed_max; ++again)

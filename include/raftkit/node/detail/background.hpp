@@ -1,14 +1,14 @@
 #pragma once
-// What a node does beside the work of its clients, a step at a time. Each of them is a class with
+// The list of a node's background tasks, which run one step at a time. Each task has these members:
 //
-//   advance(node)        in every round of a poll: begins what is due
-//   deadline()           when it wants to be advanced at the latest
-//   stepped(job, node)   a job of an executor has ended; false: it is somebody else's
-//   owns(id), loaded(..) if it reads the log: whether a load is its own, and the answer to one
-//   close(until)         nothing new begins; what may still be done is, until then
-//   idle()               no job is with an executor
+//   advance(node)          Starts work that is due. Runs in every round of poll().
+//   deadline()             Returns when the task needs a poll() at the latest.
+//   stepped(job, node)     Handles a completed executor job. Returns false for another task's job.
+//   owns(id), loaded(..)   Optional: recognizes and receives the task's own reads from the log.
+//   close(until)           Starts nothing new, and finishes the current work by `until`.
+//   idle()                 Returns true if the task has no job on an executor.
 //
-// and stands in `each` below. `node` is the driver: what it offers them is listed there.
+// To add a task, list it in `each` below. `node` is the driver, which has callbacks for the tasks.
 
 #include <raftkit/node/background/archive.hpp>
 #include <raftkit/node/background/divergence.hpp>
@@ -23,7 +23,7 @@ template <class Parts>
 class background {
 public:
     explicit background(Parts& parts) noexcept
-        : log_scrub(parts), states(parts), archive(parts), replacement(parts) {}
+        : log_scrub(parts), states(parts), archive(parts), replacer(parts) {}
 
     template <class Node>
     void advance(Node& node) {
@@ -40,7 +40,7 @@ public:
         each(*this, [&](auto& activity) { found = found || activity.stepped(job, node); });
         return found;
     }
-    // False: the load is the core's.
+    /// Returns false if the read from the log belongs to the core.
     bool loaded(raftkit::loaded& read) noexcept {
         bool found = false;
         each(*this, [&](auto& activity) {
@@ -64,12 +64,12 @@ public:
     log_scrubber<Parts> log_scrub;
     divergence<Parts> states;
     std::conditional_t<archiving_parts<Parts>, log_archiver<Parts>, no_archiver<Parts>> archive;
-    state_replacer<Parts> replacement;
+    state_replacer<Parts> replacer;
 
 private:
     template <class Self, class Do>
     static void each(Self& self, Do&& what) {
-        what(self.log_scrub), what(self.states), what(self.archive), what(self.replacement);
+        what(self.log_scrub), what(self.states), what(self.archive), what(self.replacer);
     }
 };
 

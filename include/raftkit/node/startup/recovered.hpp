@@ -1,13 +1,13 @@
 #pragma once
-// What log, snapshots and machine hold, as the core starts with it. Nothing here makes a call: see
-// ../startup.hpp.
+// Combines what the log, the snapshot store and a durable state machine contain into the state that
+// the core starts with. These functions do no I/O; detail/startup/startup.hpp reads the disk.
 //
 //   storage.open -> recovered_log --+
 //   store.recover, list ------------+--> recovered --reconcile--> replay, keep_log,
 //   machine.durable_index ----------+                             reset_to_snapshot, damage
 //
-// reset_to_snapshot needs nothing here: the core issues the reset as its first batch, and holds
-// back what must wait for it.
+// The core carries out reset_to_snapshot itself, as its first write, and delays everything that
+// depends on that write.
 
 #include <algorithm>
 #include <optional>
@@ -22,7 +22,8 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-// `listing` is newest first and holds only snapshots whose manifest verifies.
+/// Builds the core's initial state. `listing` holds the snapshots with a valid manifest, newest
+/// first.
 [[gnu::cold]] inline core::recovered gather(const recovered_log& log,
                                             const std::vector<snapshot_manifest>& listing,
                                             std::optional<log_id> durable_machine) {
@@ -35,8 +36,7 @@ RAFTKIT_NAMESPACE_BEGIN
     seen.term_runs = log.term_runs;
     seen.members = log.members;
     if (!listing.empty()) seen.snapshot = listing.front().meta;
-    // A machine that is durable by itself skips the restore unless it ends before the log's first
-    // entry.
+    // A durable state machine needs no restore if it has reached both the snapshot and the log's base.
     if (durable_machine && seen.snapshot && durable_machine->index >= seen.base.at.index &&
         durable_machine->index >= seen.snapshot->id.at.index) {
         seen.restore_skipped = true;
@@ -47,19 +47,18 @@ RAFTKIT_NAMESPACE_BEGIN
 }
 
 namespace detail {
-// Damage may take the frame that superseded a part of the log, and then that part stands there
-// again. Was another entry applied in its place?
+// Returns true if the log has a different entry at the index of `applied`. Corruption can destroy
+// the record that truncated the log, and the truncated entries then reappear.
 inline bool superseded(const recovered_log& log, log_id applied) {
     const term_t here = core::term_at(gather(log, {}, {}), applied.index);
     return here && here != applied.term;
 }
 }  // namespace detail
 
-// A machine that is durable by itself is a third witness of the log: what it
-// applied was committed and durable in the log, so the log must reach as far and agree there. Only
-// an install whose log is not reset yet is ahead of its log by rights, and no further than its
-// snapshot. Before the log's base nothing can be compared, and the snapshot replaces it anyway.
-// Else new entries at or below its index would silently never be applied.
+/// Checks `plan` against the last entry that a durable state machine has applied. That entry was
+/// committed and durable, so the log must contain it. Otherwise new entries up to its index would
+/// silently never be applied. After an interrupted install, the snapshot may contain the entry
+/// instead. An entry before the log's base cannot be compared, and the snapshot replaces it anyway.
 inline core::start_plan judge_machine(const core::recovered& seen, const core::start_plan& plan,
                                       log_id durable) noexcept {
     if (plan.action == core::start_action::damaged || !durable.index) return plan;
@@ -91,14 +90,14 @@ inline core::start_plan judge_machine(const core::recovered& seen, const core::s
 
 namespace detail {
 
-// What a start knows of the machine.
+// Describes the state machine at startup.
 struct found_machine {
-    std::optional<log_id> at;  // none: it is not durable, or its state does not count
+    std::optional<log_id> at;  // Empty if it is not durable, or if its state is discarded.
     bool cuts_log = false;
 };
 
-// The whole table of core/README.md. `seen` comes from gather(), and learns where a durable machine
-// goes on from the log without a snapshot.
+// Applies the start table in core/README.md to the result of gather(). Updates `seen` if a durable
+// state machine can continue from the log without a restore.
 inline core::start_plan plan_start(core::recovered& seen, const found_machine& machine) noexcept {
     const log_id durable = machine.at.value_or(log_id{});
     const bool log_goes_on = durable.index && durable.index >= seen.base.at.index;
@@ -111,8 +110,8 @@ inline core::start_plan plan_start(core::recovered& seen, const found_machine& m
             "it: put its newest files back, or start with corruption::repair to get the state "
             "from the leader";
     }
-    // A machine knows only its commands, so it ends before every snapshot that ends with a barrier.
-    // A snapshot from elsewhere is restored all the same: a crash may have interrupted that.
+    // A state machine records only commands, so it seems to be behind a local snapshot that ends with
+    // a no-op entry. A received snapshot is still restored: a crash may have interrupted its install.
     if (plan.action == core::start_action::keep_log && log_goes_on &&
         seen.snapshot->origin == snapshot_origin::captured) {
         seen.restore_skipped = true;
@@ -123,7 +122,7 @@ inline core::start_plan plan_start(core::recovered& seen, const found_machine& m
 
 }  // namespace detail
 
-// A log that has never been used: only then the bootstrap list counts.
+/// Returns true for a log that has never been written. Only such a log uses the bootstrap list.
 template <class Log>
 bool never_used(const Log& seen) noexcept {
     return !seen.base.at.index && !seen.last.index && seen.base.members.members.empty() &&
@@ -133,7 +132,7 @@ inline bool is_blank(const core::recovered& seen) noexcept {
     return never_used(seen) && !seen.snapshot;
 }
 
-// Whoever is alone has nobody to fetch from what it lost.
+/// Returns true if another voter exists, from which this node could fetch lost data.
 inline bool others_vote(const configuration& members, node_id self) noexcept {
     for (const member& each : members.members) {
         if (each.id != self && members.votes(each.id)) return true;
@@ -141,14 +140,14 @@ inline bool others_vote(const configuration& members, node_id self) noexcept {
     return false;
 }
 
-// Rule R5 of core/README.md: what may have voted and does not know it must not vote again.
+// A node that may have lost its vote must not vote again (core/README.md, rule R5).
 namespace detail {
 inline constexpr const char* beyond_repair =
     "beyond repair: remove this member, add it as a learner on an empty directory, promote it";
 }
 
 namespace detail {
-// With the numbers by which a person finds the place.
+// Returns the reason for rejecting a start, with the indexes and terms that locate the corruption.
 inline const char* text_of_plan(const core::start_plan& plan) {
     std::string text = plan.why;
     text.append(plan.first == plan.last ? " (index " : " (indexes ");

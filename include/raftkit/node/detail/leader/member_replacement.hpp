@@ -1,126 +1,116 @@
 #pragma once
-// node::replace_member(): one member takes the place of another. Where it stands is read off the
-// list, so the same request goes on where an earlier one ended, under any leader. Raft context
-// only.
+// Implements node::replace_member(), in which a new member takes the place of an old one.
 //
-//   `fresh` is no member ─▶ it is a learner, and catches up ─▶ one change: in and out ─▶ applied
+//   add the new member as a learner ─▶ it catches up ─▶ swap both in one change ─▶ applied
+//
+// Invariants: at most one replacement runs at a time. The next step follows from the configuration
+// alone, so a repeated request continues an interrupted one under any leader.
 
 #include <raftkit/base/detail/error_subject.hpp>
-#include <raftkit/node/parts.hpp>
+#include <raftkit/node/detail/leader/leader_duty.hpp>
 #include <raftkit/node/pending.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-
 namespace detail {
 
-template <class Parts>
-class member_replacement {
+class member_replacement : public leader_duty {
 public:
-    explicit member_replacement(Parts& parts) noexcept : parts_(parts) {}
-    member_replacement(member_replacement&&) = delete;
+    explicit member_replacement(const auto& context) noexcept : leader_duty(context.state) {}
 
-    // Requires: the core has started.
-    void begin(member_care::replacement& asked) noexcept;
+    void replace_member(member_care::replacement& request) noexcept {
+        if (!state_.leads()) return state_.reject(request, {errc::not_leader, 0, "replace_member"});
+        if (request_ != nullptr)
+            return state_.reject(request, {errc::change_in_progress, 0, "core.change_members"});
+        if (request.gone == request.fresh) {
+            return state_.reject(request, {errc::invalid_change, 0, "replace_member: the same id",
+                                           request.gone.value});
+        }
+        request_ = &request;
+        term_ = state_.core->term();
+        retry_at_ = {};
+        appended_ = replaces_learner_ = false;
+        advance_request();
+    }
     void advance() noexcept {
-        if (asked_ != nullptr) go_on();
+        if (request_ != nullptr) advance_request();
     }
-    void end_all(errc why) noexcept {
-        if (asked_ != nullptr) end({why, 0, "request"});
+    void fail_requests(errc why) noexcept {
+        if (request_ != nullptr) complete({why, 0, "request"});
     }
-    instant deadline() const noexcept { return asked_ != nullptr ? asked_->deadline : never; }
+    instant deadline() const noexcept { return request_ != nullptr ? request_->deadline : never; }
 
 private:
-    // That `fresh` is a learner proves nothing: it is one from the first step on.
-    bool is_done(const configuration& in) const noexcept {
-        const member* fresh = in.find(asked_->fresh);
-        if (in.joint || fresh == nullptr || has_place(in, asked_->gone)) return false;
-        return fresh->role != member_role::learner || of_a_learner_;
+    static bool is_listed(const configuration& members, node_id id) noexcept {
+        return members.find(id) != nullptr || core::find_away(members, id) != nullptr;
     }
-    static bool has_place(const configuration& in, node_id id) noexcept {
-        return in.find(id) != nullptr || core::find_away(in, id) != nullptr;
+    // The new member is a learner from the first step on, so that role alone proves nothing.
+    bool is_done(const configuration& members) const noexcept {
+        const member* fresh = members.find(request_->fresh);
+        if (members.joint || fresh == nullptr || is_listed(members, request_->gone)) return false;
+        return fresh->role != member_role::learner || replaces_learner_;
     }
-    [[gnu::cold]] void go_on() noexcept;
-    error next_step(const configuration& now) noexcept;
-    void end(error how) noexcept;
 
-    Parts& parts_;
-    member_care::replacement* asked_ = nullptr;
+    // Success is checked first, because a leader that replaces itself no longer leads by then.
+    [[gnu::cold]] void advance_request() noexcept {
+        const configuration& latest = state_.core->members();
+        const bool committed = is_done(latest) && latest.index <= state_.core->commit();
+        if (committed && latest.index <= state_.core->applied()) return complete({});
+        if (request_->cancel_asked.load(std::memory_order_relaxed))
+            return complete({errc::cancelled, 0, "request"});
+        if (request_->deadline <= state_.now)
+            return complete(
+                {errc::timed_out, 0, "replace_member: too late", request_->fresh.value});
+        if (committed) return;
+        if (!state_.leads() || state_.core->term() != term_)
+            return complete({errc::not_leader, 0, "replace_member", state_.leader().value});
+        if (latest.joint || latest.index > state_.core->commit() || state_.now < retry_at_) return;
+        const error why = append_next_change(latest);
+        appended_ |= !why;
+        if (why && why.code != errc::busy) return complete(why);
+        if (why) retry_at_ = state_.now + state_.options.heartbeat_interval / 2;
+    }
+
+    error append_next_change(const configuration& latest) noexcept {
+        const member_care::replacement& request = *request_;
+        const member* fresh = latest.find(request.fresh);
+        if (!is_listed(latest, request.gone))
+            return {errc::invalid_change, 0, "replace_member: no member", request.gone.value};
+        if (fresh != nullptr && fresh->role == member_role::voter)
+            return {errc::invalid_change, 0, "replace_member: a voter already",
+                    request.fresh.value};
+        configuration next = latest;
+        if (fresh == nullptr) {
+            next.members.push_back({request.fresh, member_role::learner, {}, 0, request.address});
+        } else if (!request.address.empty() && request.address != fresh->address) {
+            // A mistyped address must not disconnect a learner that has already answered.
+            if (fresh->incarnation != 0)
+                return about({errc::invalid_change, 0, "replace_member: elsewhere"},
+                             fresh->address);
+            for (member& each : next.members) {
+                if (each.id == request.fresh) each.address = request.address;
+            }
+        } else {
+            const bool offline = core::find_away(latest, request.gone) != nullptr;
+            const member_role role = offline ? member_role::voter : latest.find(request.gone)->role;
+            replaces_learner_ = role == member_role::learner;
+            core::remove_member(next, request.gone);
+            core::set_role(next, request.fresh, role);
+        }
+        return state_.core->change_members(std::move(next)).why();
+    }
+
+    void complete(error status) noexcept {
+        RAFTKIT_ASSERT(request_ != nullptr);
+        if (status && appended_) status = unknown_outcome(status.code, "replace_member: begun");
+        state_.complete(*std::exchange(request_, nullptr), status);
+    }
+
+    member_care::replacement* request_ = nullptr;
     term_t term_;
-    instant again_at_{};
-    bool changed_ = false;       // something was appended for it
-    bool of_a_learner_ = false;  // `gone` had no vote to pass on
+    instant retry_at_{};
+    bool appended_ = false;  // A change was appended for this request, so it may still succeed.
+    bool replaces_learner_ = false;
 };
 
-template <class Parts>
-void member_replacement<Parts>::begin(member_care::replacement& asked) noexcept {
-    if (!parts_.core->leads())
-        return parts_.end(asked,
-                          {errc::not_leader, 0, "replace_member", parts_.core->leader().value});
-    if (asked_ != nullptr)
-        return parts_.end(asked, {errc::change_in_progress, 0, "core.change_members"});
-    if (asked.gone == asked.fresh)
-        return parts_.end(
-            asked, {errc::invalid_change, 0, "replace_member: the same id", asked.gone.value});
-    asked_ = &asked;
-    term_ = parts_.core->term();
-    again_at_ = {};
-    changed_ = of_a_learner_ = false;
-    go_on();
-}
-
-// A leader that replaces itself leads no more when the change is applied.
-template <class Parts>
-void member_replacement<Parts>::go_on() noexcept {
-    const configuration& now = parts_.core->members();
-    const bool committed = is_done(now) && now.index <= parts_.core->commit();
-    if (committed && now.index <= parts_.core->applied()) return end({});
-    if (asked_->cancel_asked.load(std::memory_order_relaxed))
-        return end({errc::cancelled, 0, "request"});
-    if (asked_->deadline <= parts_.now)
-        return end({errc::timed_out, 0, "replace_member: too late", asked_->fresh.value});
-    if (committed) return;
-    if (!parts_.core->leads() || parts_.core->term() != term_)
-        return end({errc::not_leader, 0, "replace_member", parts_.core->leader().value});
-    if (now.joint || now.index > parts_.core->commit() || parts_.now < again_at_) return;
-    const error why = next_step(now);
-    changed_ |= !why;
-    if (why && why.code != errc::busy) return end(why);
-    if (why) again_at_ = parts_.now + parts_.options.heartbeat_interval / 2;
-}
-
-template <class Parts>
-error member_replacement<Parts>::next_step(const configuration& now) noexcept {
-    const member* fresh = now.find(asked_->fresh);
-    if (!has_place(now, asked_->gone))
-        return {errc::invalid_change, 0, "replace_member: no member", asked_->gone.value};
-    if (fresh != nullptr && fresh->role == member_role::voter)
-        return {errc::invalid_change, 0, "replace_member: a voter already", asked_->fresh.value};
-    configuration next = now;
-    if (fresh == nullptr) {
-        next.members.push_back({asked_->fresh, member_role::learner, {}, 0, asked_->address});
-    } else if (!asked_->address.empty() && asked_->address != fresh->address) {
-        // A slip of the pen must not cut off a learner that has answered.
-        if (fresh->incarnation != 0)
-            return about({errc::invalid_change, 0, "replace_member: elsewhere"}, fresh->address);
-        for (member& each : next.members) {
-            if (each.id == asked_->fresh) each.address = asked_->address;
-        }
-    } else {
-        const bool away = core::find_away(now, asked_->gone) != nullptr;
-        const member_role role = away ? member_role::voter : now.find(asked_->gone)->role;
-        of_a_learner_ = role == member_role::learner;
-        core::remove_member(next, asked_->gone);
-        core::set_role(next, asked_->fresh, role);
-    }
-    return parts_.core->change_members(std::move(next)).why();
-}
-
-template <class Parts>
-void member_replacement<Parts>::end(error how) noexcept {
-    if (how && changed_) how = unknown_outcome(how.code, "replace_member: begun");
-    parts_.end(*std::exchange(asked_, nullptr), how);
-}
-
 }  // namespace detail
-
 RAFTKIT_NAMESPACE_END

@@ -1,72 +1,73 @@
 #pragma once
-// A raise of the level that was overwritten stays in the log's files, and the first release refuses
-// every list that it meets there. So who has one saves and compacts until it is gone. Raft context
-// only.
+// Removes an overwritten entry that raised the feature level from the log's files. Release 0.1
+// rejects a log that contains such a configuration anywhere, so the entry would prevent a
+// downgrade. The node takes snapshots and compacts its log until the entry is gone.
 
 #include <atomic>
 
-#include <raftkit/node/parts.hpp>
+#include <raftkit/concepts/snapshot_store.hpp>
+#include <raftkit/concepts/storage.hpp>
+#include <raftkit/node/detail/leader/leader_duty.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-
 namespace detail {
 
-template <class Parts>
-class overwritten_raise {
+template <class Storage, class Store>
+class overwritten_level : public leader_duty {
 public:
-    explicit overwritten_raise(Parts& parts) noexcept : parts_(parts) {}
-    overwritten_raise(overwritten_raise&&) = delete;
+    explicit overwritten_level(const auto& context) noexcept
+        : leader_duty(context.state), storage_(context.storage) {}
 
-    // The highest level of the lists that the log's files have held.
-    void stored(u32 level) noexcept { level_ = level; }
-    // After the batch that puts this list into the log, or takes later ones out.
-    void in_force(const configuration& now) noexcept {
-        if constexpr (possible) {
-            if (now.level == 1 && level_ > 1) parts_.storage.shed_superseded();
-            held_ = now.level == 1 && parts_.storage.holds_superseded();
+    /// Sets the highest feature level that recovery found in the log's files.
+    void set_stored_level(u32 level) noexcept { level_ = level; }
+
+    void on_configuration_change() noexcept {
+        const u32 level = state_.core->members().level;
+        if constexpr (supported) {
+            if (level == 1 && level_ > 1) storage_.shed_superseded();
+            in_files_ = level == 1 && storage_.holds_superseded();
         }
-        level_ = now.level;
+        level_ = level;
     }
-    bool held() const noexcept { return held_; }
     void advance() noexcept {
-        if constexpr (possible) {
-            if (held_) save();
+        if constexpr (supported) {
+            if (in_files_) request_snapshot();
         }
     }
+    void describe(node_status& into) const noexcept { into.holds_overwritten_raise = in_files_; }
 
 private:
-    static constexpr bool possible = keeping_store<typename Parts::store_type> &&
-                                     need::storage_shed_superseded<typename Parts::storage_type> &&
-                                     need::storage_holds_superseded<typename Parts::storage_type>;
+    static constexpr bool supported = keeping_store<Store> &&
+                                      need::storage_shed_superseded<Storage> &&
+                                      need::storage_holds_superseded<Storage>;
 
-    struct save_request : snapshot_ticket {
-        std::atomic<bool> under_way{false};
+    struct snapshot_request : snapshot_ticket {
+        std::atomic<bool> running{false};
     };
 
-    // Less and less often: a peer that lags may keep the log for long.
-    [[gnu::cold]] void save() noexcept {
-        held_ = parts_.storage.holds_superseded();
-        const bool may = parts_.phase == node_phase::serving && !parts_.closing &&
-                         parts_.now >= again_at_ && parts_.core->applied() >= parts_.core->commit();
-        if (!held_ || !may || request_.under_way.exchange(true)) return;
-        pause_ = std::clamp(pause_ * 2, parts_.options.election_timeout_max, minutes(60));
-        again_at_ = parts_.now + pause_;
+    // The pause doubles, because a lagging peer can prevent the compaction for a long time.
+    [[gnu::cold]] void request_snapshot() noexcept {
+        in_files_ = storage_.holds_superseded();
+        const bool due = state_.phase == node_phase::serving && !state_.closing &&
+                         state_.now >= retry_at_ && state_.core->applied() >= state_.core->commit();
+        if (!in_files_ || !due || request_.running.exchange(true)) return;
+        pause_ = std::clamp(pause_ * 2, state_.options.election_timeout_max, minutes(60));
+        retry_at_ = state_.now + pause_;
         request_.what = operation::kind::snapshot;
         request_.trailing = 0;
-        request_.finish = [](operation& self, error, byte_span) noexcept {
-            static_cast<save_request&>(self).under_way = false;
+        request_.finish = [](operation& request, error, byte_span) noexcept {
+            static_cast<snapshot_request&>(request).running = false;
         };
-        parts_.inbox.submit(request_);
+        state_.inbox.submit(request_);
     }
 
-    Parts& parts_;
+    Storage& storage_;
     u32 level_ = 1;
-    bool held_ = false;
-    instant again_at_{};
+    bool in_files_ = false;
+    instant retry_at_{};
     duration pause_{};
-    save_request request_;
+    snapshot_request request_;
 };
 
 }  // namespace detail
-
 RAFTKIT_NAMESPACE_END

@@ -1,67 +1,56 @@
 #pragma once
-// A leader hands over to a voter of a higher priority that has kept up for ten election timeouts.
-// If the lead comes back, it waits twice as long before the next time. Raft context only.
+// Transfers leadership to a voter with a higher priority, once that voter has kept up for ten
+// election timeouts. If leadership soon comes back, the pause before the next transfer doubles.
 
-#include <raftkit/node/parts.hpp>
+#include <raftkit/node/detail/leader/leader_duty.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-
 namespace detail {
 
-template <class Parts>
-class preferred_leader {
+class priority_transfer : public leader_duty {
 public:
-    preferred_leader(Parts& parts, const core::peer_programs& others) noexcept
-        : parts_(parts), others_(others) {}
-    preferred_leader(preferred_leader&&) = delete;
+    explicit priority_transfer(const auto& context) noexcept
+        : leader_duty(context.state), peers_(context.peers) {}
 
-    // Requires: the core has started.
     void advance() noexcept {
-        if (parts_.options.priority < 100 && parts_.now >= look_at_) look();
+        if (state_.options.priority >= 100 || state_.now < next_check_) return;
+        next_check_ = state_.now + state_.options.heartbeat_interval;
+        const core::status& now = state_.core->status();
+        const node_id best = now.serving_reads && !state_.closing ? best_voter(now) : node_id{};
+        RAFTKIT_ASSERT(best != state_.self.self);
+        previous_commit_ = now.commit;
+        if (std::exchange(candidate_, best) != best) candidate_since_ = state_.now;
+        const bool steady =
+            state_.now - candidate_since_ >= state_.options.election_timeout_min * 10;
+        if (!best || !steady || state_.now < retry_at_ || !state_.core->transfer_to(best)) return;
+        const bool came_back_soon = state_.now - retry_at_ < pause_;
+        pause_ = came_back_soon ? std::min(pause_ * 2, minutes(24 * 60)) : minutes(1);
+        retry_at_ = state_.now + pause_;
     }
 
 private:
-    void look() noexcept;
-    node_id best_other(const core::status& now) const noexcept;
+    // Under load no follower has the whole log, so the commit index of the last check is enough.
+    node_id best_voter(const core::status& now) const noexcept {
+        node_id best;
+        u32 highest = state_.options.priority;
+        for (u32 i = 0; i < now.peer_count; ++i) {
+            const core::peer_status& peer = now.peers[i];
+            const core::about* announced = peers_.running_at(peer.id);
+            const bool eligible =
+                peer.role == member_role::voter && peer.active && peer.match >= previous_commit_;
+            if (!eligible || announced == nullptr || announced->priority <= highest) continue;
+            best = peer.id;
+            highest = announced->priority;
+        }
+        return best;
+    }
 
-    Parts& parts_;
-    const core::peer_programs& others_;
-    instant look_at_{}, since_{}, again_at_{};
-    node_id wanted_;  // since `since_`
-    index_t had_;     // committed at the last look
+    const core::peer_programs& peers_;
+    instant next_check_{}, candidate_since_{}, retry_at_{};
+    node_id candidate_;
+    index_t previous_commit_;
     duration pause_{};
 };
 
-template <class Parts>
-void preferred_leader<Parts>::look() noexcept {
-    look_at_ = parts_.now + parts_.options.heartbeat_interval;
-    const core::status& now = parts_.core->status();
-    const node_id best = now.serving_reads && !parts_.closing ? best_other(now) : node_id{};
-    had_ = now.commit;
-    if (std::exchange(wanted_, best) != best) since_ = parts_.now;
-    const bool steady = parts_.now - since_ >= parts_.options.election_timeout_min * 10;
-    if (!best || !steady || parts_.now < again_at_ || !parts_.core->transfer_to(best)) return;
-    const bool rested = parts_.now - again_at_ >= pause_;
-    pause_ = rested ? minutes(1) : std::min(pause_ * 2, minutes(24 * 60));
-    again_at_ = parts_.now + pause_;
-}
-
-// Under load nobody has the whole log at any moment: what was committed a heartbeat ago will do.
-template <class Parts>
-node_id preferred_leader<Parts>::best_other(const core::status& now) const noexcept {
-    node_id best;
-    u32 highest = parts_.options.priority;
-    for (u32 at = 0; at < now.peer_count; ++at) {
-        const core::peer_status& each = now.peers[at];
-        const core::about* program = others_.running_at(each.id);
-        const bool fits = each.role == member_role::voter && each.active && each.match >= had_;
-        if (!fits || program == nullptr || program->priority <= highest) continue;
-        best = each.id;
-        highest = program->priority;
-    }
-    return best;
-}
-
 }  // namespace detail
-
 RAFTKIT_NAMESPACE_END

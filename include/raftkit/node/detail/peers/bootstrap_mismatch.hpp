@@ -1,6 +1,7 @@
 #pragma once
-// A peer that was started with another list of members is of another cluster, and its id tells the
-// list only to who guesses it. Most mistakes are small: a member more or less.
+// Explains a peer that was started with a different bootstrap list, and so has a different cluster
+// id. The id is a digest of the list, so the peer's list can only be guessed. Guessing usually
+// works, because most mistakes add or omit one member.
 
 #include <raftkit/node/options.hpp>
 
@@ -8,14 +9,15 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-struct other_members {
-    node_id peer;        // 0: there is none
-    u32 mine = 0;        // how many members each of the two was started with
-    u32 theirs = 0;      // 0: unknown
-    u64 of_cluster = 0;  // the peer's
+struct bootstrap_mismatch {
+    node_id peer;        // 0 if no mismatch has been seen.
+    u32 mine = 0;        // The number of members in this node's bootstrap list.
+    u32 theirs = 0;      // The number of members in the peer's list, or 0 if unknown.
+    u64 of_cluster = 0;  // The peer's cluster id.
 
-    // `id`: this node's cluster, which began with `state` and the list of `numbers`.
-    void see(node_id from, u64 cluster, u64 id, const node_options& numbers, digest128 state);
+    /// Records that `from` presented the id `cluster`. This node's cluster has `id`, which was
+    /// derived from the imported `state` and the bootstrap list in `options`.
+    void record(node_id from, u64 cluster, u64 id, const node_options& options, digest128 state);
 };
 
 }  // namespace detail

@@ -15,17 +15,18 @@
 #include <vector>
 
 #include <raftkit/base/detail/few.hpp>
-#include <raftkit/node/parts.hpp>
+#include <raftkit/concepts/transport.hpp>
+#include <raftkit/node/detail/driver/node_state.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-template <class Parts>
+template <class Transport>
 class expected_directories {
 public:
-    explicit expected_directories(Parts& parts) noexcept : parts_(parts) {}
-    expected_directories(expected_directories&&) = delete;
+    expected_directories(const node_state& state, Transport& transport) noexcept
+        : state_(state), transport_(transport) {}
 
     /// Passes a new configuration to the transport. Requires that the core has started.
     void announce(const configuration& members) noexcept {
@@ -33,29 +34,29 @@ public:
         for (member& each : passed.members) {
             if (admits_any(each.id)) each.incarnation = 0;
         }
-        parts_.transport.members(passed);
-        update(parts_.core->peers(), members);
+        transport_.members(passed);
+        update(state_.core->peers(), members);
     }
 
     /// Binds each peer to the directory in `book`, or else to the one that `members` names.
     void update(const peer_book& book, const configuration& members) noexcept;
 
     /// The transport has rejected a connection of `peer` for its directory.
-    void rejected(node_id peer) noexcept {
-        if (!parts_.core || parts_.core->membership_is_current() || admits_any(peer)) return;
-        admitted_.push_back({peer, parts_.now + parts_.options.election_timeout_max * timeouts});
+    void on_rejected(node_id peer) noexcept {
+        if (!state_.core || state_.core->membership_is_current() || admits_any(peer)) return;
+        admitted_.push_back({peer, state_.now + state_.options.election_timeout_max * timeouts});
         changed_ = true;  // The transport is reporting to us, and must not be called back now.
     }
 
     /// Ends admissions that are no longer needed. Requires that the core has started.
     void advance() noexcept {
         if (admitted_.empty()) return;
-        const bool current = parts_.core->membership_is_current();
+        const bool current = state_.core->membership_is_current();
         const std::size_t ended = admitted_.erase_if([&](const admission& each) {
-            return current || (parts_.now >= each.until && each.peer != parts_.core->leader());
+            return current || (state_.now >= each.until && each.peer != state_.core->leader());
         });
         if (std::exchange(changed_, false) || ended != 0)
-            update(parts_.core->peers(), parts_.core->members());
+            update(state_.core->peers(), state_.core->members());
     }
 
 private:
@@ -68,29 +69,30 @@ private:
     };
 
     bool is_voter() const noexcept {
-        const auto& core = *parts_.core;
-        return core.members().votes(parts_.self.self) &&
+        const auto& core = *state_.core;
+        return core.members().votes(state_.self.self) &&
                (!core.peers().newcomer || core.status().joined);
     }
     bool admits_any(node_id peer) const noexcept {
-        return (parts_.core && !is_voter()) ||
+        return (state_.core && !is_voter()) ||
                some_of(admitted_, [peer](const admission& each) { return each.peer == peer; });
     }
 
-    Parts& parts_;
+    const node_state& state_;
+    Transport& transport_;
     std::vector<node_id> bound_;
     lean_vector<admission> admitted_;
     bool changed_ = false;
 };
 
-template <class Parts>
-void expected_directories<Parts>::update(const peer_book& book,
-                                         const configuration& members) noexcept {
-    if constexpr (requires(node_id peer) { parts_.transport.know(peer, u64{}); }) {
+template <class Transport>
+void expected_directories<Transport>::update(const peer_book& book,
+                                             const configuration& members) noexcept {
+    if constexpr (need::transport_know<Transport>) {
         std::vector<node_id> bound;
         const auto bind = [&](node_id peer, u64 incarnation) {
-            if (peer == parts_.self.self || admits_any(peer)) return;
-            parts_.transport.know(peer, incarnation);
+            if (peer == state_.self.self || admits_any(peer)) return;
+            transport_.know(peer, incarnation);
             bound.push_back(peer);
         };
         for (const auto& [peer, incarnation] : book.incarnations) {
@@ -101,7 +103,7 @@ void expected_directories<Parts>::update(const peer_book& book,
             if (each.incarnation != 0 && book.find(each.id) == 0) bind(each.id, each.incarnation);
         }
         for (const node_id before : bound_) {
-            if (!is_among(before, bound)) parts_.transport.know(before, 0);
+            if (!is_among(before, bound)) transport_.know(before, 0);
         }
         bound_ = std::move(bound);
     }

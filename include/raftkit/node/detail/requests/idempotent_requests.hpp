@@ -1,311 +1,295 @@
 #pragma once
-// Requests with a key, on the side of the member that was given them: it asks whoever leads, itself
-// included, and again if that one is silent or replaced. Raft context only.
+// Retries the idempotent requests that were submitted to this node until the session table has
+// decided them. Each attempt goes to the current leader, which may be this node.
 //
-//   begin ─▶ waits for a leader ─▶ asked ─▶ told ─▶ its index is applied here ─▶ ends
-//                   ▲                │
-//                   └────────────────┘ silence, another leader, a refusal that will pass
+//   begin ─▶ wait for a leader ─▶ send an attempt ─▶ result ─▶ its index is applied here ─▶ complete
+//                   ▲                   │
+//                   └───────────────────┘ timeout, new leader, or temporary rejection
 //
-// A try that has left may be executed whatever is said of it later: only what the machine's table
-// says of the key ends it as done, or as never to be. Anything else is then `outcome_unknown`.
+// Invariant: once an attempt has been sent, only the session table can establish whether the
+// request was executed. Every other failure then becomes `outcome_unknown`. Event loop only.
 
-#include <algorithm>
-#include <utility>
-
+#include <raftkit/base/prng.hpp>
 #include <raftkit/base/ring.hpp>
-#include <raftkit/core/note.hpp>
-#include <raftkit/node/parts.hpp>
-#include <raftkit/node/pending.hpp>
-#include <raftkit/port/detail/reply_codec.hpp>
+#include <raftkit/node/detail/requests/request_forwarder.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-
 namespace detail {
 
-// The table's word on a key, which holds for every try of it.
-constexpr bool is_final(errc code) noexcept {
-    return code == errc::ok || code == errc::reply_lost || code == errc::stale_session;
-}
-
-// `Node` has pass_on(to, number, frame, command, deadline), keys_may_come(), begin_plain().
-template <class Parts, class Node>
-class keyed_requests {
+template <class Machine, class Proposer, class Peers, class Levels, class Notify>
+class idempotent_requests
+    : public request_forwarder<Proposer, Peers,
+                               idempotent_requests<Machine, Proposer, Peers, Levels, Notify>> {
 public:
-    keyed_requests(Parts& parts, Node& node) noexcept : parts_(parts), node_(node) {}
-    keyed_requests(keyed_requests&&) = delete;
+    idempotent_requests(node_state& state, Machine& machine, Proposer& proposer, Peers& peers,
+                        Levels& levels, Notify notify) noexcept
+        : idempotent_requests::request_forwarder(state, proposer, peers, *this),
+          state_(state),
+          machine_(machine),
+          proposer_(proposer),
+          levels_(levels),
+          notify_(notify) {}
 
-    // Drawn at each start: an answer to an earlier life, and its requests, must not pass for ours.
-    void draw(prng& dice) noexcept {
-        asked_.restart(dice.next() >> 1);
-        store_le(session_, dice.next());
+    /// Chooses a random session and request numbers, so that the requests and replies of an earlier
+    /// process cannot be mistaken for this one's.
+    void start(prng& random, bool applies_inline) noexcept {
+        RAFTKIT_ASSERT(open_.empty());
+        this->applies_inline_ = applies_inline;
+        open_.restart(random.next() >> 1);
+        store_le(session_, random.next());
     }
-    // `request` is a propose_once or a propose_keyed that the node does not refuse.
-    void begin(proposal& request);
-    void advance();
-    // `by`: who was asked. `in_apply`: the apply context is this one, and has reached that entry.
-    void told(node_id by, u64 number, error how, index_t at, byte_span reply, bool in_apply);
-    void applied() {
-        if (awaited_ != index_max && awaited_ <= parts_.core->applied()) look();
+
+    /// Begins a validated propose_once(), with or without a request id of the client's.
+    void begin(proposal& submitted) {
+        const bool own_id = submitted.what == operation::kind::propose_once;
+        if (!own_id && !is_sound(static_cast<any_member::write&>(submitted).key))
+            return state_.complete(submitted, {errc::invalid_option, 0, "once: no such key"});
+        advance();
+        if (!leader_) return state_.complete(submitted, {errc::not_leader, 0, "core.propose"});
+        const u64 number = open_.end();
+        open_request& request = open_.emplace_back();
+        request.submitted = &submitted;
+        request.sequence = own_id ? next_sequence_++ : next_sequence_;
+        if (own_id) request.must_apply = state_.core->leaders_commit();
+        advance_request(number, request);
+        pop_completed();
     }
-    void cancel_asked() noexcept { due_ = earliest(due_, parts_.now); }
-    void end_all(errc why);
-    instant deadline() const noexcept { return asked_.empty() ? never : due_; }
+
+    void advance() {
+        const bool new_leader = leader_ != state_.leader() || term_ != state_.core->term();
+        if (new_leader) {
+            leader_ = state_.leader();
+            term_ = state_.core->term();
+            disabled_since_ = never;
+            for (u64 number = open_.first(); number != open_.end(); ++number) {
+                open_request& request = open_[number];
+                forwarded_bytes_ -= std::exchange(request.forwarded_bytes, 0);
+                request.retry_at = {};
+                request.timeout = {};
+            }
+        }
+        if (new_leader || state_.now >= due_) advance_all();
+    }
+
+    /// Handles the result of an attempt. `inside_apply` means that the caller is applying the
+    /// attempt's entry on the event loop, so the request's callback can run at once.
+    void on_attempt_result(node_id from, u64 number, error status, index_t at, byte_span reply,
+                           bool inside_apply) {
+        if (!open_.contains(number) || open_[number].submitted == nullptr) return;
+        open_request& request = open_[number];
+        request.local_attempts -= from == state_.self.self;
+        if (request.decided_at) return;
+        if (blocked_ && request.forwarded_bytes != 0) due_ = earliest(due_, state_.now);
+        forwarded_bytes_ -= std::exchange(request.forwarded_bytes, 0);
+        if (at && is_table_decision(status)) {
+            if (status.code == errc::reply_lost) status = explain_lost_reply(from, status);
+            if (inside_apply) {
+                proposal& submitted = release(request);
+                pop_completed();
+                --state_.operations;
+                return submitted.finish(submitted, status, reply);
+            }
+            request.reply = reply.empty() ? buffer() : buffer::copy_of(reply);
+            if (request.reply.size() != reply.size())
+                status = {errc::reply_lost, 0, "once: no memory for it"};
+            request.status = status;
+            request.decided_at = at;
+            advance_request(number, request);
+            return pop_completed();
+        }
+        // If a snapshot or a leader change has hidden the outcome, a retry learns it from the table.
+        const bool rejected = outcome_of(status.code) == outcome::not_done;
+        request.may_have_executed |= !rejected;
+        request.status = rejected ? status : error{};
+        if (from != leader_) return;  // The new leader already has an attempt.
+        const bool permanent = status.code == errc::too_large || status.code == errc::not_member ||
+                               status.code == errc::invalid_option ||
+                               (status.code == errc::busy && !has_own_id(request));
+        if (permanent) {
+            fail(request, status);
+            return pop_completed();
+        }
+        request.retry_at = state_.now + state_.options.heartbeat_interval / 2;
+        due_ = earliest(due_, request.retry_at);
+    }
+
+    void on_applied() {
+        if (awaited_ != index_max && awaited_ <= state_.core->applied()) advance_all();
+    }
+    void check_cancellations() noexcept { due_ = earliest(due_, state_.now); }
+    void fail_all(errc why) {
+        for (; !open_.empty(); open_.pop_front()) {
+            if (open_.front().submitted != nullptr) fail(open_.front(), {why, 0, "request"});
+        }
+        RAFTKIT_ASSERT(forwarded_bytes_ == 0);
+    }
+    instant deadline() const noexcept { return open_.empty() ? never : due_; }
 
 private:
-    static constexpr u64 passed_under_way_max = 4u << 20;
+    static constexpr u64 forwarded_bytes_max = 4U << 20;
 
-    struct asked {
-        proposal* who = nullptr;  // null: it has ended
-        u64 own_number = 0;       // in our own session; of a client's request: the next one there
-        instant until = never;    // of our own; `never`: not tried yet
-        index_t until_from;       // to be applied first: an older log time gives an expired `until`
-        instant again_at{};
-        duration patience{};  // with a silent leader
-        u32 passed_bytes = 0;
-        bool passed = false;  // some try has left this node, or ended unknown
-        u32 own_tries = 0;    // that stand in our log, undecided
-        error last;
-        index_t decided_at;  // then `last` and `reply` are its end
+    struct open_request {
+        proposal* submitted = nullptr;  // Null once the request has completed.
+        u64 sequence = 0;        // Its number in this node's session, or the next unused number.
+        instant expiry = never;  // Set at the first attempt of a request in this node's session.
+        index_t must_apply;      // Until this is applied, the log time would give a past expiry.
+        instant retry_at{};
+        duration timeout{};  // The wait for the leader's reply, which doubles with each attempt.
+        u32 forwarded_bytes = 0;
+        bool may_have_executed = false;  // An attempt was forwarded, or had an unknown outcome.
+        u32 local_attempts = 0;          // The undecided attempts in this node's log.
+        error status;
+        index_t decided_at;  // If set, `status` and `reply` are the final result.
         buffer reply;
     };
 
-    static bool is_own(const asked& one) noexcept {
-        return one.who->what == operation::kind::propose_once;
+    static bool has_own_id(const open_request& request) noexcept {
+        return request.submitted->what == operation::kind::propose_once;
     }
-    static byte_span command_of(const proposal& request) noexcept {
-        return request.large.valid() ? request.large.bytes() : request.command;
+    any_member::request_key id_of(open_request& request) noexcept {
+        if (!has_own_id(request)) return static_cast<any_member::write*>(request.submitted)->key;
+        if (request.expiry == never) request.expiry = machine_.latest_until();
+        const u64 oldest_open = open_.front().sequence;
+        return {as_text(session_), request.sequence, oldest_open, request.expiry, true, false};
     }
-    any_member::request_key key_of(asked& one) noexcept;
-    void look();
-    void move_on(u64 number, asked& one);
-    void without_keys(asked& one);
-    void ask(u64 number, asked& one);
-    error explain_lost_reply(node_id by, error how);
-    void give_up(asked& one, error why);
-    proposal& release(asked& one) noexcept;
-    void pop_ended() noexcept {
-        while (!asked_.empty() && asked_.front().who == nullptr) asked_.pop_front();
+    void pop_completed() noexcept {
+        while (!open_.empty() && open_.front().submitted == nullptr) open_.pop_front();
+    }
+    proposal& release(open_request& request) noexcept {
+        forwarded_bytes_ -= std::exchange(request.forwarded_bytes, 0);
+        return *std::exchange(request.submitted, nullptr);
     }
 
-    Parts& parts_;
-    Node& node_;
-    ring<asked> asked_;       // by the number that answers name
-    std::byte session_[8]{};  // drawn from a 64-bit seed, so more would add nothing
-    u64 own_next_ = 1, under_way_ = 0;
+    void advance_all() {
+        due_ = never;
+        awaited_ = index_max;
+        blocked_ = false;
+        for (u64 number = open_.first(); number != open_.end(); ++number) {
+            if (open_.contains(number) && open_[number].submitted != nullptr)
+                advance_request(number, open_[number]);
+        }
+        pop_completed();
+    }
+
+    void advance_request(u64 number, open_request& request) {
+        const configuration& members = state_.core->members();
+        const instant deadline = request.submitted->deadline;
+        if (request.decided_at && request.decided_at <= state_.core->applied())
+            return state_.complete(release(request), request.status, std::move(request.reply));
+        if (request.submitted->cancel_asked.load(std::memory_order_relaxed))
+            return fail(request, {errc::busy, 0, "propose: cancelled", u64(errc::cancelled)});
+        if (deadline <= state_.now) {
+            if (request.status && !request.may_have_executed && request.local_attempts == 0)
+                return fail(request, request.status);
+            if (!leader_) return fail(request, {errc::not_leader, 0, "request"});
+            return fail(request, {errc::busy, 0, "propose: too late", u64(errc::timed_out)});
+        }
+        // A removed node receives no more entries, and no leader accepts its requests.
+        if (leader_ != state_.self.self && !members.members.empty() &&
+            members.find(state_.self.self) == nullptr)
+            return fail(request, {errc::not_member, 0, "node: removed from the cluster"});
+        const bool enabled = (members.traits & core::trait_keyed) != 0;
+        if (request.decided_at) {
+            awaited_ = std::min(awaited_, request.decided_at);
+        } else if (enabled && request.must_apply > state_.core->applied()) {
+            awaited_ = std::min(awaited_, request.must_apply);
+            blocked_ = true;
+        } else if (request.retry_at <= state_.now) {
+            const bool ready = leader_ && state_.phase == node_phase::serving && !blocked_;
+            if (!enabled) wait_or_fall_back(request);
+            if (enabled && ready) send_attempt(number, request);
+            if (request.submitted == nullptr) return;
+            if (request.retry_at <= state_.now) {
+                blocked_ = true;
+                due_ = earliest(due_, state_.now + state_.options.heartbeat_interval / 10);
+            }
+        }
+        due_ = earliest(due_, deadline);
+        if (!request.decided_at && request.retry_at > state_.now)
+            due_ = earliest(due_, request.retry_at);
+    }
+
+    // The cluster has not enabled request ids. A newly founded cluster enables them within a moment.
+    // In any other cluster, a command without a client's id becomes an ordinary proposal.
+    void wait_or_fall_back(open_request& request) {
+        if (leader_) disabled_since_ = earliest(disabled_since_, state_.now);
+        const bool in_time =
+            !leader_ || state_.now - disabled_since_ < state_.options.election_timeout_max;
+        if (levels_.request_traits() && in_time) return;
+        // An earlier attempt used a configuration that is overwritten here but may survive elsewhere.
+        if (!has_own_id(request) || request.expiry != never)
+            return fail(request, {errc::busy, 0, "once: the cluster has not agreed"});
+        proposal& plain = release(request);
+        plain.what = operation::kind::propose;
+        proposer_.submit(plain);
+    }
+
+    void send_attempt(u64 number, open_request& request) {
+        const proposal& submitted = *request.submitted;
+        const byte_span command =
+            submitted.large.valid() ? submitted.large.bytes() : submitted.command;
+        if (command.size() > state_.options.command_bytes_max) {
+            return fail(request,
+                        {errc::too_large, 0, "core.propose: command_bytes_max", command.size()});
+        }
+        pop_completed();  // id_of() reads the oldest open request.
+        const command_frame frame(id_of(request));
+        if (leader_ == state_.self.self) {
+            ++request.local_attempts;
+            request.retry_at = never;
+        } else {
+            const u64 bytes = frame.bytes().size() + command.size();
+            if (bytes > core::passed_bytes_max) {
+                return fail(request,
+                            {errc::not_leader, 0, "once: too large to pass on", leader_.value});
+            }
+            forwarded_bytes_ -= std::exchange(request.forwarded_bytes, 0);
+            if (forwarded_bytes_ + bytes > forwarded_bytes_max) return;
+            forwarded_bytes_ += request.forwarded_bytes = static_cast<u32>(bytes);
+            request.may_have_executed = true;
+            request.timeout = std::clamp(request.timeout * 2, state_.options.heartbeat_interval * 2,
+                                         state_.options.election_timeout_max);
+            request.retry_at = state_.now + request.timeout;
+        }
+        this->send(leader_, number, frame.bytes(), command, submitted.deadline);
+    }
+
+    // Neither the session table nor the leader's answer records why a reply was lost, but the reply
+    // type tells. The cause is a mistake in the application, so it is logged once.
+    error explain_lost_reply(node_id from, error status) {
+        const reply_codec* codec = state_.reply_converter;
+        if (codec == nullptr || !codec->drops_replies) return status;
+        if (!std::exchange(reported_pointer_, true)) notify_(rejected{from, reply_has_pointer});
+        return reply_has_pointer;
+    }
+
+    void fail(open_request& request, error why) {
+        if (request.may_have_executed || request.local_attempts != 0 || request.decided_at) {
+            errc cause = request.submitted->deadline <= state_.now ? errc::timed_out : why.code;
+            const bool has_cause =
+                why.detail == u64(errc::timed_out) || why.detail == u64(errc::cancelled);
+            if (why.code == errc::busy && has_cause) cause = errc(why.detail);
+            why = unknown_outcome(cause, "propose");
+        }
+        request.reply.reset();
+        state_.complete(release(request), why);
+    }
+
+    node_state& state_;
+    Machine& machine_;
+    Proposer& proposer_;
+    Levels& levels_;
+    Notify notify_;
+    ring<open_request> open_;  // Indexed by the request number that results carry.
+    std::byte session_[8]{};   // Generated from a 64-bit seed, so more bytes would add nothing.
+    u64 next_sequence_ = 1, forwarded_bytes_ = 0;
     node_id leader_;
     term_t term_;
-    instant due_ = never, unagreed_since_ = never;
-    index_t awaited_ = index_max;
-    bool held_back_ = false;  // one waits for its first try, and later ones must not overtake it
+    instant due_ = never, disabled_since_ = never;
+    index_t awaited_ = index_max;  // The lowest index that a request needs to be applied.
+    bool blocked_ = false;         // A request cannot be sent yet, and later ones must not pass it.
     bool reported_pointer_ = false;
 };
 
-template <class Parts, class Node>
-void keyed_requests<Parts, Node>::begin(proposal& request) {
-    const bool own = request.what == operation::kind::propose_once;
-    if (!own && !is_sound(static_cast<any_member::write&>(request).key))
-        return parts_.end(request, {errc::invalid_option, 0, "once: no such key"});
-    advance();
-    if (!leader_) return parts_.end(request, {errc::not_leader, 0, "core.propose"});
-    const u64 number = asked_.end();
-    asked& one = asked_.emplace_back();
-    one.who = &request;
-    one.own_number = own ? own_next_++ : own_next_;
-    if (own) one.until_from = parts_.core->leaders_commit();
-    move_on(number, one);
-    pop_ended();
-}
-
-template <class Parts, class Node>
-void keyed_requests<Parts, Node>::advance() {
-    const bool another = leader_ != parts_.core->leader() || term_ != parts_.core->term();
-    if (another) {
-        leader_ = parts_.core->leader();
-        term_ = parts_.core->term();
-        unagreed_since_ = never;
-        for (u64 number = asked_.first(); number != asked_.end(); ++number) {
-            asked& each = asked_[number];
-            under_way_ -= std::exchange(each.passed_bytes, 0);
-            each.again_at = {};
-            each.patience = {};
-        }
-    }
-    if (another || parts_.now >= due_) look();
-}
-
-template <class Parts, class Node>
-void keyed_requests<Parts, Node>::look() {
-    due_ = never;
-    awaited_ = index_max;
-    held_back_ = false;
-    for (u64 number = asked_.first(); number != asked_.end(); ++number) {
-        if (asked_.contains(number) && asked_[number].who != nullptr)
-            move_on(number, asked_[number]);
-    }
-    pop_ended();
-}
-
-template <class Parts, class Node>
-void keyed_requests<Parts, Node>::move_on(u64 number, asked& one) {
-    const configuration& members = parts_.core->members();
-    // No more entries come here, and nobody takes its requests.
-    const bool removed = leader_ != parts_.self.self && !members.members.empty() &&
-                         members.find(parts_.self.self) == nullptr;
-    if (one.decided_at && one.decided_at <= parts_.core->applied())
-        return parts_.end(release(one), one.last, std::move(one.reply));
-    if (one.who->cancel_asked.load(std::memory_order_relaxed))
-        return give_up(one, {errc::busy, 0, "propose: cancelled", u64(errc::cancelled)});
-    if (one.who->deadline <= parts_.now) {
-        const error late = leader_ ? error{errc::busy, 0, "propose: too late", u64(errc::timed_out)}
-                                   : error{errc::not_leader, 0, "request"};
-        return give_up(one, one.last && !one.passed && one.own_tries == 0 ? one.last : late);
-    }
-    if (removed) return give_up(one, {errc::not_member, 0, "node: removed from the cluster"});
-    const bool agreed = (members.traits & core::trait_keyed) != 0;
-    if (one.decided_at) {
-        awaited_ = std::min(awaited_, one.decided_at);
-    } else if (agreed && one.until_from > parts_.core->applied()) {
-        awaited_ = std::min(awaited_, one.until_from);
-        held_back_ = true;
-    } else if (one.again_at <= parts_.now) {
-        const bool ready = leader_ && parts_.phase == node_phase::serving && !held_back_;
-        if (!agreed) without_keys(one);
-        if (agreed && ready) ask(number, one);
-        if (one.who == nullptr) return;
-        if (one.again_at <= parts_.now) {
-            held_back_ = true;
-            due_ = earliest(due_, parts_.now + parts_.options.heartbeat_interval / 10);
-        }
-    }
-    due_ = earliest(due_, one.who->deadline);
-    if (!one.decided_at && one.again_at > parts_.now) due_ = earliest(due_, one.again_at);
-}
-
-// A cluster that was just founded agrees within a moment. In any other one a command of our own
-// goes on as it did before the machine had a table: tried once, and at the leader alone.
-template <class Parts, class Node>
-void keyed_requests<Parts, Node>::without_keys(asked& one) {
-    if (leader_) unagreed_since_ = earliest(unagreed_since_, parts_.now);
-    const bool patient =
-        !leader_ || parts_.now - unagreed_since_ < parts_.options.election_timeout_max;
-    if (node_.keys_may_come() && patient) return;
-    const error why{errc::busy, 0, "once: the cluster has not agreed"};
-    // The list under which it was tried is overwritten here, but may live on elsewhere.
-    if (!is_own(one) || one.until != never) return give_up(one, why);
-    node_.begin_plain(release(one));
-}
-
-template <class Parts, class Node>
-any_member::request_key keyed_requests<Parts, Node>::key_of(asked& one) noexcept {
-    if (!is_own(one)) return static_cast<const any_member::write*>(one.who)->key;
-    if (one.until == never) one.until = parts_.machine.latest_until();
-    return {as_text(session_), one.own_number, asked_.front().own_number, one.until, true, false};
-}
-
-template <class Parts, class Node>
-void keyed_requests<Parts, Node>::ask(u64 number, asked& one) {
-    const byte_span command = command_of(*one.who);
-    if (command.size() > parts_.options.command_bytes_max)
-        return give_up(one,
-                       {errc::too_large, 0, "core.propose: command_bytes_max", command.size()});
-    pop_ended();  // for `answered`
-    const command_frame frame(key_of(one));
-    if (leader_ == parts_.self.self) {
-        ++one.own_tries;
-        one.again_at = never;
-        return node_.pass_on(leader_, number, frame.bytes(), command, one.who->deadline);
-    }
-    const u64 bytes = frame.bytes().size() + command.size();
-    if (bytes > core::passed_bytes_max)
-        return give_up(one, {errc::not_leader, 0, "once: too large to pass on", leader_.value});
-    under_way_ -= std::exchange(one.passed_bytes, 0);
-    if (under_way_ + bytes > passed_under_way_max) return;
-    under_way_ += one.passed_bytes = static_cast<u32>(bytes);
-    one.passed = true;
-    one.patience = std::clamp(one.patience * 2, parts_.options.heartbeat_interval * 2,
-                              parts_.options.election_timeout_max);
-    one.again_at = parts_.now + one.patience;
-    node_.pass_on(leader_, number, frame.bytes(), command, one.who->deadline);
-}
-
-template <class Parts, class Node>
-void keyed_requests<Parts, Node>::told(node_id by, u64 number, error how, index_t at,
-                                       byte_span reply, bool in_apply) {
-    if (!asked_.contains(number) || asked_[number].who == nullptr) return;
-    asked& one = asked_[number];
-    one.own_tries -= by == parts_.self.self;
-    if (one.decided_at) return;
-    if (held_back_ && one.passed_bytes != 0) due_ = earliest(due_, parts_.now);
-    under_way_ -= std::exchange(one.passed_bytes, 0);
-    const bool forgotten =
-        how.code == errc::outcome_unknown && how.detail == u64(errc::stale_session);
-    if (at && (is_final(how.code) || forgotten)) {
-        if (how.code == errc::reply_lost) how = explain_lost_reply(by, how);
-        if (in_apply) {
-            proposal& who = release(one);
-            pop_ended();
-            --parts_.operations;
-            return who.finish(who, how, reply);
-        }
-        one.reply = reply.empty() ? buffer() : buffer::copy_of(reply);
-        if (one.reply.size() != reply.size()) how = {errc::reply_lost, 0, "once: no memory for it"};
-        one.last = how;
-        one.decided_at = at;
-        move_on(number, one);
-        return pop_ended();
-    }
-    // An install hid what became of it, or the lead was lost: the table still knows.
-    one.passed |= outcome_of(how.code) != outcome::not_done;
-    one.last = outcome_of(how.code) == outcome::not_done ? how : error{};
-    if (by != leader_) return;  // its successor is asked
-    const bool lasts = how.code == errc::too_large || how.code == errc::not_member ||
-                       how.code == errc::invalid_option || (how.code == errc::busy && !is_own(one));
-    if (lasts) {
-        give_up(one, how);
-        return pop_ended();
-    }
-    one.again_at = parts_.now + parts_.options.heartbeat_interval / 2;
-    due_ = earliest(due_, one.again_at);
-}
-
-// Neither the session table nor the leader's answer records why a reply was lost, but the reply
-// type tells. The cause is a mistake in the application, so it is logged once.
-template <class Parts, class Node>
-error keyed_requests<Parts, Node>::explain_lost_reply(node_id by, error how) {
-    const reply_codec* codec = reply_codec_of(parts_.machine);
-    if (codec == nullptr || !codec->drops_replies) return how;
-    if (!std::exchange(reported_pointer_, true)) parts_.notify(rejected{by, reply_has_pointer});
-    return reply_has_pointer;
-}
-
-template <class Parts, class Node>
-void keyed_requests<Parts, Node>::give_up(asked& one, error why) {
-    if (one.passed || one.own_tries != 0 || one.decided_at) {
-        const bool has_cause = why.code == errc::busy && (why.detail == u64(errc::timed_out) ||
-                                                          why.detail == u64(errc::cancelled));
-        const bool late = one.who->deadline <= parts_.now;
-        why = unknown_outcome(has_cause ? errc(why.detail)
-                              : late    ? errc::timed_out
-                                        : why.code,
-                              "propose");
-    }
-    one.reply.reset();
-    parts_.end(release(one), why);
-}
-
-template <class Parts, class Node>
-proposal& keyed_requests<Parts, Node>::release(asked& one) noexcept {
-    under_way_ -= std::exchange(one.passed_bytes, 0);
-    return *std::exchange(one.who, nullptr);
-}
-
-template <class Parts, class Node>
-void keyed_requests<Parts, Node>::end_all(errc why) {
-    for (; !asked_.empty(); asked_.pop_front()) {
-        if (asked_.front().who != nullptr) give_up(asked_.front(), {why, 0, "request"});
-    }
-}
-
 }  // namespace detail
-
 RAFTKIT_NAMESPACE_END

@@ -1,5 +1,6 @@
 #pragma once
-// Damage, and what the policy `corruption` says to it: whoever watches the node hears of both.
+// Asks the corruption policy what to do about corrupt data, and reports the decision to the
+// observer. The last finding is kept for node::found().
 
 #include <optional>
 
@@ -9,37 +10,35 @@
 #include <raftkit/port/damage.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-
 namespace detail {
 
-template <class Parts>
-class damage_verdicts {
+template <class Policies>
+class corruption_handler {
 public:
-    explicit damage_verdicts(Parts& parts) noexcept : parts_(parts) {}
+    explicit corruption_handler(Policies& policies) noexcept : policies_(policies) {}
 
-    bool wants_repair(const damage& seen) const {
-        return parts_.policies.corruption.decide(seen) == damage_verdict::repair;
+    bool wants_repair(const damage& found) const {
+        return policies_.corruption.decide(found) == damage_verdict::repair;
     }
-    void repaired(const damage& seen) {
-        parts_.notify(damage_found{seen, damage_verdict::repair});
-        found_ = seen;
+    void report_repair(const damage& found) {
+        raftkit::tell(policies_.observer, damage_found{found, damage_verdict::repair});
+        last_ = found;
     }
-    // The node does not start, or ends; its log is as it was found. `remedy`: what helps, if not a
-    // better disk; null: a person has to see what was found.
-    error refuse(const damage& seen, const char* remedy) {
-        parts_.notify(damage_found{seen, damage_verdict::refuse});
-        found_ = seen;
-        return about_numbered({errc::corrupt, 0, remedy != nullptr ? remedy : seen.where,
-                               seen.offset != 0 ? seen.offset : seen.first.value},
-                              seen.file);
+    /// Returns the error that stops the node, whose log stays unchanged. If `remedy` is null, the
+    /// error describes the corruption instead.
+    error reject(const damage& found, const char* remedy) {
+        raftkit::tell(policies_.observer, damage_found{found, damage_verdict::refuse});
+        last_ = found;
+        return about_numbered({errc::corrupt, 0, remedy != nullptr ? remedy : found.where,
+                               found.offset != 0 ? found.offset : found.first.value},
+                              found.file);
     }
-    const damage* found() const noexcept { return found_ ? &*found_ : nullptr; }
+    const damage* last() const noexcept { return last_ ? &*last_ : nullptr; }
 
 private:
-    Parts& parts_;
-    std::optional<damage> found_;
+    Policies& policies_;
+    std::optional<damage> last_;
 };
 
 }  // namespace detail
-
 RAFTKIT_NAMESPACE_END

@@ -1,12 +1,12 @@
 #pragma once
-// What a start does about damage when the corruption policy wants a repair.
+// Repairs corruption that is found at startup, if the corruption policy allows it.
 //
-//   what is damaged                                 what follows
-//   entries; term and vote are known                the log comes back behind a fence
-//   no snapshot reaches the log, which is whole     phase needs_install: votes and stores
-//   anything else, or nobody has the rest           refused: only a new directory helps
+//   Corruption                                       Result
+//   Log entries, while term and vote are intact      The log is truncated and fenced.
+//   No snapshot connects to an intact log            The node waits for the leader's snapshot.
+//   Anything else, or no other voter has the data    The node fails, and needs a new directory.
 //
-// The rest is the core's business: it fetches what is missing, and lifts the fence.
+// The core then fetches the missing data from the leader, and lifts the fence.
 
 #include <raftkit/node/detail/startup/startup.hpp>
 
@@ -14,15 +14,15 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// `durable`: what the machine holds by itself. Ensures: without an error `log` is whole, durable
-// and behind a fence, and the listing begins with a snapshot that can be read, if it holds any.
+// `durable` is the last entry that a durable state machine contains. On success the log is intact,
+// durable and fenced, and the first snapshot in the listing, if any, is readable.
 template <class Parts>
 error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& durable) {
     const identity& who = found.who;
     recovered_log& log = found.log;
     std::vector<snapshot_manifest>& listing = found.listing;
     const damage seen = *log.found;
-    if constexpr (requires { parts_.storage.repair(who, parts_.port(), nullptr, index_t{}); }) {
+    if constexpr (need::storage_repair<typename Parts::storage_type>) {
         std::vector<damage> corrupt;
         while (corrupt.size() < listing.size()) {
             auto broken = corruption_in(parts_.snapshots, listing[corrupt.size()].meta.id,
@@ -33,7 +33,8 @@ error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& du
         }
         log_base sound;
         bool saved = corrupt.size() < listing.size();
-        // A snapshot from before such a log begins may be of any age, and so may its members.
+        // If the log is compacted at the state machine's position, a snapshot before the log's start
+        // may be arbitrarily old, and so may its configuration.
         if (saved && cuts_log(parts_.machine))
             saved = listing[corrupt.size()].meta.id.at.index >= log.base.at.index;
         if (saved) {
@@ -44,42 +45,44 @@ error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& du
                                        : saved              ? sound.members
                                                             : log.base.members;
         if (!others_vote(members, parts_.self.self))
-            return damage_.refuse(seen, "beyond repair: no other voter has what is damaged");
-        // First: a log that begins anew at the sound one would end before those, and the next start
-        // would take that for a lost suffix.
+            return corruption_.reject(seen, "beyond repair: no other voter has what is damaged");
+        // Quarantine the corrupt snapshots first. A log that restarts at the intact snapshot would
+        // end before them, and the next start would mistake that for lost entries.
         report_damage(parts_, corrupt);
         const result<bool> another = set_aside_first(parts_.snapshots, listing, corrupt.size());
         if (!another) return another.why();
         if (*another) return repair_log(found, durable);
-        // Where no snapshots are kept none can come: the log has to hold what the machine applied.
+        // A node that keeps no snapshots cannot receive one, so its log must retain every entry that
+        // the state machine has applied.
         const bool fetches = keeping_store<typename Parts::store_type>;
         const index_t reaches = durable && !fetches ? durable->index : index_t{};
-        if (reaches && superseded(log, *durable)) return damage_.refuse(seen, beyond_repair);
+        if (reaches && superseded(log, *durable)) return corruption_.reject(seen, beyond_repair);
         result<recovered_log> repaired =
             parts_.storage.repair(who, parts_.port(), saved ? &sound : nullptr, reaches);
         if (!repaired) return repaired.why();
-        if (repaired->found) return damage_.refuse(seen, beyond_repair);
+        if (repaired->found) return corruption_.reject(seen, beyond_repair);
         log = std::move(*repaired);
         parts_.self = log.self;
-        parts_.limit_batches();
-        damage_.repaired(seen);
+        storage_adapter::limit_batches(parts_.storage, parts_.options.persist_batches_max);
+        corruption_.report_repair(seen);
         return {};
     }
-    return damage_.refuse(seen, beyond_repair);
+    return corruption_.reject(seen, beyond_repair);
 }
 
-// There is no start plan. Only where the log is whole, and its state alone is missing, a leader can
-// help. True: what was left of a chain may do, and has to be looked at.
+// Handles a start for which no plan exists. The leader can help only if the log is intact and just
+// the snapshot is missing. Returns true if quarantining a snapshot has uncovered an older one of its
+// chain, so that the caller must plan again.
 template <class Parts>
-result<bool> startup<Parts>::go_without_state(chosen_start& start,
-                                              std::vector<snapshot_manifest>& listing) {
+result<bool> startup<Parts>::start_without_state(chosen_start& start,
+                                                 std::vector<snapshot_manifest>& listing) {
     const damage seen = *start.refused;
-    if (!damage_.wants_repair(seen)) return damage_.refuse(seen, nullptr);
-    if (start.plan.row != 4) return damage_.refuse(seen, beyond_repair);
+    if (!corruption_.wants_repair(seen)) return corruption_.reject(seen, nullptr);
+    if (start.plan.row != 4) return corruption_.reject(seen, beyond_repair);
     const core::recovered& log = start.seen;
     const configuration& members = log.members.empty() ? log.base.members : log.members.back();
     if (!others_vote(members, parts_.self.self))
-        return damage_.refuse(seen, "beyond repair: no other voter has a snapshot");
+        return corruption_.reject(seen, "beyond repair: no other voter has a snapshot");
     const result<bool> another = set_aside_first(parts_.snapshots, listing, start.corrupt.size());
     if (!another) return another.why();
     if (*another) {
@@ -91,8 +94,8 @@ result<bool> startup<Parts>::go_without_state(chosen_start& start,
     start.seen.restore_skipped = false;
     start.seen.machine_applied = {};
     if (!start.corrupt.empty())
-        start.corrupt.erase(start.corrupt.begin());  // it is what was refused
-    damage_.repaired(seen);
+        start.corrupt.erase(start.corrupt.begin());  // It is reported below.
+    corruption_.report_repair(seen);
     return false;
 }
 

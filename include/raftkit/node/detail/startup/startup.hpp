@@ -1,13 +1,11 @@
 #pragma once
-// What did this start find, and what follows from it?
+// Reads a node's data directories at startup, and decides what the core starts with.
 //
-//   look()   options are sound -> log opened -> snapshots recovered, listed
-//   plan()   damage of the log repaired (startup/repair.hpp) -> the start plan (startup/plan.hpp)
-//            -> what the core starts with (startup/recovered.hpp)
+//   read_disk()  validate the options ─▶ open the log ─▶ recover and list the snapshots
+//   plan()       repair the log (repair.hpp) ─▶ choose a start plan (plan.hpp)
 //
-// Whatever nobody may go on with is an error, and the directories stay as they are. The driver
-// carries the plan out (driver/open_close.hpp), and knows what a new node begins with
-// (driver/bootstrap.hpp).
+// Invariant: if the node cannot safely start, the result is an error and the directories stay
+// unchanged. bootstrap.hpp adds the steps of a first start.
 
 #include <optional>
 #include <utility>
@@ -39,28 +37,28 @@ inline std::optional<snapshot_meta> restored_first(const core::recovered& seen) 
 template <class Parts>
 class startup {
 public:
-    startup(Parts& parts, damage_verdicts<Parts>& damage) noexcept
-        : parts_(parts), damage_(damage) {}
+    startup(Parts& parts, corruption_handler<typename Parts::policies_type>& corruption) noexcept
+        : parts_(parts), corruption_(corruption) {}
 
-    // Once. `begins_from`: the digest of the state that a new cluster is given; else 0.
-    result<on_disk> look(const digest128& begins_from);
-    // What the core starts with. Without an error nothing is damaged any more.
+    /// Opens the log and the snapshot store. Must be called only once.
+    result<on_disk> read_disk();
+    /// Returns the state that the core starts with. On success, no corruption remains.
     [[gnu::cold]] result<core::recovered> plan(on_disk& found);
 
 private:
-    [[gnu::cold]] result<u64> computed_cluster(const digest128& begins_from);
+    [[gnu::cold]] result<u64> cluster_id();
     [[gnu::cold]] void locate(damage& seen, const store_report& report);
 
-    // startup/repair.hpp
+    // These two functions are defined in repair.hpp.
     [[gnu::cold]] error repair_log(on_disk& found, const std::optional<log_id>& durable);
-    result<bool> go_without_state(chosen_start& start, std::vector<snapshot_manifest>& listing);
+    result<bool> start_without_state(chosen_start& start, std::vector<snapshot_manifest>& listing);
 
     Parts& parts_;
-    damage_verdicts<Parts>& damage_;
+    corruption_handler<typename Parts::policies_type>& corruption_;
 };
 
 template <class Parts>
-result<on_disk> startup<Parts>::look(const digest128& begins_from) {
+result<on_disk> startup<Parts>::read_disk() {
     if (result<void> valid = parts_.check(parts_.options); !valid) return valid.why();
     auto& rules = parts_.policies;
     if (result<void> valid = validate_all(rules.trigger, rules.compaction, rules.retention,
@@ -70,19 +68,19 @@ result<on_disk> startup<Parts>::look(const digest128& begins_from) {
     }
     on_disk found{parts_.options.who, {}, {}, {}};
     if (found.who.cluster == 0) {
-        result<u64> computed = computed_cluster(begins_from);
+        result<u64> computed = cluster_id();
         if (!computed) return computed.why();
         found.who.cluster = *computed;
     }
     result<recovered_log> log = parts_.storage.open(found.who, parts_.port());
     if (!log) return log.why();
     parts_.storage_open = true;
-    parts_.limit_batches();
+    storage_adapter::limit_batches(parts_.storage, parts_.options.persist_batches_max);
     parts_.self = log->self;
-    if (log->found && !damage_.wants_repair(*log->found))
-        return damage_.refuse(*log->found, nullptr);
+    if (log->found && !corruption_.wants_repair(*log->found))
+        return corruption_.reject(*log->found, nullptr);
     if (log->found && log->found->part == damaged_part::hard_state)
-        return damage_.refuse(*log->found, beyond_repair);
+        return corruption_.reject(*log->found, beyond_repair);
     found.log = std::move(*log);
     result<store_report> report = parts_.snapshots.recover(parts_.self);
     if (!report) return report.why();
@@ -94,18 +92,16 @@ result<on_disk> startup<Parts>::look(const digest128& begins_from) {
     return found;
 }
 
-// Computed once, on an empty directory; afterwards the stored one counts, if it was made from the
-// same name.
+// The cluster id is derived from the options only for an empty directory. Later starts use the
+// stored id, provided that it was derived from the same cluster name.
 template <class Parts>
-result<u64> startup<Parts>::computed_cluster(const digest128& begins_from) {
-    const u64 made =
-        cluster_id_of(parts_.options.cluster_name, *parts_.options.bootstrap, begins_from);
-    if constexpr (requires { parts_.storage.stored_identity(); }) {
-        const result<identity> stored = parts_.storage.stored_identity();
-        if (!stored) return stored.why().code == errc::not_found ? result<u64>(made) : stored.why();
-        if (same_cluster_name(stored->cluster, made)) return stored->cluster;
-    }
-    return made;  // storage refuses a directory of another cluster
+result<u64> startup<Parts>::cluster_id() {
+    const u64 made = cluster_id_of(parts_.options.cluster_name, *parts_.options.bootstrap,
+                                   parts_.imported_state);
+    const result<identity> stored = storage_adapter::stored_identity(parts_.storage);
+    if (!stored) return stored.why().code == errc::not_found ? result<u64>(made) : stored.why();
+    // With a different name, the storage will reject the directory as another cluster's.
+    return same_cluster_name(stored->cluster, made) ? stored->cluster : made;
 }
 
 template <class Parts>
@@ -117,8 +113,8 @@ result<core::recovered> startup<Parts>::plan(on_disk& found) {
     if (log.found) {
         if (const error why = repair_log(found, durable)) return why;
     }
-    // Behind a fence the machine may hold what the log lost: a snapshot takes its place, one of
-    // ours or the leader's.
+    // After a repair, a durable state machine may contain entries that the log has lost. A local
+    // snapshot or the leader's snapshot must then replace its state.
     const bool ahead = keeping_store<typename Parts::store_type> && durable && log.fence &&
                        (durable->index > log.last.index || superseded(log, *durable));
     if (ahead) durable.reset();
@@ -130,7 +126,7 @@ result<core::recovered> startup<Parts>::plan(on_disk& found) {
     report_damage(parts_, start->gone);
     if (start->refused) {
         if (start->corrupt.empty()) locate(*start->refused, found.report);
-        const result<bool> another = go_without_state(*start, listing);
+        const result<bool> another = start_without_state(*start, listing);
         if (!another) return another.why();
         if (*another) return plan(found);
     }
@@ -145,8 +141,8 @@ result<core::recovered> startup<Parts>::plan(on_disk& found) {
     return std::move(seen);
 }
 
-// An operator looks for a file: the snapshot that was set aside if the log needs one, else what the
-// log can name.
+// Names the file that an operator should look at: the quarantined snapshot if the log needs one, or
+// else the affected log file.
 template <class Parts>
 void startup<Parts>::locate(damage& seen, const store_report& report) {
     if (seen.part == damaged_part::no_snapshot && !report.found.empty()) {
@@ -154,9 +150,9 @@ void startup<Parts>::locate(damage& seen, const store_report& report) {
         seen.offset = report.found.front().offset;
         return;
     }
-    // Then the files of the machine are to blame, and not those of the log.
+    // In this case the state machine's files are at fault, not the log's.
     if (seen.part == damaged_part::no_snapshot && cuts_log(parts_.machine)) return;
-    if constexpr (requires { parts_.storage.locate(seen); }) parts_.storage.locate(seen);
+    storage_adapter::locate(parts_.storage, seen);
 }
 
 }  // namespace detail

@@ -1,0 +1,85 @@
+#pragma once
+// Calls the optional members of a Transport, and reads the optional fields of its reports about
+// rejected connections. The rest of the node does not have to detect either.
+
+#include <algorithm>
+
+#include <raftkit/concepts/observer.hpp>
+#include <raftkit/concepts/transport.hpp>
+#include <raftkit/node/options.hpp>
+#include <raftkit/transport/refusal.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+namespace transport_adapter {
+
+/// Sends the small messages that the transport has gathered.
+template <class Transport>
+void flush([[maybe_unused]] Transport& transport) noexcept {
+    if constexpr (need::transport_flush<Transport>) transport.flush();
+}
+
+template <class Transport>
+void set_frame_limits([[maybe_unused]] Transport& transport, const node_options& options) noexcept {
+    [[maybe_unused]] const u32 payload =
+        std::max(options.message_bytes_max, options.command_bytes_max);
+    if constexpr (need::transport_expect_frames<Transport>)
+        transport.expect_frames(need::frame_sizes::for_payload(payload));
+}
+
+/// Closes the connection that delivered corrupt data. Returns false if the transport cannot.
+template <class Transport>
+bool distrust([[maybe_unused]] Transport& transport, [[maybe_unused]] node_id peer) noexcept {
+    if constexpr (need::transport_distrust<Transport>) transport.distrust(peer);
+    return need::transport_distrust<Transport>;
+}
+
+/// A transport's report that one of the two sides has rejected a connection.
+template <class Report>
+concept rejection_report = requires(const Report& report) {
+    { report.peer } -> std::convertible_to<node_id>;
+    { report.by_peer } -> std::convertible_to<bool>;
+};
+/// A transport's report that it cannot reach a peer.
+template <class Report>
+concept unreachable_report = requires(const Report& report) {
+    { report.peer } -> std::convertible_to<node_id>;
+    { report.why } -> std::convertible_to<error>;
+    requires !requires { report.by_peer; };
+};
+
+/// A rejection_report, with defaults for the fields that a custom transport may omit.
+struct rejection {
+    rejected event;
+    bool by_peer = false, other_cluster = false, other_directory = false;
+    u64 cluster = 0, incarnation = 0;  // The peer's cluster id and directory, or 0 if unknown.
+};
+
+rejection read_rejection(const rejection_report auto& report) noexcept {
+    rejection read{{report.peer}, bool(report.by_peer)};
+    if constexpr (requires { u64(report.cluster); }) read.cluster = u64(report.cluster);
+    if constexpr (requires { report.reason == refusal_reason{} && report.answered_as; }) {
+        read.other_cluster = report.reason == refusal_reason::other_cluster;
+        read.other_directory = report.reason == refusal_reason::other_incarnation;
+        read.incarnation = report.answered_as;
+    }
+    if constexpr (requires { error(report.why); }) read.event.why = error(report.why);
+    if constexpr (requires { rejected{report.peer, report.why, 1, report.text}; }) {
+        if (read.event.why) read.event.text = report.text;
+    }
+    if (read.event.why) return read;
+    read.event.why = read.by_peer
+                         ? error{errc::foreign, 0, "transport: the peer refuses this node"}
+                         : error{errc::foreign, 0, "transport: the peer is another than it was"};
+    if constexpr (requires { report.garbage(); }) {
+        if (report.garbage())
+            read.event.why = {errc::corrupt, 0, "transport: damaged, connection closed"};
+    }
+    return read;
+}
+
+}  // namespace transport_adapter
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,92 @@
+#pragma once
+// The state that all objects of one node share: options, time, the consensus core and the phase.
+// It holds no component, so an object that receives it cannot reach the storage, the transport or
+// the state machine.
+//
+// Invariant: `operations` counts the operations that have begun and have not yet been completed or
+// passed to the applier. Except for `inbox`, only the event loop may use this state.
+
+#include <optional>
+#include <utility>
+
+#include <raftkit/concepts/refinements.hpp>
+#include <raftkit/core/consensus.hpp>
+#include <raftkit/node/clocks.hpp>
+#include <raftkit/node/options.hpp>
+#include <raftkit/port/mailbox.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+struct node_state {
+    node_id leader() const noexcept { return core ? core->leader() : node_id{}; }
+    bool leads() const noexcept { return core && core->leads(); }
+    /// A witness does not count as a leader, because it is about to transfer leadership.
+    bool knows_leader() const noexcept { return leads() ? !is_witness : bool(leader()); }
+    /// Returns true if `request` should be held until a leader is known, instead of failing now.
+    bool should_wait_for_leader(const operation& request) const noexcept {
+        return request.waits_for_leader && !knows_leader() && !closing && !failure &&
+               operations <= options.operations_max && request.deadline > now &&
+               !request.cancel_asked.load(std::memory_order_relaxed);
+    }
+
+    /// Reads the clock again if leases are enabled. An iteration can be long, and with its starting
+    /// time a lease would seem to last too long and a follower's promise would expire too early.
+    void refresh_time() noexcept {
+        if (!options.lease_reads || clocks.monotonic == nullptr || !core) return;
+        now = std::max(now, clocks.monotonic());
+        core->date(now);
+    }
+
+    /// Completes `request`. Its callback runs later, in order, on the thread that applies entries.
+    void complete(operation& request, error status, buffer reply = {}) noexcept {
+        RAFTKIT_ASSERT(operations > 0);
+        --operations;
+        queue_completion(*this, request, status, std::move(reply));
+    }
+    auto completer() noexcept {
+        return [this](operation& request, error status) { complete(request, status); };
+    }
+    /// Completes `request` with an error, and adds the leader's id to a `not_leader` error.
+    [[gnu::noinline]] void reject(operation& request, error why) noexcept {
+        if (why.code == errc::not_leader && why.detail == 0) why.detail = leader().value;
+        complete(request, why);
+    }
+    completion_port port() noexcept { return {&inbox}; }
+
+    // Successful proposals and reads reach the applier directly, not through this pointer.
+    void (*queue_completion)(node_state&, operation&, error, buffer&&) noexcept = nullptr;
+    node_options options;
+    node_clocks clocks;
+    mailbox inbox;
+    std::optional<core::consensus> core;  // Empty until the recovered log is durable.
+    identity self;                        // The identity that is stored in the data directory.
+
+    // Constant properties of the state machine.
+    bool is_witness = false, machine_needs_time = false;
+    const reply_codec* reply_converter = nullptr;  // Null if replies need no conversion.
+
+    digest128 imported_state{};  // The digest of the snapshot given to bootstrap_from(), or 0.
+    bool founded_here = false;   // This process wrote the bootstrap list to an empty directory.
+    node_phase phase = node_phase::recovering;
+    bool closing = false, storage_open = false, transport_open = false;
+    error failure;  // The fatal error that stopped the node, if any.
+    instant now{};
+    u64 operations = 0, log_bytes = 0, appended_entries = 0, appended_bytes = 0;
+    instant appended_at{-1'000'000'000};  // The time of the last write that contained entries.
+    std::optional<index_t> archived;      // The last archived index; empty without a log archive.
+};
+
+/// Passes events to the observer policy, and gives access to no other policy.
+template <class Policies>
+class notifier {
+public:
+    explicit notifier(Policies& policies) noexcept : policies_(policies) {}
+    void operator()(const auto& event) const noexcept { raftkit::tell(policies_.observer, event); }
+
+private:
+    Policies& policies_;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

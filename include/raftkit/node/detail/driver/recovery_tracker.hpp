@@ -1,0 +1,133 @@
+#pragma once
+// Decides which phase the node is in, and reports the progress of its recovery.
+//
+//   recovering ─▶ restoring ─▶ replaying ─▶ serving
+//                                 ▲  ▲
+//        needs_install ───────────┘  └─── failed (the state machine was lost in a restore)
+//
+// Invariant: the node starts serving only after it has applied every entry that was known to be
+// committed when it opened, or when its last snapshot arrived. Event loop only.
+
+#include <raftkit/base/detail/owned.hpp>
+#include <raftkit/node/detail/driver/node_state.hpp>
+#include <raftkit/node/startup/recovered.hpp>
+#include <raftkit/node/status.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+template <class Snapshots, class Notify>
+class recovery_tracker {
+public:
+    recovery_tracker(node_state& state, const owned<Snapshots>& snapshots, Notify notify) noexcept
+        : state_(state), snapshots_(snapshots), notify_(notify) {}
+
+    void start_timing() noexcept { phase_since_ = state_.now; }
+
+    /// Begins the recovery once the core has started, with a restore of `snapshot` if there is one.
+    /// `enter(phase)` must switch the node to that phase and call report_phase_change().
+    void start(const std::optional<snapshot_meta>& snapshot, auto&& enter) noexcept {
+        RAFTKIT_ASSERT(state_.core && state_.phase == node_phase::recovering);
+        serve_at_ = state_.core->status().commit;
+        if (!snapshot) return enter(node_phase::replaying);
+        restoring_ = bool(snapshot->id.at.index);
+        progress_.bytes_total = snapshot->bytes;
+        enter(node_phase::restoring);
+        serve_at_ = std::max(serve_at_, snapshot->id.at.index);
+        snapshots_->restore_at_open(*snapshot);
+    }
+
+    /// Enters the next phases if their conditions hold. Returns an error if the node must stop.
+    error advance(auto& corruption, auto&& enter) noexcept {
+        report_progress();
+        const auto replay_after_install = [&] {
+            serve_at_ = std::max(serve_at_, state_.core->status().commit);
+            enter(node_phase::replaying);
+        };
+        if (snapshots_->machine_lost()) return enter(node_phase::failed), error{};
+        if (state_.phase == node_phase::failed) replay_after_install();
+        if (state_.core->status().needs_install) return enter(node_phase::needs_install), error{};
+        if (state_.phase == node_phase::needs_install) replay_after_install();
+        if (state_.phase == node_phase::restoring) {
+            if (snapshots_->open_failure()) return wait_for_leaders_snapshot(corruption, enter);
+            if (snapshots_->restoring_at_open()) return {};
+            restoring_ = false;
+            enter(node_phase::replaying);
+            snapshots_->stable_reached(state_.core->status().stable);
+        }
+        const core::status& now = state_.core->status();
+        if (state_.phase == node_phase::replaying && now.applied >= serve_at_ && !now.fenced)
+            enter(node_phase::serving);
+        return {};
+    }
+
+    /// Reports that the node has left the phase `before`. A restore or replay that has succeeded
+    /// first reports its total, however short it was.
+    void report_phase_change(node_phase before) noexcept {
+        const auto clock = state_.clocks.monotonic;
+        const instant at = clock != nullptr ? clock() : state_.now;
+        const node_phase next = state_.phase;
+        const bool restored = before == node_phase::restoring && next == node_phase::replaying;
+        const bool replayed = before == node_phase::replaying && next == node_phase::serving;
+        if (next == node_phase::replaying) {
+            replay_from_ = state_.core->status().applied;
+            progress_.entries = 0;
+            progress_.entries_total = serve_at_.value - std::min(serve_at_, replay_from_).value;
+        }
+        if (restored) progress_.bytes = progress_.bytes_total;
+        if (replayed) progress_.entries = progress_.entries_total;
+        if (restored || replayed) notify_(progress_);
+        notify_(phase_changed{before, next, at - std::exchange(phase_since_, at)});
+    }
+
+    void describe(node_status& into) const noexcept {
+        into.recovery = progress_;
+        // The entries in the snapshot that is being restored will never be applied one by one.
+        if (restoring_) into.applied = std::max(into.applied, into.snapshot);
+    }
+
+private:
+    // The restore at startup has failed. If its snapshot is corrupt and the policy allows a repair,
+    // the node keeps voting and storing entries until the leader sends a snapshot.
+    error wait_for_leaders_snapshot(auto& corruption, auto& enter) noexcept {
+        if (!snapshots_->open_damage()) return snapshots_->open_failure();
+        const damage found = *snapshots_->open_damage();
+        const bool has_source = others_vote(state_.core->members(), state_.self.self);
+        if (!corruption.wants_repair(found) || !has_source || !state_.core->wait_for_install())
+            return corruption.reject(found, nullptr);
+        snapshots_->wait_for_install();
+        corruption.report_repair(found);
+        restoring_ = false;
+        enter(node_phase::needs_install);
+        return {};
+    }
+
+    void report_progress() noexcept {
+        if (state_.phase == node_phase::restoring) {
+            const snapshot_activity activity = snapshots_->activity();
+            if (activity.phase == snapshot_phase::restoring) {
+                progress_.bytes = activity.bytes;
+                progress_.bytes_total = activity.bytes_total;
+            }
+        } else if (state_.phase == node_phase::replaying) {
+            const u64 replayed = state_.core->status().applied.value - replay_from_.value;
+            progress_.entries = std::min(replayed, progress_.entries_total);
+        } else {
+            return;
+        }
+        if (state_.now < next_report_) return;
+        next_report_ = state_.now + state_.options.progress_interval;
+        notify_(progress_);
+    }
+
+    node_state& state_;
+    const owned<Snapshots>& snapshots_;
+    Notify notify_;
+    index_t serve_at_, replay_from_;
+    bool restoring_ = false;  // The restore at startup has not finished.
+    recovery_progress progress_;
+    instant next_report_{}, phase_since_{};
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

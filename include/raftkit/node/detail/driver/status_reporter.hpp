@@ -1,0 +1,155 @@
+#pragma once
+// Fills in the general fields of node_status, publishes a copy for other threads, and reports the
+// events that summarize an event-loop iteration.
+//
+// Invariants of a status: snapshot <= applied <= commit, and first <= snapshot + 1 unless a durable
+// state machine holds the entries before the log. A stopped node never appears as the leader.
+// Event loop only, except where stated.
+
+#include <atomic>
+#include <vector>
+
+#include <raftkit/node/detail/driver/node_state.hpp>
+#include <raftkit/node/status.hpp>
+#include <raftkit/snapshot/coordinator.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// Returns an address that is unique to the calling thread.
+inline const void* this_thread() noexcept {
+    static thread_local const char here = 0;
+    return &here;
+}
+
+template <class Notify>
+class status_reporter {
+public:
+    status_reporter(const node_state& state, Notify notify) noexcept
+        : state_(state), notify_(notify) {}
+
+    void set_polling_thread(const void* thread) noexcept {
+        polling_thread_.store(thread, std::memory_order_relaxed);
+    }
+    /// Thread-safe.
+    bool on_polling_thread() const noexcept {
+        return polling_thread_.load(std::memory_order_relaxed) == this_thread();
+    }
+    /// Thread-safe.
+    node_status published() const noexcept { return published_.read(); }
+    bool publish_is_due() const noexcept { return state_.now - published_at_ >= milliseconds(1); }
+
+    void publish(const node_status& status) noexcept {
+        RAFTKIT_ASSERT(status.applied <= status.commit);
+        published_.publish(status);
+        published_at_ = state_.now;
+        const node_id old = status.needs_upgrade;
+        if (std::exchange(reported_old_member_, old) != old && old) {
+            const error why{errc::incompatible, 0, "level: a member must be upgraded", old.value};
+            notify_(rejected{old, why});
+        }
+        if (status.rejected <= reported_drops_) return;
+        const u64 dropped = status.rejected - std::exchange(reported_drops_, status.rejected);
+        notify_(rejected{{}, {errc::unauthentic, 0, "core: messages dropped"}, dropped});
+    }
+
+    void report_commit() noexcept {
+        if (!state_.core || state_.core->commit() <= reported_commit_) return;
+        reported_commit_ = state_.core->commit();
+        notify_(committed{reported_commit_});
+    }
+
+    /// Records an AppendEntries from the leader. Readiness cannot rely on the core for this: a
+    /// learner never campaigns, so its core keeps naming a leader that has gone silent.
+    void on_leader_heard() noexcept { leader_heard_at_ = state_.now; }
+
+    void describe_node(node_status& into) const noexcept {
+        if (state_.core) static_cast<core::status&>(into) = state_.core->status();
+        into.self = state_.self.self ? state_.self.self : state_.options.who.self;
+        into.cluster = state_.self.cluster;
+        into.incarnation = state_.self.incarnation;
+        into.phase = state_.phase;
+        into.closing = state_.closing;
+        into.log_bytes = state_.log_bytes;
+        into.operations = state_.operations;
+        if (state_.failure) into.stop_cause = state_.failure;
+        if (state_.is_witness || into.stopped) into.serving_reads = false;
+        if (into.stopped) into.role = role_kind::follower;
+        if (into.stopped && into.leader == into.self) into.leader = {};
+        if (!state_.core || into.joined) return;
+        for (const node_id peer : state_.core->waits_for()) {
+            if (into.waits_for_count < peers_max) into.waits_for[into.waits_for_count++] = peer;
+        }
+    }
+
+    /// Adds the snapshot fields. `listing` holds the stored snapshots until the first poll() passes
+    /// them to `snapshots`. An installed snapshot appears only once the state machine holds it.
+    static void describe_snapshots(node_status& into, const auto* snapshots,
+                                   const std::optional<std::vector<snapshot_manifest>>& listing) {
+        into.commit = std::max(into.commit, into.applied);
+        const auto show_if_newest = [&into](const snapshot_meta& meta) {
+            if (into.newest_snapshot.at.index || meta.id.at.index > into.applied) return;
+            into.newest_snapshot = meta.id;
+            into.snapshot_bytes = meta.bytes;
+        };
+        if (listing) {
+            for (const snapshot_manifest& stored : *listing) show_if_newest(stored.meta);
+        }
+        if (snapshots != nullptr) {
+            const coordinator& saves = snapshots->saves();
+            for (const auto& kept : saves.kept().entries()) show_if_newest(kept.manifest.meta);
+            into.snapshots_kept = saves.kept().size();
+            into.snapshots_saved = saves.counts().saved;
+            into.snapshots_installed = saves.counts().installed;
+            into.snapshots_failed = saves.counts().failed;
+            into.saving = saves.phase() != save_phase::idle;
+            into.installing = snapshots->installing();
+            into.snapshot_work = snapshots->activity();
+        }
+        if (into.snapshot <= into.applied) return;
+        into.snapshot = into.newest_snapshot.at.index;
+        into.snapshot_term = into.newest_snapshot.at.term;
+    }
+
+    /// Derives the readiness from the other fields. Each call is also an observation of the lag.
+    void describe_readiness(node_status& into) const noexcept {
+        using node_readiness::state;
+        const bool stopping = into.closing || into.stopped || into.phase == node_phase::failed ||
+                              into.phase == node_phase::stopped;
+        into.readiness = stopping ? state::stopped : state::starting;
+        if (!state_.core) return;
+        const core::consensus& raft = *state_.core;
+        readiness_facts facts;
+        if (into.phase == node_phase::serving) facts.by_phase = state::ready;
+        if (into.fenced) facts.by_phase = state::repairing;
+        if (into.needs_install) facts.by_phase = state::no_state;
+        if (stopping) facts.by_phase = state::stopped;
+        facts.place =
+            standing_of(into.self, raft.members(), raft.members_at(into.commit), into.joined);
+        if (raft.leads()) leader_heard_at_ = state_.now;
+        // Allow one timeout to notice a leader's failure, and one to elect its successor.
+        facts.had_leader_recently =
+            leader_heard_at_ != never &&
+            state_.now - leader_heard_at_ <= state_.options.election_timeout_max * 2;
+        facts.has_leader = into.leader && facts.had_leader_recently;
+        facts.leader_commit = std::max(raft.leaders_commit(), into.commit);
+        facts.applied = raft.applied();
+        facts.applied_in_term = raft.term_at(facts.applied) == into.term;
+        into.readiness = readiness_.update(state_.now, facts);
+    }
+
+private:
+    const node_state& state_;
+    Notify notify_;
+    std::atomic<const void*> polling_thread_{nullptr};
+    published_status published_;
+    instant published_at_{-1'000'000'000};
+    index_t reported_commit_;
+    node_id reported_old_member_;
+    u64 reported_drops_ = 0;
+    mutable readiness_tracker readiness_;
+    mutable instant leader_heard_at_ = never;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,101 @@
+#pragma once
+// Handles a peer that knows this node's id by a different data directory (node/README.md, rules M7
+// and M8). A wiped node asks to rejoin the cluster. A node that founded a second cluster by mistake
+// drops its bootstrap list, or marks its directory as superseded and stops.
+//
+// Invariant: the node announces its return, or stops, only after the write that records the
+// decision is durable. After a crash in between, the next rejection repeats both steps. Event loop
+// only.
+
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/concepts/transport.hpp>
+#include <raftkit/node/detail/driver/node_state.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+template <class Transport, class Storage, class Notify>
+class directory_conflicts {
+public:
+    /// True if the components support `start_rule::returns`.
+    static constexpr bool can_rejoin = need::transport_begin_again<Transport> &&
+                                       requires { requires Storage::stores_incarnation; };
+
+    directory_conflicts(node_state& state, Transport& transport, const node_options& initial,
+                        Notify notify) noexcept
+        : state_(state), transport_(transport), initial_(initial), notify_(notify) {}
+
+    /// Returns an error if `book` marks this node's directory as superseded.
+    error check_superseded(const peer_book& book) const noexcept {
+        const u64 reported_by = book.find(state_.self.self);
+        if (reported_by == 0) return {};
+        return {errc::foreign, 0, "node.identity: superseded", reported_by};
+    }
+
+    void on_rejected_by(node_id peer) noexcept {
+        if (!state_.core || rejoining_ || core::asks_to_return(state_.self.incarnation)) return;
+        const bool rejoins = can_rejoin && state_.options.first_start == start_rule::returns;
+        const bool apart = founded_apart_from(peer);
+        if (!rejoins && !apart) return;
+        if (state_.core->forget_first_list()) {
+            rejoining_ = rejoins;
+        } else if (apart && state_.core->peers().joined) {
+            state_.core->mark_superseded(peer);
+        }
+    }
+
+    /// Notes which batch records a decision, and adds the mark of a rejoining node to it.
+    void before_write(persist_batch& batch) noexcept {
+        RAFTKIT_ASSERT(batch.peers != nullptr);
+        if (!stop_after_ && check_superseded(*batch.peers)) stop_after_ = batch.id;
+        if (!rejoining_ || rejoin_after_) return;
+        batch.incarnation = state_.self.incarnation | core::return_mark;
+        rejoin_after_ = batch.id;
+    }
+
+    /// Acts on the decisions that are durable up to `upto`. Returns an error if the node must stop.
+    error on_durable(ticket upto) noexcept {
+        if (rejoin_after_ && upto >= rejoin_after_) announce_return();
+        return stop_after_ && upto >= stop_after_ ? check_superseded(state_.core->peers())
+                                                  : error{};
+    }
+
+private:
+    // A cluster that has named only the members of its bootstrap list cannot have told `peer` about
+    // any directory. A peer inside the list proves nothing: it may itself be wiped, and have met a
+    // node that was started on an empty disk by mistake. Version 0.2 left a directory that was added
+    // again looking like a founder, so `joined` needs further proof: the log, or else the options.
+    bool founded_apart_from(node_id peer) const noexcept {
+        const configuration* list = state_.core->stored_bootstrap_list();
+        const std::optional<configuration>& given = initial_.bootstrap;
+        if (list == nullptr && given && (state_.founded_here || given->members.size() == 1))
+            list = &*given;
+        if (list == nullptr || state_.core->peers().newcomer || !peer ||
+            list->find(peer) != nullptr)
+            return false;
+        return !some_of(state_.core->members().members, [&](const member& each) {
+            return each.incarnation != 0 && list->find(each.id) == nullptr;
+        });
+    }
+
+    void announce_return() noexcept {
+        rejoining_ = false;
+        rejoin_after_ = {};
+        state_.self.incarnation |= core::return_mark;
+        state_.core->set_incarnation(state_.self.incarnation);
+        if constexpr (can_rejoin) {
+            if (state_.transport_open) transport_.begin_again(state_.self.incarnation);
+        }
+        notify_(core::member_cared{core::care_step::asks_to_return, state_.self.self});
+    }
+
+    node_state& state_;
+    Transport& transport_;
+    const node_options& initial_;
+    Notify notify_;
+    bool rejoining_ = false;  // The node has dropped its bootstrap list, but not yet durably.
+    ticket rejoin_after_, stop_after_;  // The batches that record the decisions, or 0.
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

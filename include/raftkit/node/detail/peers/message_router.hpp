@@ -1,0 +1,192 @@
+#pragma once
+// Receives everything that the transport delivers, and passes it to the core or to the object that
+// handles it. This class is the sink of Transport::drain().
+//
+// Invariants: the core never receives entries that do not fit into the log. Raft messages that
+// arrive before the core has started are dropped, and their senders retry. Event loop only.
+
+#include <raftkit/base/detail/dispatch.hpp>
+#include <raftkit/base/detail/owned.hpp>
+#include <raftkit/node/detail/components/transport_adapter.hpp>
+#include <raftkit/node/detail/peers/bootstrap_mismatch.hpp>
+#include <raftkit/node/detail/peers/directory_conflicts.hpp>
+#include <raftkit/node/detail/peers/expected_directories.hpp>
+#include <raftkit/node/status.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// `Types` names the types of the objects that the constructor receives (see driver.hpp).
+template <class Types>
+class message_router {
+    using transport_type = typename Types::transport;
+
+public:
+    message_router(node_state& state, transport_type& transport, const node_options& initial,
+                   typename Types::peers& peers, typename Types::status& status,
+                   const owned<typename Types::snapshots>& snapshots,
+                   typename Types::admission& admission, typename Types::duties& duties,
+                   typename Types::requests& requests, typename Types::notify notify) noexcept
+        : expected(state, transport),
+          conflicts(state, transport, initial, notify),
+          state_(state),
+          transport_(transport),
+          peers_(peers),
+          status_(status),
+          snapshots_(snapshots),
+          admission_(admission),
+          duties_(duties),
+          requests_(requests),
+          notify_(notify) {}
+
+    expected_directories<transport_type> expected;
+    directory_conflicts<transport_type, typename Types::storage, typename Types::notify> conflicts;
+
+    /// Handles a Raft message, such as AppendEntries or RequestVote.
+    void operator()(const envelope& message) noexcept {
+        if (!state_.core) return;
+        const auto* append = std::get_if<append_request>(&message.body);
+        if (append == nullptr) return pass_to_core(message);
+        state_.refresh_time();  // The message may have arrived after this iteration began.
+        if (const std::optional<append_request> trimmed = admission_.trim_if_full(*append)) {
+            envelope heartbeat = message;
+            heartbeat.body = *trimmed;
+            state_.core->receive(heartbeat);
+        } else {
+            pass_to_core(message);
+        }
+        if (message.peer == state_.leader()) status_.on_leader_heard();
+    }
+
+    /// Handles a request for snapshot chunks, or a chunk, of an InstallSnapshot.
+    void operator()(const bulk_envelope& message) noexcept {
+        if (!state_.core) return;
+        dispatch(message.body,
+                 overloaded{
+                     [&](const snapshot_want& request) { snapshots_->want(message.peer, request); },
+                     [&](const snapshot_piece& chunk) { snapshots_->piece(message.peer, chunk); }});
+    }
+
+    /// Handles an extension message.
+    void take_note(const core::note_envelope& message) noexcept {
+        const node_id from = message.peer;
+        if (!from || from == state_.self.self) return;
+        // A different directory under a member's id is not that member, and receives no entries.
+        const u64 recorded = state_.core ? state_.core->peers().find(from) : 0;
+        const bool known = recorded == 0 || message.incarnation == 0 ||
+                           same_directory(recorded, message.incarnation);
+        auto& reads = requests_.reads;
+        auto& idempotent = requests_.idempotent;
+        dispatch(
+            message.body,
+            overloaded{
+                [&](const core::about& announced) { on_announcement(from, announced); },
+                [&](const core::read_ask& request) {
+                    if (known) return reads.on_read_index_request(from, request);
+                    peers_.send(from, core::read_tell{request.number, {}, {}, errc::not_member});
+                },
+                [&](const core::read_tell& reply) { reads.on_read_index_reply(from, reply); },
+                [&](const core::pass_ask& request) {
+                    idempotent.on_forwarded_request(from, known, request);
+                },
+                [&](const core::pass_tell& reply) {
+                    if (state_.core) idempotent.on_forwarded_reply(from, reply);
+                }});
+    }
+
+    void operator()(peer_state peer) noexcept {
+        if (peer.reachable && peer.peer == mismatch_.peer) mismatch_ = {};
+        if (!peer.reachable) peers_.on_disconnected(peer.peer);
+        notify_(peer_changed{peer.peer, peer.reachable});
+        if (state_.core) state_.core->peer_changed(peer.peer, peer.reachable);
+        if (snapshots_) snapshots_->peer_changed(peer.peer, peer.reachable);
+    }
+    void operator()(const transport_adapter::unreachable_report auto& report) noexcept {
+        notify_(peer_changed{report.peer, false, report.why});
+    }
+    void operator()(const transport_adapter::rejection_report auto& report) noexcept {
+        on_rejection(transport_adapter::read_rejection(report));
+    }
+    void process_ended(node_id peer, u64 process) noexcept {
+        peers_.on_process_exit(peer, process);
+    }
+
+    void describe(node_status& into) const noexcept {
+        into.differs = mismatch_.peer;
+        into.members_there = mismatch_.theirs;
+        into.members_here = mismatch_.mine;
+        into.cluster_there = mismatch_.of_cluster;
+    }
+
+private:
+    void pass_to_core(const envelope& message) noexcept {
+        RAFTKIT_ASSERT(state_.core.has_value());
+        const u64 dropped = state_.core->rejected();
+        state_.core->receive(message);
+        const auto* introduction = std::get_if<introduce>(&message.body);
+        if (introduction != nullptr && core::verdict_of(*introduction, state_.self.incarnation) ==
+                                           core::verdict::other_directory)
+            on_directory_rejected(message.peer);
+        if (state_.core->rejected() != dropped) return check_for_corruption(message);
+        if (const auto* done = std::get_if<snapshot_done>(&message.body))
+            snapshots_->heard_done(message.peer, *done);
+    }
+
+    // Entries can be corrupted in transit although the checksum of their frame is correct. The core
+    // drops them, and the connection that delivered them is no longer trusted.
+    void check_for_corruption(const envelope& dropped) noexcept {
+        const auto* append = std::get_if<append_request>(&dropped.body);
+        if (append == nullptr || append->entries.empty()) return;
+        const run_view& entries = append->entries;
+        if (check_run(entries.span(), entries.first, entries.term, entries.count).sound) return;
+        // A transport that closes the connection also reports the corruption.
+        if (transport_adapter::distrust(transport_, dropped.peer)) return;
+        notify_(rejected{dropped.peer, {errc::corrupt, 0, "node: a peer's entries are damaged"}});
+    }
+
+    void on_announcement(node_id from, const core::about& announced) noexcept {
+        peers_.on_announcement(from, announced);
+        duties_.on_announcement(announced);
+        // A leader sends nothing to a node that lacks the agreed commands, so the node says why.
+        configuration agreed;
+        agreed.commands = announced.commands_min;
+        if (const error why = duties_.check_supported(agreed)) notify_(rejected{from, why});
+        requests_.reads.outgoing.mark_lost(from);
+    }
+
+    void on_rejection(const transport_adapter::rejection& report) noexcept {
+        const node_id peer = report.event.peer;
+        if (report.cluster != 0) {
+            mismatch_.record(peer, report.cluster, state_.self.cluster, state_.options,
+                             state_.imported_state);
+        }
+        // A running cluster never connects to a node that it does not list, so such a node only gets
+        // this rejection, which does not carry the cluster's id.
+        if (report.other_cluster && report.by_peer && !mismatch_.peer) mismatch_.peer = peer;
+        if (report.other_directory && report.by_peer) on_directory_rejected(peer);
+        if (report.other_directory && !report.by_peer) {
+            duties_.on_other_directory(peer, report.incarnation);
+            expected.on_rejected(peer);
+        }
+        notify_(report.event);
+    }
+
+    void on_directory_rejected(node_id by) noexcept {
+        duties_.on_rejected_by(by);
+        conflicts.on_rejected_by(by);
+    }
+
+    node_state& state_;
+    transport_type& transport_;
+    typename Types::peers& peers_;
+    typename Types::status& status_;
+    const owned<typename Types::snapshots>& snapshots_;
+    typename Types::admission& admission_;
+    typename Types::duties& duties_;
+    typename Types::requests& requests_;
+    typename Types::notify notify_;
+    bootstrap_mismatch mismatch_;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,102 @@
+#pragma once
+// Announces what this node's software supports, records the announcements of its peers, and sends
+// extension messages (protocol version 2).
+//
+// Invariants: no extension message goes to a peer that is known to use protocol version 1, and over
+// a transport without extension messages every peer counts as such a peer. Event loop only.
+
+#include <raftkit/base/prng.hpp>
+#include <raftkit/node/detail/components/transport_adapter.hpp>
+#include <raftkit/node/detail/driver/node_state.hpp>
+#include <raftkit/node/status.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+template <class Transport>
+class peer_capabilities {
+public:
+    static constexpr bool has_extensions = need::transport_notes<Transport>;
+
+    peer_capabilities(node_state& state, Transport& transport) noexcept
+        : state_(state), transport_(transport) {}
+
+    const core::about& own() const noexcept { return own_; }
+    const core::peer_programs& others() const noexcept { return others_; }
+
+    /// Makes the first announcement. A witness executes nothing, so it claims to support everything.
+    void introduce(const auto& machine, prng& random) noexcept {
+        own_.level_max = core::level_newest;
+        own_.commands_max = state_.is_witness ? ~u32{0} : commands_known_to(machine);
+        own_.traits = takes_keys(machine) ? core::traits_of_exactly_once : u16{0};
+        if (state_.is_witness) own_.traits = 0xffff;
+        if constexpr (has_extensions) {
+            own_.priority = 0;
+            own_.speaks_max = core::wire_newest;
+            own_.process = random.next() | 1;
+            own_.takes_no_lease = !state_.options.lease_reads;
+            transport_.announce_program(own_);
+        }
+    }
+
+    /// Repeats the announcement if it has changed. A node that cannot lead announces priority 0.
+    void announce(bool can_lead, core::level_changed agreed, bool wants_traits) noexcept {
+        RAFTKIT_ASSERT(state_.transport_open);
+        core::about next = own_;
+        next.priority = static_cast<u8>(can_lead ? state_.options.priority : 0);
+        next.level_min = static_cast<u16>(agreed.level);
+        next.commands_min = agreed.commands;
+        next.wants_vote = state_.options.care.stands_by && state_.phase == node_phase::serving;
+        next.wants_traits = wants_traits;
+        if (std::exchange(own_, next) != next) transport_.announce_program(own_);
+    }
+
+    void on_announcement(node_id peer, const core::about& announced) noexcept {
+        others_.heard(peer, announced, state_.now, state_.core ? &state_.core->members() : nullptr);
+        share_with_core();
+    }
+    void on_disconnected(node_id peer) noexcept { others_.disconnected(peer); }
+    /// The transport believes that a peer's process has exited. A leader with a lease might instead
+    /// be serving reads behind a firewall, so only a peer without leases counts as crashed.
+    void on_process_exit(node_id peer, u64 process) noexcept {
+        const core::peer_programs::entry* last = others_.find(peer);
+        if (!state_.core || last == nullptr || last->program.process != process) return;
+        if (last->program.takes_no_lease) state_.core->peer_crashed(peer);
+    }
+    /// Lets the core see the announcements, but only once there is one. Until then, something in the
+    /// transport may be dropping extension messages, and the core would wait for them forever.
+    void share_with_core() noexcept {
+        if (state_.core && !others_.empty()) state_.core->programs_are(others_);
+    }
+
+    /// Returns 0 if the peer's version is not known yet.
+    u8 protocol_version(node_id peer) const noexcept {
+        if (peer == state_.self.self) return own_.speaks_max;
+        return has_extensions ? others_.speaks(peer) : u8{1};
+    }
+    void send([[maybe_unused]] node_id to, [[maybe_unused]] const core::note& body) noexcept {
+        if constexpr (has_extensions) {
+            if (protocol_version(to) != 1)
+                transport_.send_note({to, state_.self.incarnation, body});
+        }
+    }
+    void flush() noexcept {
+        if (state_.transport_open) transport_adapter::flush(transport_);
+    }
+
+    void describe(node_status& into) const noexcept {
+        into.speaks = own_.speaks_max;
+        if (into.leader) into.leader_speaks = protocol_version(into.leader);
+        for (u32 i = 0; i < into.peer_count; ++i)
+            into.peers[i].speaks = protocol_version(into.peers[i].id);
+    }
+
+private:
+    node_state& state_;
+    Transport& transport_;
+    core::about own_;
+    core::peer_programs others_;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,114 @@
+#pragma once
+// Decides whether entries fit into the log, for a leader's proposals and for a follower's
+// AppendEntries. A full disk thus causes rejections instead of a failed write, which is fatal.
+//
+// Invariant: the storage knows only the entries that it has been given, so every check includes
+// the bytes admitted since the last batch was written. Event loop only.
+
+#include <raftkit/base/detail/owned.hpp>
+#include <raftkit/node/detail/components/storage_adapter.hpp>
+#include <raftkit/node/detail/driver/node_state.hpp>
+#include <raftkit/snapshot/replacement.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// The result of checking again whether a rejected proposal would now fit.
+enum class space_shortage : u8 { not_checked, persists, resolved };
+
+template <class Storage, class Snapshots>
+class log_admission {
+public:
+    log_admission(node_state& state, Storage& storage, const owned<Snapshots>& snapshots) noexcept
+        : state_(state), storage_(storage), snapshots_(snapshots) {}
+
+    /// Asks the storage for `bytes`. A shortage requests a snapshot, which may free some space.
+    bool has_space_for(u64 bytes) const noexcept {
+        RAFTKIT_ASSERT(state_.core.has_value());
+        if (storage_adapter::has_space_for(storage_, batch_bytes_ + bytes)) return true;
+        snapshots_->log_refused(bytes);
+        return false;
+    }
+    /// Returns true if `bytes` are known to fit without asking the storage.
+    bool is_reserved(u64 bytes) const noexcept { return batch_bytes_ + bytes < reserved_bytes_; }
+    /// Asks for the space of many more proposals at once. This starts with the second proposal of a
+    /// batch, because a single proposal would gain nothing from the extra call.
+    void reserve_ahead(u64 bytes) noexcept {
+        const u64 wanted = 8 * (batch_bytes_ + bytes);
+        if (batch_bytes_ != 0 && state_.leads() && storage_adapter::has_space_for(storage_, wanted))
+            reserved_bytes_ = wanted;
+    }
+    void add_to_batch(u64 bytes) noexcept { batch_bytes_ += bytes; }
+    void begin_batch() noexcept { batch_bytes_ = reserved_bytes_ = 0; }
+
+    /// Records that a proposal of `bytes` was rejected for lack of space.
+    void record_shortage(u64 bytes) noexcept {
+        if (missing_bytes_ == 0) recheck_at_ = state_.now + seconds(1);
+        missing_bytes_ = missing_bytes_ == 0 ? bytes : std::min(missing_bytes_, bytes);
+    }
+    void forget_shortage() noexcept { missing_bytes_ = 0; }
+    /// Checks the shortage one second after it began, and then once per heartbeat interval.
+    space_shortage recheck_shortage() noexcept {
+        if (missing_bytes_ == 0 || state_.now < recheck_at_) return space_shortage::not_checked;
+        recheck_at_ = state_.now + state_.options.heartbeat_interval;
+        if (!has_space_for(missing_bytes_)) return space_shortage::persists;
+        missing_bytes_ = 0;
+        return space_shortage::resolved;
+    }
+
+    /// Returns nothing if the entries of an AppendEntries fit. Otherwise returns the request to pass
+    /// to the core instead, which lacks those entries but still counts as a heartbeat.
+    std::optional<append_request> trim_if_full(const append_request& request) noexcept {
+        if (request.entries.bytes == 0) return std::nullopt;
+        const bool was_full = state_.now < full_until_;
+        const bool fits = has_space_for(request.entries.bytes);
+        // After rejecting an AppendEntries for lack of space, also reject the ones pipelined behind
+        // it for one heartbeat interval, even if they would fit.
+        if (!fits) full_until_ = state_.now + state_.options.heartbeat_interval;
+        if (fits && (!was_full || matches_log(request.previous))) {
+            batch_bytes_ += request.entries.bytes;
+            return std::nullopt;
+        }
+        // A pipelined request must not fail the consistency check. The leader would resend all of
+        // its entries at once, again and again for as long as the disk is full.
+        const bool after_gap = was_full ? !matches_log(request.previous)
+                                        : request.previous.index > state_.core->status().last;
+        append_request trimmed = request;
+        const index_t first = request.entries.first;
+        trimmed.entries = !after_gap && may_use_reserve(request)
+                              ? request.entries.slice(first, first)
+                              : run_view{};
+        if (after_gap) trimmed.previous = {};
+        return trimmed;
+    }
+
+private:
+    bool matches_log(log_id previous) const noexcept {
+        const core::status& log = state_.core->status();
+        const bool compacted = previous.index < log.first;  // It is committed, so it matches.
+        return previous.index <= log.last &&
+               (compacted || state_.core->term_at(previous.index) == previous.term);
+    }
+
+    // Two kinds of small entries may use the space that a full log reserves for votes. Without a new
+    // leader's first entry, the cluster cannot even serve reads. Without the entry that concludes a
+    // replace_state(), no snapshot can be taken, so the log would never shrink.
+    bool may_use_reserve(const append_request& request) const noexcept {
+        if (request.previous.index > state_.core->status().last) return false;
+        const entry_view first = *request.entries.begin();
+        return first.kind == entry_kind::barrier ||
+               (snapshots_->saves().replacing() && first.kind == entry_kind::replacement &&
+                first.body.size() <= replacement_header_bytes);
+    }
+
+    node_state& state_;
+    Storage& storage_;
+    const owned<Snapshots>& snapshots_;
+    u64 batch_bytes_ = 0;     // Admitted since the last batch was written.
+    u64 reserved_bytes_ = 0;  // Known to fit, including batch_bytes_.
+    u64 missing_bytes_ = 0;   // The smallest proposal that was rejected, or 0.
+    instant recheck_at_{}, full_until_{};
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,186 @@
+#pragma once
+// Validates requests, appends proposals through the core, and tracks each one until its entry is
+// committed or its outcome is decided otherwise (see pending.hpp).
+//
+// Invariant: a request that the proposer rejects was not executed and never will be, so a proposal
+// is never rejected with `timed_out` or `cancelled`. Event loop only.
+
+#include <raftkit/node/detail/driver/node_state.hpp>
+#include <raftkit/node/pending.hpp>
+#include <raftkit/node/requests.hpp>
+#include <raftkit/snapshot/replacement.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// `MayFrame` is false if the state machine can never take request ids.
+template <class Admission, bool MayFrame>
+class proposer {
+public:
+    proposer(node_state& state, Admission& admission, requests& waiting) noexcept
+        : state_(state), admission_(admission), waiting_(waiting) {}
+
+    pending& in_flight() noexcept { return in_flight_; }
+    instant deadline() const noexcept { return in_flight_.deadline(); }
+
+    /// Returns why `request`, which would append `bytes`, cannot begin, or no error.
+    error validate(const operation& request, u64 bytes, bool over_limit_allowed = false) noexcept {
+        using enum operation::kind;
+        RAFTKIT_ASSERT(state_.operations > 0);
+        const operation::kind kind = request.what;
+        if (state_.closing || state_.failure) return {errc::stopped, 0, "node: closing"};
+        if (!state_.core && kind != serving && kind != wait_applied)
+            return {errc::not_started, 0, "node: recovering"};
+        const bool idempotent = kind == propose_once || kind == propose_keyed;
+        const bool appends = idempotent || kind == propose || kind == replace_member ||
+                             kind == change || kind == raise_level;
+        const bool reads = kind == read || kind == read_stale || kind == read_anywhere;
+        if (state_.is_witness && (appends || reads)) {
+            const node_id other = state_.leads() ? node_id{} : state_.leader();
+            return {errc::not_leader, 0, "node: a witness", other.value};
+        }
+        if (state_.operations > state_.options.operations_max && !over_limit_allowed)
+            return {errc::busy, 0, "node: operations_max"};
+        if (request.cancel_asked.load(std::memory_order_relaxed)) {
+            return {appends ? errc::busy : errc::cancelled, 0,
+                    "node: cancelled before it was begun", u64(errc::cancelled)};
+        }
+        if (request.deadline <= state_.now) {
+            return {appends ? errc::busy : errc::timed_out, 0, "node: too late before it was begun",
+                    u64(errc::timed_out)};
+        }
+        if (appends && !idempotent && state_.leads() && !admission_.has_space_for(bytes))
+            return {errc::busy, 0, "propose: no space for the log", u64(errc::no_space)};
+        if (reads && state_.phase != node_phase::serving)
+            return {errc::not_started, 0, "node: not serving yet"};
+        return {};
+    }
+
+    /// Completes `request` with the error that validate() returned.
+    void reject(operation& request, error why, u64 bytes) noexcept {
+        if (why.code == errc::busy && why.detail == u64(errc::no_space))
+            admission_.record_shortage(bytes);
+        state_.complete(request, why);
+    }
+
+    /// Proposes `command`, which is copied before the call returns.
+    void propose_bytes(byte_span command, operation& request) noexcept {
+        if (!admit(request, command.size())) return;
+        admission_.add_to_batch(record_bytes(static_cast<u32>(command.size())));
+        track(request, append_command(command));
+    }
+
+    /// Proposes a command that stays valid, so the request can wait for a leader.
+    void submit(proposal& request) noexcept {
+        if (state_.should_wait_for_leader(request)) return waiting_.hold(request);
+        const u64 bytes = request.large.valid() ? request.large.size() : request.command.size();
+        if (!admit(request, bytes)) return;
+        if (bytes != 0) admission_.add_to_batch(record_bytes(static_cast<u32>(bytes)));
+        if (!request.large.valid()) return track(request, append_command(request.command));
+        buffer large = std::move(request.large);
+        if (frames_commands()) return track(request, append_command(large.bytes()));
+        track(request, state_.core->propose(entry_kind::command, std::move(large), timestamp()));
+    }
+
+    /// Proposes one attempt of an idempotent request, whose id is in `frame`. Returns the index of
+    /// the entry, or 0 if the attempt was rejected. The attempt of a `local` request may exceed
+    /// `operations_max`: that request is already counted, and only an attempt can complete it.
+    index_t propose_attempt(byte_span frame, byte_span command, operation& attempt,
+                            bool local) noexcept {
+        const u64 bytes = frame.size() + command.size();
+        if (!admit(attempt, bytes, local)) return {};
+        admission_.add_to_batch(record_bytes(static_cast<u32>(bytes + record_stamp_bytes)));
+        const result<log_id> at = state_.core->propose_framed(frame, command, session_timestamp());
+        track(attempt, at);
+        return at ? at->index : index_t{};
+    }
+
+    /// Appends one entry of a replace_state(). The entry that aborts it may use the space reserved
+    /// for votes, because no snapshot can free space until then.
+    result<log_id> append_state_chunk(byte_span chunk) noexcept {
+        if (chunk.size() > replacement_header_bytes && !admission_.has_space_for(chunk.size()))
+            return error{errc::busy, 0, "replace_state: no space for the log", u64(errc::no_space)};
+        admission_.add_to_batch(record_bytes(static_cast<u32>(chunk.size())));
+        // The timestamp keeps a point-in-time restore to an earlier time from including this state.
+        return state_.core->propose(entry_kind::replacement, chunk, timestamp());
+    }
+
+    /// Waits for the entry `at` to be committed, or rejects `request` if nothing was appended.
+    void track(operation& request, const result<log_id>& at) noexcept {
+        if (at) return in_flight_.add(*at, request);
+        state_.reject(request, at.why());
+    }
+
+    /// Queues committed entries in `applier`, together with the operations that proposed them. Those
+    /// operations leave `in_flight_`, which the thread that applies entries therefore never uses.
+    void pass_to_applier(const run_view& entries, auto& applier) noexcept {
+        const bool has_proposals = in_flight_.concerns(entries.last(), entries.term);
+        const bool digests = state_.options.digest_interval.ns != 0;
+        operation** slots = applier.range(entries, has_proposals, digests);
+        if (!has_proposals) return;
+        const auto on_committed = [&](index_t at, operation& request) {
+            if (request.what == operation::kind::change) return waiting_.wait_left(request, at);
+            --state_.operations;
+            slots[at.value - entries.first.value] = &request;
+        };
+        const auto on_overwritten = [&](operation& request) {
+            state_.complete(request,
+                            {errc::leader_changed, 0, "propose: another entry is committed there"});
+        };
+        in_flight_.take(entries.first, entries.last(), entries.term, on_committed, on_overwritten);
+    }
+
+    /// Returns true if commands carry a frame for a request id. The latest configuration decides,
+    /// committed or not, because each state machine parses a command by the configuration before it.
+    bool frames_commands() const noexcept {
+        return MayFrame && (state_.core->members().traits & core::trait_keyed) != 0;
+    }
+
+private:
+    // Returns false after rejecting `request`. Within reserved space, the conditions that hold for a
+    // whole batch have already been checked with an earlier proposal.
+    bool admit(operation& request, u64 bytes, bool over_limit_allowed = false) noexcept {
+        const bool fast = admission_.is_reserved(bytes) && request.deadline > state_.now &&
+                          state_.operations <= state_.options.operations_max && !state_.closing &&
+                          !state_.failure && !request.cancel_asked.load(std::memory_order_relaxed);
+        return fast || admit_slowly(request, bytes, over_limit_allowed);
+    }
+    [[gnu::noinline]] bool admit_slowly(operation& request, u64 bytes, bool over_limit) noexcept {
+        const error why = validate(request, bytes, over_limit);
+        why ? reject(request, why, bytes) : admission_.reserve_ahead(bytes);
+        return !why;
+    }
+
+    result<log_id> append_command(byte_span command) noexcept {
+        if constexpr (MayFrame) {
+            if (frames_commands()) {
+                admission_.add_to_batch(plain_frame_bytes + record_stamp_bytes);
+                return state_.core->propose_framed(command_frame().bytes(), command,
+                                                   session_timestamp());
+            }
+        }
+        return state_.core->propose(entry_kind::command, command, timestamp());
+    }
+
+    i64 timestamp() const noexcept {
+        const bool wanted = state_.options.stamp_time || state_.machine_needs_time;
+        return wanted && state_.clocks.unix_ns != nullptr ? state_.clocks.unix_ns() : 0;
+    }
+    // Sessions always need a timestamp, but one clock reading per iteration is precise enough.
+    i64 session_timestamp() noexcept {
+        if (const i64 exact = timestamp()) return exact;
+        if (std::exchange(cached_at_, state_.now) != state_.now)
+            cached_timestamp_ = state_.clocks.unix_ns();
+        return cached_timestamp_;
+    }
+
+    node_state& state_;
+    Admission& admission_;
+    requests& waiting_;
+    pending in_flight_;
+    instant cached_at_ = never;
+    i64 cached_timestamp_ = 0;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

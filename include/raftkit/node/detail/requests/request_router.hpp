@@ -1,0 +1,209 @@
+#pragma once
+// Routes each submitted operation to the object that handles it, and applies deadlines,
+// cancellations and shutdown to all of those objects.
+//
+// Invariants: operations begin in the order of their submission, and each one completes exactly
+// once. A rejection is queued like any other completion, so no callback runs inside the call that
+// submitted its operation. Event loop only.
+
+#include <raftkit/node/detail/requests/idempotent_requests.hpp>
+#include <raftkit/node/detail/requests/proposer.hpp>
+#include <raftkit/node/detail/requests/read_coordinator.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// Takes the place of idempotent_requests if the state machine cannot take request ids.
+struct no_idempotent_requests {
+    explicit no_idempotent_requests(auto&&...) noexcept {}
+    static void start(prng&, bool) noexcept {}
+    static void on_forwarded_request(node_id, bool, const core::pass_ask&) noexcept {}
+    static void on_forwarded_reply(node_id, const core::pass_tell&) noexcept {}
+    static void begin(proposal&) noexcept {}
+    static void advance() noexcept {}
+    static void on_applied() noexcept {}
+    static void check_cancellations() noexcept {}
+    static void fail_all(errc) noexcept {}
+    static instant deadline() noexcept { return never; }
+};
+
+/// `Types` names the types of the objects that the constructor receives (see driver.hpp).
+template <class Types>
+class request_router {
+    using machine_type = typename Types::machine;
+    using peers_type = typename Types::peers;
+    using proposer_type = proposer<typename Types::admission, maybe_keyed<machine_type>>;
+    using idempotent_type = idempotent_requests<machine_type, proposer_type, peers_type,
+                                                typename Types::levels, typename Types::notify>;
+
+public:
+    request_router(node_state& state, machine_type& machine, typename Types::applier& applier,
+                   const typename Types::scheduler& apply, typename Types::admission& admission,
+                   peers_type& peers, typename Types::duties& duties,
+                   const owned<typename Types::snapshots>& snapshots,
+                   typename Types::notify notify) noexcept
+        : proposals(state, admission, waiting),
+          reads(state, applier, peers, waiting),
+          idempotent(state, machine, proposals, peers, duties, notify),
+          state_(state),
+          applier_(applier),
+          apply_(apply),
+          duties_(duties),
+          snapshots_(snapshots) {}
+
+    requests waiting;
+    proposer_type proposals;
+    read_coordinator<typename Types::applier, peers_type> reads;
+    std::conditional_t<maybe_keyed<machine_type>, idempotent_type, no_idempotent_requests>
+        idempotent;
+
+    /// Begins the operations that are in the mailbox or have waited for a leader. Returns true if
+    /// there were any.
+    bool begin_submitted() noexcept {
+        const bool released = waiting.holds_any() && state_.knows_leader();
+        if (released) resume(waiting.take_held());
+        operation* newest_first = state_.inbox.take_submitted();
+        if (newest_first == nullptr) return released;
+        operation* oldest_first = nullptr;
+        unlink_each(*newest_first, [&](operation& request) {
+            request.next = std::exchange(oldest_first, &request);
+        });
+        unlink_each(*oldest_first, [this](operation& request) {
+            if (request.what == operation::kind::job) return request.finish(request, {}, {});
+            ++state_.operations;
+            route(request);
+        });
+        return true;
+    }
+
+    /// Begins operations that have waited, and are therefore already counted.
+    void resume(const lean_vector<operation*>& waited) noexcept {
+        for (operation* request : waited) route(*request);
+    }
+
+    /// Completes the operations that waited for the entries that have now been applied.
+    void on_applied() noexcept {
+        const index_t applied = applier_.applied();
+        waiting.applied(applied, state_.completer());
+        idempotent.on_applied();
+        if (waiting.changing()) {
+            const configuration& members = state_.core->members_at(applied);
+            if (!members.joint) waiting.left(members.index, state_.completer());
+        }
+        fail_if_removed();
+    }
+
+    /// A node that has applied its own removal receives no more entries. It will never learn the
+    /// outcome of its last proposals, nor the end of a replace_state(), which snapshots wait for.
+    void fail_if_removed() noexcept {
+        if (apply_.is_running() || !state_.core || state_.leads()) return;
+        const bool saves_wait = snapshots_->saves().replacing() && !snapshots_->saves().quiet();
+        if (proposals.in_flight().empty() && !saves_wait) return;
+        const configuration& members = state_.core->members();
+        if (members.joint || members.find(state_.core->who().self) != nullptr) return;
+        if (applier_.applied() < std::max(members.index, state_.core->status().commit)) return;
+        fail_proposals(errc::not_member, "node: removed from the cluster");
+        if (saves_wait)
+            snapshots_->give_up({errc::not_member, 0, "snapshot_now: removed in a replacement"});
+    }
+
+    /// Completes all appended proposals with `outcome_unknown`.
+    void fail_proposals(errc cause, const char* where) noexcept {
+        proposals.in_flight().end_all(cause, where, state_.completer());
+    }
+    /// Fails all other operations, because the node is stopping.
+    void fail_waiting() noexcept {
+        waiting.end_all(errc::stopped, state_.completer());
+        duties_.fail_requests(errc::stopped);
+        idempotent.fail_all(errc::stopped);
+        reads.fail_outgoing({errc::stopped, 0, "request"});
+    }
+
+    void complete_cancelled() noexcept {
+        proposals.in_flight().cancel_asked(state_.completer());
+        waiting.cancel_asked(state_.completer());
+        reads.outgoing.sweep(state_.now, state_.completer());
+        idempotent.check_cancellations();
+        applier_.sweep_reads(state_.now);
+        if (snapshots_) snapshots_->cancel_asked();
+    }
+    void complete_expired() noexcept {
+        proposals.in_flight().expire(state_.now, state_.completer());
+        waiting.expire(state_.now, state_.completer());
+        if (reads.outgoing.is_late(state_.now))
+            reads.outgoing.sweep(state_.now, state_.completer());
+    }
+    instant deadline() const noexcept {
+        return std::min({proposals.deadline(), waiting.deadline(), reads.outgoing.deadline(),
+                         idempotent.deadline()});
+    }
+
+private:
+    void route(operation& request) noexcept {
+        using enum operation::kind;
+        RAFTKIT_ASSERT(state_.operations > 0);
+        if (request.what == propose) return proposals.submit(static_cast<proposal&>(request));
+        // A read within its staleness bound needs no leader.
+        const bool may_be_local =
+            request.what == read_anywhere && state_.phase == node_phase::serving;
+        if (!may_be_local && state_.should_wait_for_leader(request)) return waiting.hold(request);
+        if (const error why = proposals.validate(request, 0))
+            return proposals.reject(request, why, 0);
+        switch (request.what) {
+            case job:
+            case propose: return;
+            case propose_once:
+            case propose_keyed: return idempotent.begin(static_cast<proposal&>(request));
+            case read: return waiting.collect_read(request);
+            case read_stale: return reads.read_stale(request);
+            case read_anywhere:
+                return reads.outgoing.collect(static_cast<any_member::read&>(request));
+            case change: {
+                const auto& wanted = static_cast<membership_change&>(request);
+                return proposals.track(request,
+                                       state_.core->change_members(wanted.next, wanted.force));
+            }
+            case replace_member:
+                return duties_.replace_member(static_cast<member_care::replacement&>(request));
+            case raise_level: {
+                const result<log_id> at = duties_.raise_now();
+                if (at && !at->index) return state_.complete(request, {});
+                request.what = change;  // It completes like any membership change.
+                return proposals.track(request, at);
+            }
+            case transfer: return begin_transfer(static_cast<leadership_transfer&>(request));
+            case snapshot:
+            case open_snapshot:
+                // A step on another thread replies to commands before the core learns that they are
+                // applied, so a snapshot taken now could miss a command that the caller has seen.
+                if (apply_.is_running()) return waiting.put_off(request);
+                snapshots_->request(static_cast<snapshot_ticket&>(request));
+                return fail_if_removed();
+            case wait_applied: {
+                auto& wait = static_cast<applied_wait&>(request);
+                const bool reached = state_.core && wait.at <= state_.core->status().applied;
+                return reached ? state_.complete(request, {}) : waiting.wait_applied(wait);
+            }
+            case serving:
+                if (state_.phase == node_phase::serving) return state_.complete(request, {});
+                return waiting.wait_serving(request);
+        }
+    }
+
+    void begin_transfer(leadership_transfer& request) noexcept {
+        // The core may have finished the last transfer in this iteration, before its request knows.
+        if (waiting.transfers())
+            return state_.complete(request, {errc::busy, 0, "transfer: one is running"});
+        const result<void> begun = state_.core->transfer_to(request.to);
+        begun ? waiting.transferring(request) : state_.complete(request, begun.why());
+    }
+
+    node_state& state_;
+    typename Types::applier& applier_;
+    const typename Types::scheduler& apply_;
+    typename Types::duties& duties_;
+    const owned<typename Types::snapshots>& snapshots_;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,135 @@
+#pragma once
+// Prepares what the core starts with. On a first start that is the bootstrap list, a snapshot of
+// another cluster, or nothing for a node that waits to be added.
+//
+//   import_snapshot()  read the disk ─▶ if it is empty, publish the snapshot, marked `installing`
+//   recover()          read the disk ─▶ repair, plan the start ─▶ initial_writes() ─▶ take_state()
+//
+// Invariants: the disk is read once. A failed import also fails open(), so that the node cannot
+// start without the requested state. After a crash, the next open() completes a marked import.
+
+#include <array>
+
+#include <raftkit/node/detail/startup/startup.hpp>
+#include <raftkit/snapshot/copy.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+template <class Parts>
+class bootstrap {
+public:
+    bootstrap(Parts& parts, corruption_handler<typename Parts::policies_type>& corruption) noexcept
+        : parts_(parts), startup_(parts, corruption) {}
+
+    /// The snapshots found by recover(), until the first poll() supplies the current time.
+    std::optional<std::vector<snapshot_manifest>> listing;
+
+    /// Implements node::bootstrap_from().
+    result<bool> import_snapshot(auto& snapshot) {
+        const error no_list{errc::invalid_option, 0, "bootstrap: needed by bootstrap_from()"};
+        if (parts_.storage_open) return error{errc::busy, 0, "bootstrap_from: once, before open()"};
+        parts_.imported_state = snapshot.manifest().meta.digest;
+        import_error_ = parts_.options.bootstrap ? read_disk() : no_list;
+        return import_error_ ? import_error_ : import_if_empty(snapshot);
+    }
+
+    /// Implements node::bootstrap_if_new(). A directory without an identity is new, and its cluster
+    /// id depends on the snapshot. An interrupted first start may have left an identity but no state.
+    result<bool> import_snapshot_if_new(auto& open_snapshot) {
+        if (!parts_.storage_open && parts_.options.bootstrap &&
+            storage_adapter::stored_identity(parts_.storage).why().code != errc::not_found) {
+            import_error_ = read_disk();
+            if (import_error_) return import_error_;
+            if (disk_->has_state()) return false;
+        }
+        auto snapshot = open_snapshot();
+        if (snapshot) return disk_ ? import_if_empty(*snapshot) : import_snapshot(*snapshot);
+        return import_error_ = snapshot.why();
+    }
+    error import_error() const noexcept { return import_error_; }
+
+    /// Opens the log and the snapshot store, unless an import has already done so.
+    error read_disk() {
+        if (disk_) return {};
+        result<on_disk> found = startup_.read_disk();
+        if (found) disk_ = std::move(*found);
+        return found.why();
+    }
+    const recovered_log& log() const noexcept { return disk_->log; }
+
+    /// Repairs corruption as the policy allows, computes state(), and returns the stored
+    /// snapshots. Requires read_disk().
+    result<std::vector<snapshot_manifest>> recover() {
+        RAFTKIT_ASSERT(disk_.has_value());
+        on_disk found = std::move(*disk_);
+        disk_.reset();
+        start_log_after_import(found);
+        result<core::recovered> planned = startup_.plan(found);
+        if (!planned) return planned.why();
+        recovered_ = std::move(*planned);
+        return std::move(found.listing);
+    }
+    const core::recovered& state() const noexcept { return *recovered_; }
+    core::recovered take_state() noexcept { return *std::exchange(recovered_, std::nullopt); }
+
+    /// Returns the writes that must be durable before a first start sends any message. They store
+    /// the bootstrap list as the log's base, or record that the node has none. Unneeded writes have
+    /// ticket 0. The batches point into state().
+    std::array<persist_batch, 2> initial_writes() {
+        core::recovered& start = *recovered_;
+        persist_batch book, list;
+        if (!is_blank(start) && !after_import_) return {book, list};
+        // A repair may leave the log empty, but that does not make an added member a founder (M2).
+        const bool repaired = start.fence.has_value();
+        const bool has_list = after_import_ || (parts_.options.bootstrap.has_value() &&
+                                                !core::asks_to_return(parts_.self.incarnation));
+        const bool newcomer = !has_list || (repaired && start.peers.newcomer);
+        const bool listed = after_import_ || !newcomer;
+        parts_.founded_here = listed && !repaired;
+        book.peers = &start.peers;
+        list.reset = &start.base;
+        if (after_import_) list.hard = &start.hard;
+        if (std::exchange(start.peers.newcomer, newcomer) != newcomer) book.id = {1};
+        if (listed) list.id = {book.id.value + 1};
+        if (listed && !after_import_) start.base = {{}, *parts_.options.bootstrap};
+        return {book, list};
+    }
+
+private:
+    [[gnu::cold]] result<bool> import_if_empty(auto& snapshot) {
+        if (disk_->has_state() || core::asks_to_return(parts_.self.incarnation)) return false;
+        snapshot_manifest wanted = to_import(snapshot.manifest());
+        wanted.meta.members = *parts_.options.bootstrap;
+        wanted.meta.installing = true;
+        auto writer = parts_.snapshots.create(wanted);
+        if (!writer) return import_error_ = writer.why();
+        if (auto copied = copy_snapshot(snapshot, std::move(*writer)); !copied)
+            return import_error_ = copied.why();
+        auto stored = parts_.snapshots.list();
+        if (!stored) return import_error_ = stored.why();
+        disk_->listing = std::move(*stored);
+        return true;
+    }
+
+    // The log of a cluster that starts from an imported snapshot begins after that snapshot.
+    void start_log_after_import(on_disk& found) {
+        if (!never_used(found.log) || found.listing.empty()) return;
+        const snapshot_meta& newest = found.listing.front().meta;
+        if (!newest.installing || newest.origin != snapshot_origin::imported) return;
+        found.log.hard.term = std::max(found.log.hard.term, newest.id.at.term);
+        found.log.base = {newest.id.at, newest.members};
+        found.log.last = newest.id.at;
+        after_import_ = true;
+    }
+
+    Parts& parts_;
+    startup<Parts> startup_;
+    std::optional<on_disk> disk_;
+    std::optional<core::recovered> recovered_;
+    error import_error_;
+    bool after_import_ = false;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
