@@ -6,7 +6,7 @@
 
 #include <raftkit/port/detail/reply_codec.hpp>
 
-#include <support/lone_core.hpp>
+#include <node/support/lone_node.hpp>
 
 using namespace raftkit;
 
@@ -16,48 +16,41 @@ core::about supporting(u32 commands, u64 process = 1) {
     return {.speaks_max = 2, .level_max = 2, .commands_max = commands, .process = process};
 }
 
-struct keyed_stub {
-    static constexpr bool takes_request_keys = true;
-    const detail::reply_codec* reply_encoding() const noexcept { return codec; }
-    const detail::reply_codec* codec = nullptr;
-};
-
 // Node 1 leads a cluster of three, and both followers acknowledge its whole log.
-struct leader_of_three {
+struct leader_of_three : lone_tests::lone_node {
     explicit leader_of_three(u32 commands) : own(supporting(commands)) {
-        lone_tests::win_with_one_vote(alone);
-        now = alone.node.deadline();
+        become_leader();
         options.level_after = seconds(10);
-        alone.node.programs_are(others);
+        core->programs_are(others);
     }
     void announce(u64 peer, const core::about& program) {
         others.heard({peer}, program, now, nullptr);
     }
     u32 commands_after(duration time) {
-        for (const instant end = now + time; now < end; now = now + milliseconds(50)) {
-            alone.node.advance(now);
-            alone.turn();
-            for (const u64 peer : {2U, 3U}) alone.hear_stored(peer, alone.node.status().last.value);
-            keeper.advance(false);
+        for (const instant end = now + time; now < end; pass(milliseconds(50))) {
+            acknowledge_all();
+            keeper.advance();
         }
         node_status shown;
         keeper.describe(shown);
         CHECK(shown.commands == (events.empty() ? 0 : events.back().commands));
         return shown.commands;
     }
-    void notify(const core::level_changed& what) { events.push_back(what); }
 
-    lone_tests::lone alone{lone_tests::joined(3)};
-    raftkit::core::consensus* core = &alone.node;
-    identity self{7, 1, {1}};
-    node_options options;
-    instant now;
-    bool closing = false;
-    keyed_stub machine;
+    struct recorder {
+        std::vector<core::level_changed>& recorded;
+        void operator()(const core::level_changed& event) const { recorded.push_back(event); }
+    };
+    struct context {
+        detail::node_state& state;
+        const core::about& own;
+        const core::peer_programs& peers;
+        recorder notify;
+    };
     core::about own;
     core::peer_programs others;
     std::vector<core::level_changed> events;
-    detail::level_keeper<leader_of_three> keeper{*this, own, others};
+    detail::level_keeper<recorder> keeper{context{*this, own, others, {events}}};
 };
 
 }  // namespace
@@ -106,15 +99,15 @@ TEST_CASE(
     c.announce(3, supporting(1, 2));
     CHECK(c.commands_after(seconds(20)) == 2);
     CHECK(c.core->status().spare_voters == 0);
-    CHECK_FALSE(c.keeper.refuses(c.core->members()));
+    CHECK_FALSE(c.keeper.check_supported(c.core->members()));
     c.own.commands_max = 1;
-    CHECK(c.keeper.refuses(c.core->members()).code == errc::incompatible);
+    CHECK(c.keeper.check_supported(c.core->members()).code == errc::incompatible);
 }
 
 TEST_CASE("a new cluster raises its command version at once, and a witness does not hold it back") {
     for (const bool young : {true, false}) {
         leader_of_three c(3);
-        c.keeper.founds_cluster();
+        c.founded_here = true;
         CHECK(c.commands_after(young ? seconds(1) : seconds(61)) == 0);
         c.announce(2, supporting(3));
         c.announce(3, supporting(~u32{0}));
@@ -125,7 +118,7 @@ TEST_CASE("a new cluster raises its command version at once, and a witness does 
 TEST_CASE(
     "a node that starts with an empty directory in an existing cluster waits for level_after") {
     leader_of_three c(3);
-    c.keeper.founds_cluster();
+    c.founded_here = true;
     c.commands_after(seconds(1));
     configuration next = c.core->members();
     next.members[2].address = "elsewhere";
@@ -153,7 +146,7 @@ TEST_CASE("portable replies are agreed after the last 0.2 node is upgraded, and 
     for (const bool needed : {true, false}) {
         leader_of_three c(0);
         c.own.traits = core::traits_of_exactly_once;
-        c.machine.codec = needed ? &codec : nullptr;
+        c.reply_converter = needed ? &codec : nullptr;
         c.announce(2, with_traits(core::traits_of_exactly_once, 1));
         c.announce(3, with_traits(core::trait_keyed, 1));
         c.commands_after(seconds(30));
@@ -164,17 +157,17 @@ TEST_CASE("portable replies are agreed after the last 0.2 node is upgraded, and 
               (needed ? core::traits_of_exactly_once : core::trait_keyed));
 
         // An application whose reply type no longer needs a conversion can still be a member.
-        c.machine.codec = nullptr;
-        CHECK_FALSE(c.keeper.refuses(c.core->members()));
+        c.reply_converter = nullptr;
+        CHECK_FALSE(c.keeper.check_supported(c.core->members()));
     }
 }
 
 TEST_CASE("a new cluster with a 0.2 member still agrees on idempotent requests on demand") {
     leader_of_three c(0);
     c.own.traits = core::traits_of_exactly_once;
-    c.keeper.founds_cluster();
-    c.keeper.heard({.traits = core::trait_keyed});
-    CHECK(c.keeper.raises_on_demand());
-    c.keeper.heard({});
-    CHECK_FALSE(c.keeper.raises_on_demand());
+    c.founded_here = true;
+    c.keeper.on_announcement({.traits = core::trait_keyed});
+    CHECK(c.keeper.request_traits());
+    c.keeper.on_announcement({});
+    CHECK_FALSE(c.keeper.request_traits());
 }
