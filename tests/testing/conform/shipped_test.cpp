@@ -66,7 +66,7 @@ const std::map<std::string, std::string> exempt = {
     {"merged_map_image", "the state is in a store, not in a machine"},
     {"witness_machine", "has no state that commands could change: node/witness_test.cpp"},
     {"applier", "hands a machine its restores"},
-    {"detail::snapshot_manager", "orders restores"},
+    {"detail::snapshot_installer", "orders restores"},
     {"drive::loop", "runs what a node submits"},
     {"node", "hands its requests on"},
     {"testing::core_disk", "the disk of bare cores, late on purpose"},

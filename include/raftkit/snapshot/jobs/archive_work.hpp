@@ -22,7 +22,7 @@ struct archive_work : work_job {
     bool anew = false;         // For `append`: first discard the unpublished entries.
     std::vector<run> entries;  // For `append`, which empties the vector.
     snapshot_id state;         // For `copy`, which is repeated until it is done.
-    u64 piece_bytes_max = 0;   // For `merge`, which is repeated until it is done.
+    u64 piece_bytes_max = 0;   // For `merge`, which is repeated while `crowded` is set.
 
     index_t reached;            // After `open` and `seal`: the last archived entry.
     index_t state_at;           // After `open`: the index of the newest archived snapshot.
