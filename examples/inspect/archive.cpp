@@ -18,9 +18,9 @@ constexpr const char* prefix = "past";
 
 // Presents the folder of one backup history as a whole bucket, so that its siblings are not
 // scanned.
-class past_bucket {
+class history_bucket {
 public:
-    past_bucket(const std::string& folder, const identity& whose)
+    history_bucket(const std::string& folder, const identity& whose)
         : inner_(folder), lead_(prefix + ("/" + snapshot_objects::owner_name(whose)) + "/") {}
 
     result<void> put(const std::string&, byte_span) { return read_only; }
@@ -51,7 +51,7 @@ std::optional<identity> archive_owner(const fs::path& past) {
     return snapshot_objects::owner_in(fs::canonical(past, unknown).filename().string());
 }
 
-paths pasts_in(const std::string& place) {
+paths histories_in(const std::string& place) {
     posix_files files;
     paths level{place}, found;
     // `place` may be a history, a prefix or a bucket
@@ -68,9 +68,9 @@ paths pasts_in(const std::string& place) {
     return found;
 }
 
-error read_past(const std::string& past, std::vector<archived>& into) {
+error read_history(const std::string& past, std::vector<archived>& into) {
     const identity whose = *archive_owner(past);
-    object_snapshots<past_bucket> store({past, whose}, {.prefix = prefix, .read_only = true});
+    object_snapshots<history_bucket> store({past, whose}, {.prefix = prefix, .read_only = true});
     const auto report = store.recover(whose);
     if (!report) return report.why();
     const auto listing = store.list();
@@ -93,11 +93,11 @@ std::optional<result<std::vector<archived>>> archived_in(const std::string& plac
     const fs::path path = place;
     const bool one = path.parent_path().filename() == "manifest";
     const std::string above = path.parent_path().parent_path().string();
-    const paths pasts = pasts_in(!one ? place : above.empty() ? "." : above);
+    const paths pasts = histories_in(!one ? place : above.empty() ? "." : above);
     if (pasts.empty()) return std::nullopt;
     std::vector<archived> all;
     for (const std::string& each : pasts) {
-        if (const error why = read_past(each, all)) return why;
+        if (const error why = read_history(each, all)) return why;
     }
     if (!one) return all;
     std::erase_if(all, [&](const archived& each) {

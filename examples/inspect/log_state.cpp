@@ -103,7 +103,7 @@ result<log_state> judge(posix_files& files, const std::string& directory, const 
 
 }  // namespace
 
-result<log_state> look_at_log(posix_files& files, const std::string& directory,
+result<log_state> examine_log(posix_files& files, const std::string& directory,
                               const places& names) {
     auto seen = judge(files, directory, names);
     // A running node changes its files during the scan, so only a persistent problem counts.

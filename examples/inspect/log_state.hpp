@@ -26,7 +26,7 @@ struct log_state {
 };
 
 /// Examines the log in `directory`. `names` are the files in that directory.
-result<log_state> look_at_log(posix_files& files, const std::string& directory,
+result<log_state> examine_log(posix_files& files, const std::string& directory,
                               const places& names);
 /// Prints why the node would fail to start, or which state a durable state machine must have.
 /// Returns false if the node would fail to start.

@@ -89,7 +89,7 @@ error summary(const request& asked) {
         return refuse(
             place +
             " is not a node's data directory: for a directory of snapshots, use inspect list");
-    const auto seen = look_at_log(files, place, *names);
+    const auto seen = examine_log(files, place, *names);
     if (!seen) {
         complain(place, seen.why());
     } else {

@@ -22,7 +22,7 @@ bool is_snapshot(const std::string& place, const places& names) {
 
 void verify_log(posix_files& files, const std::string& directory, const places& names,
                 const request& asked) {
-    const auto seen = look_at_log(files, directory, names);
+    const auto seen = examine_log(files, directory, names);
     if (!seen) return complain(directory, seen.why());
     // A start removes them. One that can't be read may have been more than a remainder.
     for (const u64 each : seen->stale) {

@@ -141,7 +141,7 @@ std::string upper(std::string_view name) {
 }
 
 // Returns the edit distance, counting substitutions, insertions, deletions and adjacent swaps.
-std::size_t mistakes_between(std::string_view typed, std::string_view meant) {
+std::size_t edit_distance(std::string_view typed, std::string_view meant) {
     constexpr std::size_t longest = 32;  // exceeds the length of every name in the tables
     if (typed.size() >= longest || meant.size() >= longest) return longest;
     std::array<std::array<std::size_t, longest>, longest> best{};
@@ -169,7 +169,7 @@ public:
         if (typed_.size() > 2) fewest_ = typed_.size() < 6 ? 2 : 3;
     }
     void look_at(std::string_view name) {
-        const std::size_t mistakes = mistakes_between(typed_, name);
+        const std::size_t mistakes = edit_distance(typed_, name);
         if (mistakes >= fewest_) return;
         fewest_ = mistakes;
         found_ = name;

@@ -70,7 +70,7 @@ void end_begin(raftkit::operation& self, raftkit::error why, raftkit::byte_span)
     one.finish(one, {}, raftkit::as_bytes(answer));
 }
 
-std::string unfit_for_once(words command) {
+std::string check_once_command(words command) {
     const command_row* row = find_command(command[0]);
     if (row == nullptr) return unknown_command(command);
     if (!arity_fits(*row, command.size())) return wrong_arity(row->name);
@@ -141,7 +141,7 @@ session::flow session::dispatch_once(words args) {
         fail(why.empty() ? "ERR inside a transaction, ONCE accepts only EXEC" : why);
         return flow::on;
     }
-    if (why.empty() && !exec && !settles) why = unfit_for_once(line.command);
+    if (why.empty() && !exec && !settles) why = check_once_command(line.command);
     const bool in_order = why.empty() && once_run_.take(line.key);
     if (why.empty() && !server_->serving()) why = loading;
     if (!why.empty()) {

@@ -6,7 +6,7 @@ namespace serving {
 
 namespace {
 
-bool stands_for_all(const raftkit::socket_address& of) {
+bool is_wildcard(const raftkit::socket_address& of) {
     if (of.storage.ss_family == AF_INET) {
         sockaddr_in v4{};
         std::memcpy(&v4, &of.storage, sizeof v4);
@@ -38,7 +38,7 @@ std::string without_mapping(const std::string& host) {
 std::string address_for(const raftkit::tcp_socket& client, const std::string& listed) {
     const auto at = raftkit::parse_address(listed);
     if (!at) return listed;  // `listed` has a host name
-    const bool any_host = stands_for_all(*at), any_port = listed.ends_with(":0");
+    const bool any_host = is_wildcard(*at), any_port = listed.ends_with(":0");
     const auto found = raftkit::local_address(client);
     if ((!any_host && !any_port) || !found) return listed;
     const parts given = parts_of(listed), used = parts_of(raftkit::text_of(*found));

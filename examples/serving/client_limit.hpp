@@ -17,7 +17,9 @@ public:
     void open() noexcept;
 
     /// Returns whether `client` has a reserved descriptor and must be rejected.
-    bool passed_by(const raftkit::tcp_socket& client) const noexcept { return client.fd() >= end_; }
+    bool is_exceeded_by(const raftkit::tcp_socket& client) const noexcept {
+        return client.fd() >= end_;
+    }
     /// Sends the error message `words` and shuts down the sending side. The most recently rejected
     /// sockets stay open, because closing a socket on which a request still arrives would reset the
     /// connection and discard the message.

@@ -27,7 +27,7 @@ public:
 
     /// Returns whether the caller should release idle buffers now. That is expensive with many
     /// clients, so it is requested at most every 100 ms.
-    bool wants_room(raftkit::instant now) noexcept {
+    bool should_release_buffers(raftkit::instant now) noexcept {
         if (!crowded() || now < next_look_) return false;
         next_look_ = now + raftkit::milliseconds(100);
         return true;
@@ -39,7 +39,7 @@ public:
         return crowded() && now - crowded_since_ >= raftkit::seconds(5);
     }
     /// Returns freed memory to the operating system. The C library would otherwise keep it.
-    void give_back(raftkit::instant now) noexcept {
+    void trim_heap(raftkit::instant now) noexcept {
         if (freed_ < (64u << 20) || now < next_) return;
         freed_ = 0;
         next_ = now + raftkit::seconds(2);

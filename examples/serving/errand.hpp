@@ -22,8 +22,8 @@ public:
 
     bool open(const loop_calls& loop) {
         if (!back_.open()) return false;
-        hears_.fd = back_.fd();
-        hears_.call = [this](raftkit::u32) {
+        completion_watcher_.fd = back_.fd();
+        completion_watcher_.call = [this](raftkit::u32) {
             back_.drain();
             if (over_.exchange(false)) std::exchange(then_, nullptr)();
         };
@@ -35,7 +35,7 @@ public:
             mine.over_ = true;
             mine.back_.wake();
         };
-        return loop.watch(hears_, raftkit::poll_in);
+        return loop.watch(completion_watcher_, raftkit::poll_in);
     }
     bool busy() const { return then_ != nullptr; }
     /// Runs `work` on the thread and then `then` on the event loop. Requires `!busy()`.
@@ -50,7 +50,7 @@ private:
     std::function<void()> work_, then_;
     std::atomic<bool> over_{false};
     raftkit::waker back_;
-    calling_watcher hears_;
+    calling_watcher completion_watcher_;
     raftkit::thread_executor thread_;  // destroyed first, which waits for a running job
 };
 

@@ -307,7 +307,7 @@ int host<Node, Server, Session>::open() {
         options_->listen.empty() ? options_->cluster.at(options_->id) : options_->listen;
     say_ready(options_->id, bound ? raftkit::text_of(*bound) : options_->client, peer);
     log_first_start();
-    guard.say_at_start();
+    guard.log_startup_warnings();
     return 0;
 }
 
@@ -492,7 +492,7 @@ void host<Node, Server, Session>::accept(client_port& at) {
             return;
         }
         if (!next->is_open()) return;
-        if (limit_.passed_by(*next)) {
+        if (limit_.is_exceeded_by(*next)) {
             limit_.refuse(std::move(*next), at.secured ? "" : Session::when_full);
             tell_refused(0);
             continue;
@@ -584,14 +584,14 @@ void host<Node, Server, Session>::look_after_clients(raftkit::instant now) {
         const auto limit = static_cast<raftkit::i64>(options_->idle_seconds);
         if (limit != 0 && now - each.idle_since >= raftkit::seconds(limit)) each.end();
     }
-    if (memory_.wants_room(now)) {
+    if (memory_.should_release_buffers(now)) {
         each_session([&](Session& each) {
             each.release_buffers();
             count_bytes(each);
         });
     }
     if (memory_.is_stuck(now)) evict(now);
-    memory_.give_back(now);
+    memory_.trim_heap(now);
 }
 
 // Disconnects stalled clients, largest first, until half of the memory limit is free.

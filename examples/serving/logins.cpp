@@ -29,7 +29,7 @@ void logins::use(std::shared_ptr<const users> now) {
     // These attempts passed with the old users file, and must be checked against the new one.
     quick_.insert(quick_.begin(), admitted_.begin(), admitted_.end());
     admitted_.clear();
-    go_on();
+    start_next_hash();
 }
 
 void logins::ask(const std::shared_ptr<attempt>& one) {
@@ -40,19 +40,19 @@ void logins::ask(const std::shared_ptr<attempt>& one) {
     // as a failed login.
     refused += std::erase_if(slow_, gone) + std::erase_if(last_, gone);
     quick_.push_back(one);
-    go_on();
+    start_next_hash();
 }
 
-bool logins::was_right(const attempt& one) const {
+bool logins::matches_cached_hash(const attempt& one) const {
     const auto before = right_.find(one.given.name);
     return before != right_.end() && constant_time_equal(before->second, one.quick);
 }
 
-void logins::go_on() {
-    while (!hashing_.busy() && (!quick_.empty() || slow_ones_wait())) {
+void logins::start_next_hash() {
+    while (!hashing_.busy() && (!quick_.empty() || has_slow_attempts())) {
         // Slow hashes get a turn, or a stream of new attempts would starve every first login.
         const raftkit::instant now = raftkit::monotonic_now();
-        if (!slow_ones_wait() || !last_was_quick_) quick_since_ = now;
+        if (!has_slow_attempts() || !last_was_quick_) quick_since_ = now;
         const bool quickly = !quick_.empty() && now - quick_since_ < quick_run_max;
         queue& from = quickly ? quick_ : slow_.empty() ? last_ : slow_;
         const std::shared_ptr<attempt> next = from.front().lock();
@@ -78,24 +78,24 @@ void logins::hash(const std::shared_ptr<attempt>& one, bool quickly) {
             *made = hash_of(password, setting);
         },
         [this, made, quickly, asked = claim(*one), waits = std::weak_ptr(one)] {
-            quickly ? judge_quickly(waits, *made) : judge_slowly(asked, waits, *made);
-            go_on();
+            quickly ? check_quick_hash(waits, *made) : check_slow_hash(asked, waits, *made);
+            start_next_hash();
         });
 }
 
-void logins::judge_quickly(const std::weak_ptr<attempt>& waits, const std::string& made) {
+void logins::check_quick_hash(const std::weak_ptr<attempt>& waits, const std::string& made) {
     const std::shared_ptr<attempt> one = waits.lock();
     if (one == nullptr) return;
     one->quick = made;
-    if (was_right(*one)) return accept(*one, one);
-    if (!slow_ones_wait()) quick_since_ = raftkit::monotonic_now();
-    wait_for_slow(one);
+    if (matches_cached_hash(*one)) return accept(*one, one);
+    if (!has_slow_attempts()) quick_since_ = raftkit::monotonic_now();
+    queue_for_slow_hash(one);
 }
 
 // A correct password is remembered even if its client was disconnected in the meantime. Otherwise a
 // client that reconnects would start over each time.
-void logins::judge_slowly(const claim& asked, const std::weak_ptr<attempt>& waits,
-                          const std::string& made) {
+void logins::check_slow_hash(const claim& asked, const std::weak_ptr<attempt>& waits,
+                             const std::string& made) {
     const user* const now = users_->find(asked.given.name);  // the file may have been reloaded
     if (now != nullptr && constant_time_equal(now->hash, made)) return accept(asked, waits);
     ++refused;
@@ -103,12 +103,12 @@ void logins::judge_slowly(const claim& asked, const std::weak_ptr<attempt>& wait
     // The host may just have reached the limit of wrong passwords, so requeue its other attempts.
     for (const std::weak_ptr<attempt>& each : std::exchange(slow_, {})) {
         const std::shared_ptr<attempt> other = each.lock();
-        other != nullptr ? wait_for_slow(other) : void(++refused);
+        other != nullptr ? queue_for_slow_hash(other) : void(++refused);
     }
     if (const std::shared_ptr<attempt> one = waits.lock()) one->then(nullptr);
 }
 
-void logins::wait_for_slow(const std::shared_ptr<attempt>& one) {
+void logins::queue_for_slow_hash(const std::shared_ptr<attempt>& one) {
     if (!guessers_.has(one->host, raftkit::monotonic_now())) return slow_.push_back(one);
     last_.push_back(one);
     one->stands_last(true);

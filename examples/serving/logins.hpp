@@ -57,16 +57,16 @@ private:
     static constexpr int group_max = 4;
     static constexpr raftkit::duration between_groups = raftkit::milliseconds(1);
 
-    void go_on();
-    void wait_for_slow(const std::shared_ptr<attempt>& one);
+    void start_next_hash();
+    void queue_for_slow_hash(const std::shared_ptr<attempt>& one);
     void admit_some();
     void hash(const std::shared_ptr<attempt>& one, bool quickly);
-    void judge_quickly(const std::weak_ptr<attempt>& waits, const std::string& made);
-    void judge_slowly(const claim& asked, const std::weak_ptr<attempt>& waits,
-                      const std::string& made);
+    void check_quick_hash(const std::weak_ptr<attempt>& waits, const std::string& made);
+    void check_slow_hash(const claim& asked, const std::weak_ptr<attempt>& waits,
+                         const std::string& made);
     void accept(const claim& right, const std::weak_ptr<attempt>& first);
-    bool slow_ones_wait() const { return !slow_.empty() || !last_.empty(); }
-    bool was_right(const attempt& one) const;
+    bool has_slow_attempts() const { return !slow_.empty() || !last_.empty(); }
+    bool matches_cached_hash(const attempt& one) const;
 
     std::shared_ptr<const users> users_;
     std::string quick_setting_;

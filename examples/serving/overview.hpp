@@ -25,7 +25,8 @@ struct overview {
         /// The match index and the lag in entries. Only a leader knows them for other members.
         raftkit::u64 match = raftkit::unmeasured, lag = raftkit::unmeasured;
     };
-    struct transfer {  ///< A snapshot that is being saved, transferred or restored.
+    /// A snapshot that is being saved, transferred or restored.
+    struct transfer {
         const char* what = "";
         raftkit::node_id peer;  ///< The other node of a transfer.
         raftkit::u64 index = 0, bytes = 0;

@@ -83,7 +83,7 @@ bool protection::open(const loop_calls& loop, std::function<void()> users_change
            loop.watch(alarm_, raftkit::poll_in) && loop.watch(hung_up_, raftkit::poll_in);
 }
 
-void protection::say_at_start() {
+void protection::log_startup_warnings() {
     const protection_options& of = options_->protection;
     const open_ports open = open_ports_of(*options_);
     for (const std::string& each : {open.peers, open.both, open.clients, open.passwords}) {
@@ -97,11 +97,11 @@ void protection::say_at_start() {
                     " does not contain {id}, so any member's certificate can be used to "
                     "impersonate any other member");
     }
-    say_concerns(true);
+    log_certificate_warnings(true);
 }
 
 // Logs all certificate warnings once a day, and the urgent ones every hour.
-void protection::say_concerns(bool all) {
+void protection::log_certificate_warnings(bool all) {
     const instant now = monotonic_now();
     concerns_ = tls.concerns();
     all = all || now - all_said_ >= raftkit::minutes(24 * 60);
@@ -151,7 +151,7 @@ void protection::take(const findings& found) {
     const raftkit::u64 generation = tls.generation();
     const bool renewed = std::exchange(generation_, generation) != generation;
     if (renewed) loop_->tell("TLS files reloaded: the new files are in use");
-    say_concerns(renewed);
+    log_certificate_warnings(renewed);
     const std::vector<reloaded> told = std::exchange(waiting_, {});
     if (asked_) reload(nullptr);
     for (const reloaded& each : told) each(found.why);

@@ -30,7 +30,7 @@ public:
     /// Starts the periodic reloads. `users_changed` is called after the users have changed, and
     /// must check each session's login again. Returns false on a system error.
     bool open(const loop_calls& loop, std::function<void()> users_changed);
-    void say_at_start();
+    void log_startup_warnings();
 
     /// The callback of reload(). It receives an error message or "", after a read of the files that
     /// began after the call.
@@ -54,7 +54,7 @@ private:
     findings read_files();
     void take(const findings& found);
     void tick();
-    void say_concerns(bool all);
+    void log_certificate_warnings(bool all);
 
     const options* options_;
     const loop_calls* loop_ = nullptr;

@@ -40,7 +40,7 @@ std::string exchange(const raftkit::tcp_socket& with) {
 }
 
 // Removes `word` and the following blank from the start of `text`. Returns whether they were there.
-bool takes(std::string& text, const char* word) {
+bool consume_word(std::string& text, const char* word) {
     const std::size_t size = std::strlen(word);
     if (!text.starts_with(word) || text[size] != ' ') return false;
     text.erase(0, size + 1);
@@ -67,8 +67,8 @@ given_snapshot ask_for_snapshot(
     for (int pause_ms = 5;; pause_ms = std::min(pause_ms * 2, 500)) {
         made.text = exchange(*server);
         unsigned long long bytes = 0, total = 0;
-        if (takes(made.text, "refused")) return made;
-        if (takes(made.text, "snapshot")) break;
+        if (consume_word(made.text, "refused")) return made;
+        if (consume_word(made.text, "snapshot")) break;
         if (std::sscanf(made.text.c_str(), "saving %llu %llu", &bytes, &total) != 2) {
             made.text =
                 "the server is not responding: its process has exited, is suspended or is "

@@ -29,10 +29,10 @@ public:
     snapshot_port() = default;
     snapshot_port(snapshot_port&&) = delete;
 
-    /// Starts listening. The node must be open, so that it has locked the directory. `patience` is
+    /// Starts listening. The node must be open, so that it has locked the directory. `read_timeout` is
     /// the timeout for confirming leadership.
     raftkit::result<void> open(Node& node, raftkit::drive::loop<Node>& loop,
-                               const std::string& directory, raftkit::duration patience);
+                               const std::string& directory, raftkit::duration read_timeout);
     /// Call it after each event-loop iteration. It resumes accepting after a shortage of
     /// descriptors.
     void turn_end();
@@ -72,7 +72,7 @@ private:
 
     void accept();
     client* place();
-    void hear(client& from);
+    void read_request(client& from);
     void leave(client& who);
     void begin(client& of);
     std::string answer(client& to);
@@ -81,22 +81,22 @@ private:
     Node* node_ = nullptr;
     raftkit::drive::loop<Node>* loop_ = nullptr;
     std::string directory_;
-    raftkit::duration patience_{};
+    raftkit::duration read_timeout_{};
     struct : raftkit::watcher {
         snapshot_port* port = nullptr;
     } accepts_;
     raftkit::tcp_socket listener_;
-    raftkit::instant deaf_until_ = raftkit::never;
+    raftkit::instant accept_again_at_ = raftkit::never;
     std::array<client, 4> clients_;
 };
 
 template <class Node>
 raftkit::result<void> snapshot_port<Node>::open(Node& node, raftkit::drive::loop<Node>& loop,
                                                 const std::string& directory,
-                                                raftkit::duration patience) {
+                                                raftkit::duration read_timeout) {
     node_ = &node;
     loop_ = &loop;
-    patience_ = patience;
+    read_timeout_ = read_timeout;
     auto listener = listen_in(directory);
     if (!listener) return listener.why();
     directory_ = directory;
@@ -111,8 +111,8 @@ raftkit::result<void> snapshot_port<Node>::open(Node& node, raftkit::drive::loop
 
 template <class Node>
 void snapshot_port<Node>::turn_end() {
-    if (deaf_until_ == raftkit::never || raftkit::monotonic_now() < deaf_until_) return;
-    if (loop_->watch(accepts_, raftkit::poll_in)) deaf_until_ = raftkit::never;
+    if (accept_again_at_ == raftkit::never || raftkit::monotonic_now() < accept_again_at_) return;
+    if (loop_->watch(accepts_, raftkit::poll_in)) accept_again_at_ = raftkit::never;
 }
 
 template <class Node>
@@ -128,7 +128,7 @@ void snapshot_port<Node>::accept() {
     auto next = raftkit::accept_tcp(listener_);
     if (!next) {  // out of descriptors; the pending connection would make the event loop spin
         loop_->unwatch(accepts_);
-        deaf_until_ = raftkit::monotonic_now() + raftkit::milliseconds(100);
+        accept_again_at_ = raftkit::monotonic_now() + raftkit::milliseconds(100);
         return;
     }
     if (!next->is_open()) return;
@@ -145,7 +145,7 @@ void snapshot_port<Node>::accept() {
     free->fd = free->socket.fd();
     free->ready = [](raftkit::watcher& self, raftkit::u32) noexcept {
         client& from = static_cast<client&>(self);
-        from.port->hear(from);
+        from.port->read_request(from);
     };
     if (!loop_->watch(*free, raftkit::poll_in)) free->socket.close();
 }
@@ -163,7 +163,7 @@ typename snapshot_port<Node>::client* snapshot_port<Node>::place() {
 }
 
 template <class Node>
-void snapshot_port<Node>::hear(client& from) {
+void snapshot_port<Node>::read_request(client& from) {
     std::array<std::byte, request_bytes_max> bytes;
     const auto got = raftkit::receive_some(from.socket, bytes);
     if (!got && got.why().code == raftkit::errc::busy) return;
@@ -192,7 +192,7 @@ template <class Node>
 void snapshot_port<Node>::begin(client& of) {
     of.now = stage::under_way;
     of.confirms.of = of.saves.of = &of;
-    of.confirms.deadline = raftkit::monotonic_now() + patience_;
+    of.confirms.deadline = raftkit::monotonic_now() + read_timeout_;
     of.confirms.finish = [](raftkit::operation& self, raftkit::error why,
                             raftkit::byte_span) noexcept {
         client& mine = *static_cast<round&>(self).of;

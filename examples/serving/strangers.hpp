@@ -61,12 +61,12 @@ public:
     };
 
     bool has_room(raftkit::instant now) const {
-        return all_.size() < count_max || next_to_go(now) != nullptr;
+        return all_.size() < count_max || next_to_evict(now) != nullptr;
     }
     /// If all slots are taken, closes the oldest connection that has failed to log in or has used
     /// up its grace period.
     void make_room(raftkit::instant now) {
-        if (place* const goes = all_.size() >= count_max ? next_to_go(now) : nullptr) end(*goes);
+        if (place* const goes = all_.size() >= count_max ? next_to_evict(now) : nullptr) end(*goes);
     }
     void end_late_ones(raftkit::instant now) {
         while (!all_.empty() && now - all_.front()->since_ >= stay_max) end(*all_.front());
@@ -77,7 +77,7 @@ public:
     bool shake_hands = false;
 
 private:
-    place* next_to_go(raftkit::instant now) const {
+    place* next_to_evict(raftkit::instant now) const {
         for (place* each : all_) {
             const raftkit::duration chance = raftkit::seconds(each->waits || shake_hands ? 3 : 1);
             if (each->failed ||

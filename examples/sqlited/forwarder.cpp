@@ -26,7 +26,7 @@ void forwarder::send(forwarded_request asked) {
     for (leader_link& each : links_) {
         if (each.can_take(asked)) return each.take(std::move(asked));
     }
-    if (!keep_time()) return asked.then({not_sent, std::strerror(errno)});
+    if (!arm_timer()) return asked.then({not_sent, std::strerror(errno)});
     if (!make_room())
         return asked.then(
             {not_sent, std::to_string(links_max) + " other requests are already being forwarded"});
@@ -59,18 +59,18 @@ bool forwarder::make_room() {
 
 void forwarder::look_up(const std::string& address) {
     if (const auto asked = names_.ask(0, address); !asked)
-        return end_waiting(address, to_string(asked.why()));
+        return fail_waiting_links(address, to_string(asked.why()));
     if (names_found_.fd >= 0) return;
     names_found_.fd = names_.fd();
     if (with_.loop->watch(names_found_, raftkit::poll_in)) return;
     names_found_.fd = -1;
-    end_waiting(address, std::strerror(errno));
+    fail_waiting_links(address, std::strerror(errno));
 }
 
 void forwarder::take_addresses() {
     for (const auto& answer : names_.take()) {
         if (answer->found.empty()) {
-            end_waiting(answer->address, to_string(answer->why));
+            fail_waiting_links(answer->address, to_string(answer->why));
             continue;
         }
         for (leader_link& each : links_) {
@@ -79,7 +79,7 @@ void forwarder::take_addresses() {
     }
 }
 
-void forwarder::end_waiting(const std::string& address, const std::string& why) {
+void forwarder::fail_waiting_links(const std::string& address, const std::string& why) {
     for (leader_link& each : links_) {
         if (each.waits_for(address)) each.end(why);
     }
@@ -88,7 +88,7 @@ void forwarder::end_waiting(const std::string& address, const std::string& why) 
 // ---- Timeouts ----
 
 // The timer is created on first use, and is armed only while there are connections.
-bool forwarder::keep_time() {
+bool forwarder::arm_timer() {
     if (alarm_.fd < 0) {
         if (!timer_.open()) return false;
         alarm_.fd = timer_.fd();
@@ -105,9 +105,9 @@ bool forwarder::keep_time() {
 void forwarder::tick() {
     timer_.drain();
     const instant now = monotonic_now();
-    for (leader_link& each : links_) each.look_at_clock(now);
+    for (leader_link& each : links_) each.check_timeout(now);
     links_.remove_if([](const leader_link& each) { return each.is_over(); });
-    if (!links_.empty()) keep_time();
+    if (!links_.empty()) arm_timer();
 }
 
 }  // namespace sqlited

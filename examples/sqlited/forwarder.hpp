@@ -27,10 +27,10 @@ public:
 
 private:
     bool make_room();
-    bool keep_time();
+    bool arm_timer();
     void look_up(const std::string& address);
     void take_addresses();
-    void end_waiting(const std::string& address, const std::string& why);
+    void fail_waiting_links(const std::string& address, const std::string& why);
     void tick();
 
     leader_link::means with_;

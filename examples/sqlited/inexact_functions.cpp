@@ -54,7 +54,7 @@ class rehearsal {
 public:
     result<void> begin(const connection& state);
     // Returns why the statement is rejected, or "" if it is accepted.
-    result<std::string> objection_to(const std::string& sql);
+    result<std::string> check_calls(const std::string& sql);
     bool has_schema_of_state() const { return !changed_; }
 
 private:
@@ -147,7 +147,7 @@ result<std::string> rehearsal::called_by_use_of(const std::string& table) const 
     return std::string();
 }
 
-result<std::string> rehearsal::objection_to(const std::string& sql) {
+result<std::string> rehearsal::check_calls(const std::string& sql) {
     std::string called;
     bool changes = false;
     {
@@ -194,7 +194,7 @@ result<std::string> refusal_of_calls(const connection& state, std::string_view t
     int number = 0;
     for (const json& each : json::parse(text, nullptr, false)) {
         const json& sql = each.is_array() ? each[0] : each;
-        const auto objection = here->made.objection_to(sql.get<std::string>());
+        const auto objection = here->made.check_calls(sql.get<std::string>());
         if (!objection) return objection;
         if (!objection->empty()) return error_json(*objection, number);
         ++number;

@@ -15,7 +15,7 @@ namespace sqlited {
 using raftkit::errc, raftkit::monotonic_now, raftkit::result, raftkit::u64;
 
 leader_link::leader_link(const means& with, forwarded_request first)
-    : with_(with), asked_(std::move(first)), deadline_(monotonic_now() + asked_.reach_patience) {
+    : with_(with), asked_(std::move(first)), deadline_(monotonic_now() + asked_.connect_timeout) {
     call = [this](raftkit::u32) { on_ready(); };
 }
 
@@ -38,7 +38,7 @@ void leader_link::dial_next(std::string why_not) {
         result<raftkit::tcp_socket> made = raftkit::connect_tcp(places_.front());
         places_.erase(places_.begin());
         if (!made) {
-            why_not = words_for(made.why());
+            why_not = describe_error(made.why());
             continue;
         }
         if (made->fd() > with_.descriptor_max)
@@ -57,7 +57,7 @@ void leader_link::on_ready() {
     if (stage_ == stage::idle) return end("");  // an event on an idle link means that it was closed
     if (stage_ == stage::connecting) {
         if (const auto done = raftkit::connect_outcome(socket_); !done)
-            return dial_next(words_for(done.why()));
+            return dial_next(describe_error(done.why()));
         stage_ = stage::securing;
     }
     if (stage_ == stage::securing) return shake_hands();
@@ -74,7 +74,7 @@ void leader_link::shake_hands() {
         tls_ = shaking_.get();
     }
     const result<void> done = shaking_->secure(socket_);
-    if (!done && done.why().code != errc::busy) return end(words_for(done.why()));
+    if (!done && done.why().code != errc::busy) return end(describe_error(done.why()));
     if (!done) {
         return with_.loop->change(*this,
                                   raftkit::poll_in | (shaking_->unsent() ? raftkit::poll_out : 0));
@@ -90,7 +90,7 @@ void leader_link::shake_hands() { end("this node was built without OpenSSL"); }
 
 #endif
 
-std::string leader_link::words_for(const raftkit::error& why) const {
+std::string leader_link::describe_error(const raftkit::error& why) const {
 #if defined(SERVING_TLS)
     if (tls_ != nullptr && tls_->failure()) {
         const bool refused = tls_->failure().cause == raftkit::tls::fault::by_peer;
@@ -117,7 +117,7 @@ bool leader_link::can_take(const forwarded_request& next) {
 
 void leader_link::take(forwarded_request next) {
     asked_ = std::move(next);
-    deadline_ = monotonic_now() + asked_.answer_patience;
+    deadline_ = monotonic_now() + asked_.response_timeout;
     begin(stage::asking, std::move(asked_.text));
 }
 
@@ -137,7 +137,7 @@ void leader_link::begin(stage next, serving::secret text) {
 void leader_link::send() {
     if (!channel_) return;
     const result<u64> sent = channel_->write(raftkit::as_bytes(out_.reveal().substr(sent_)));
-    if (!sent) return end(words_for(sent.why()));
+    if (!sent) return end(describe_error(sent.why()));
     sent_ += static_cast<std::size_t>(*sent);
     const bool more = sent_ < out_.reveal().size() || channel_->unsent();
     with_.loop->change(*this, raftkit::poll_in | (more ? raftkit::poll_out : 0));
@@ -195,7 +195,7 @@ void leader_link::receive() {
     if (!channel_) return;
     const result<u64> got = channel_->read(std::as_writable_bytes(std::span(piece)));
     if (!got && got.why().code == errc::busy) return;
-    if (!got) return end(words_for(got.why()));
+    if (!got) return end(describe_error(got.why()));
     const auto size = static_cast<std::size_t>(*got);
     const std::size_t used = http_parser_execute(&parser_, &settings, piece.data(), size);
     // Leftover bytes in either direction would be mistaken for part of the next exchange.
@@ -228,7 +228,7 @@ void leader_link::take_answer() {
 
 // ---- Closing ----
 
-void leader_link::look_at_clock(raftkit::instant now) {
+void leader_link::check_timeout(raftkit::instant now) {
     if (is_over() || now < deadline_) return;
     end(stage_ == stage::asking ? "the leader did not answer in time (--request-ms)"
                                 : "the leader was not reached in time (--request-ms)");

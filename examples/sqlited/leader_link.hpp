@@ -34,7 +34,7 @@ struct forwarded_request {
     std::string address;  ///< HOST:PORT. The leader's certificate must name this host.
     serving::secret authorization;
     serving::secret text;  ///< The complete HTTP request.
-    raftkit::duration reach_patience{}, answer_patience{};
+    raftkit::duration connect_timeout{}, response_timeout{};
     std::function<void(const forwarded_answer&)> then;
 };
 
@@ -60,7 +60,7 @@ public:
     bool can_take(const forwarded_request& next);
     /// Sends the request. Requires `can_take(next)`.
     void take(forwarded_request next);
-    void look_at_clock(raftkit::instant now);
+    void check_timeout(raftkit::instant now);
     void end(const std::string& why);
 
     bool is_idle() const { return stage_ == stage::idle; }
@@ -77,7 +77,7 @@ private:
     void receive();
     void take_answer();
     void hang_up();
-    std::string words_for(const raftkit::error& why) const;
+    std::string describe_error(const raftkit::error& why) const;
     void end_of_header();
     static http_parser_settings callbacks();
 

@@ -26,7 +26,7 @@ void redirect(session& to, const std::string& target, const std::string& address
               "Location: " + scheme + address + target + "\r\n");
 }
 
-std::string hindrance_of(session& from, const request& asked) {
+std::string why_not_forwardable(session& from, const request& asked) {
     if (asked.forwarded) return "another node has already forwarded it";
     if (from.host().values().protection.ca_file.empty())
         return "the leader's certificate cannot be verified without --tls-ca-cert-file";
@@ -48,8 +48,8 @@ serving::secret text_of(session& from, const request& asked, const std::string& 
     return made;
 }
 
-void pass_back(session& to, const std::string& target, forwarding kind, const leader_at& leader,
-               const forwarded_answer& got) {
+void relay_response(session& to, const std::string& target, forwarding kind,
+                    const leader_at& leader, const forwarded_answer& got) {
     using fate = forwarded_answer::fate;
     if (got.was == fate::answered) {
         std::string_view body = got.body;
@@ -73,7 +73,7 @@ void forward(session& from, const request& asked, forwarding kind, const leader_
     const raftkit::duration patience = from.host().values().request;
     const auto relay = from.continuation(
         [target = asked.target, kind, leader](session& to, const forwarded_answer& got) {
-            pass_back(to, target, kind, leader, got);
+            relay_response(to, target, kind, leader, got);
         });
     from.host().to_leader().send({leader.address, from.authorization(),
                                   text_of(from, asked, leader.address), patience,
@@ -110,7 +110,7 @@ void leave_to_leader(session& from, const request& asked, raftkit::node_id leade
     const forwarding kind = rules_of(asked).passed_on;
     if (kind == forwarding::none || !secured || !from.who.needs_login())
         return redirect(from, asked.target, there.address, "");
-    if (const std::string why = hindrance_of(from, asked); !why.empty())
+    if (const std::string why = why_not_forwardable(from, asked); !why.empty())
         return redirect(from, asked.target, there.address, why);
     forward(from, asked, kind, there);
 }
