@@ -289,18 +289,18 @@ TEST_CASE("reads whose index is never reached end when nothing more will be appl
     b.step();
     CHECK(never_reached.ends == 0);
     CHECK_FALSE(b.queue.has_work());
-    b.queue.end_reads({errc::stopped, 0, "test"});
+    b.queue.fail_waiting_reads({errc::stopped, 0, "test"});
     CHECK(story == "a done= left=stopped too=stopped ");
-    b.queue.end_reads({errc::stopped, 0, "test"});
+    b.queue.fail_waiting_reads({errc::stopped, 0, "test"});
     CHECK(never_reached.ends + its_neighbour.ends == 2);
 }
 
 TEST_CASE("what is added while a step runs belongs to the next one") {
     bench b;
     b.queue.range(b.log.command("a"), false);
-    b.queue.take();  // from here the step may run on another thread
+    b.queue.take_staged();  // from here the step may run on another thread
     b.queue.range(b.log.command("b"), false);
-    CHECK_FALSE(b.queue.step_taken(nullptr, {}));
+    CHECK_FALSE(b.queue.run_step(nullptr, {}));
     CHECK(story == "a ");
     CHECK(b.queue.has_work());
     b.step();
@@ -348,13 +348,13 @@ TEST_CASE("a read that waits for its index ends by its deadline or when it is ca
     b.step();
     CHECK(story.empty());
     CHECK(b.queue.reads_due() == late.deadline);
-    b.queue.sweep_reads(late.deadline);
+    b.queue.expire_reads(late.deadline);
     CHECK(b.queue.has_work());
     b.step();
     CHECK(story == "late=timed_out ");
     CHECK(b.queue.reads_due() == gone.deadline);
     gone.cancel_asked = true;
-    b.queue.sweep_reads(late.deadline);
+    b.queue.expire_reads(late.deadline);
     b.step();
     CHECK(story == "late=timed_out gone=cancelled ");
     CHECK(b.queue.reads_due() == never);

@@ -79,7 +79,7 @@ public:
             earliest(staged_.reads_due, waiting_reads::deadline_of(staged_.reads.back()));
     }
     // The next step ends the reads that are too late at `now`, or cancelled.
-    void sweep_reads(instant now) noexcept {
+    void expire_reads(instant now) noexcept {
         staged_.sweeps = true;
         staged_.sweep_at = now;
     }
@@ -96,7 +96,7 @@ public:
         staged_.items.push_back({.what = item::what_t::restore, .meta = &of});
     }
     // A restore in place failed: what waits for the machine ends, until a commit.
-    void lose() { staged_.items.push_back({.what = item::what_t::lose}); }
+    void mark_machine_lost() { staged_.items.push_back({.what = item::what_t::lose}); }
     void commit(restore_writer& filled, index_t upto) {
         staged_.items.push_back({.what = item::what_t::commit, .writer = &filled, .upto = upto});
     }
@@ -104,7 +104,7 @@ public:
 
     // Raft context, between steps: what was filled in belongs to the next step. If ranges of the
     // last one are left over, only reads join them: they go by their index, not by their place.
-    void take() noexcept {
+    void take_staged() noexcept {
         if (taken_.empty()) return std::swap(staged_, taken_);
         taken_.take_reads(staged_);
     }
@@ -114,14 +114,14 @@ public:
     }
     // Apply context: true if work is left because the slice is over. `clock` null: no slice, no
     // measuring.
-    bool step_taken(clock_fn clock, duration slice) noexcept;
+    bool run_step(clock_fn clock, duration slice) noexcept;
     // Both, where the two contexts are one thread.
     bool step(clock_fn clock, duration slice) noexcept {
-        take();
-        return step_taken(clock, slice);
+        take_staged();
+        return run_step(clock, slice);
     }
     // When nothing more will be applied: reads whose index was not reached.
-    void end_reads(error how) noexcept { reads_.end_all(how); }
+    void fail_waiting_reads(error how) noexcept { reads_.end_all(how); }
 
     // Raft context, between steps.
     progress_t& progress() noexcept { return progress_; }
@@ -219,7 +219,7 @@ operation** applier<Machine>::range(const run_view& entries, bool with_operation
 }
 
 template <class Machine>
-bool applier<Machine>::step_taken(clock_fn clock, duration slice) noexcept {
+bool applier<Machine>::run_step(clock_fn clock, duration slice) noexcept {
     take_reads();
     serve_reads();
     if (std::exchange(taken_.sweeps, false)) reads_.sweep(taken_.sweep_at);

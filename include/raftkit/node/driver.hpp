@@ -56,7 +56,7 @@ public:
         if (parts_.inbox.take_nudge()) apply_cancellations_and_options();
         if (parts_.core) parts_.core->advance(parts_.now);
         (void)take_input();
-        if (parts_.now >= apply_.next_read_timeout()) parts_.queue.sweep_reads(parts_.now);
+        if (parts_.now >= apply_.next_read_timeout()) parts_.queue.expire_reads(parts_.now);
 
         more_work_ = true;
         for (u32 round = 0; more_work_ && round < rounds_max; ++round) run_round(round == 0);
@@ -147,7 +147,7 @@ public:
     void log_damaged(const damage& found) {
         const bool repair = found.part == damaged_part::log && corruption_.wants_repair(found);
         notify_(damage_found{found, repair ? damage_verdict::repair : damage_verdict::refuse});
-        if (repair) snapshots_->leave_behind(found.last);
+        if (repair) snapshots_->log_corrupt_upto(found.last);
     }
 
 private:
@@ -233,7 +233,7 @@ private:
                                },
                                [this](const snapshot_step& step) {
                                    if (!background_.stepped(step.job, *this) && snapshots_)
-                                       snapshots_->stepped(step);
+                                       snapshots_->job_stepped(step);
                                }});
     }
 
@@ -298,7 +298,7 @@ private:
     }
 
     void run_rare_effects(effects& todo) noexcept {
-        for (snapshot_effect& each : todo.rare.snapshots) snapshots_->effect(each);
+        for (snapshot_effect& each : todo.rare.snapshots) snapshots_->execute_effect(each);
         if (todo.rare.transfer) {
             shutdown_.on_transfer_completed();
             if (operation* request = requests_.waiting.take_transfer())
@@ -358,7 +358,7 @@ private:
         }
         background_.states.met(progress.digests);
         if (progress.first || progress.captured || progress.restoring || installed)
-            snapshots_->machine_moved(progress);
+            snapshots_->applier_stepped(progress);
         if (installed && snapshots_->watches_stable())
             snapshots_->stable_reached(parts_.core->status().stable);
         const error failed = progress.failed;

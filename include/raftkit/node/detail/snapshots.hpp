@@ -45,32 +45,32 @@ public:
     // ---- Startup ----
 
     /// Takes the store's listing, newest snapshot first.
-    void listed(const std::vector<snapshot_manifest>& listing) {
+    void take_listing(const std::vector<snapshot_manifest>& listing) {
         shared_.saves.listed(listing, parts_.now);
         installer_.listed(listing);
         if (!listing.empty()) shared_.newest_bytes = listing.front().meta.bytes;
     }
     /// Reports the index that the state machine has applied before the node starts.
-    void starts_at(index_t applied) noexcept { scheduler_.starts_at(applied); }
-    /// Starts the restore that precedes the first apply. It has succeeded when restoring_at_open()
-    /// is false, and has failed when open_failure() is set.
-    void restore_at_open(const snapshot_meta& of) {
+    void set_initial_applied(index_t applied) noexcept { scheduler_.starts_at(applied); }
+    /// Starts the restore that precedes the first apply. It has succeeded when
+    /// restoring_at_startup() is false, and has failed when startup_failure() is set.
+    void restore_at_startup(const snapshot_meta& of) {
         installer_.restore_at_startup(of);
         execute_actions();
     }
-    bool restoring_at_open() const noexcept { return installer_.at_startup(); }
-    error open_failure() const noexcept { return installer_.startup_failure(); }
-    /// The corruption that caused open_failure(), if any.
-    const std::optional<damage>& open_damage() const noexcept {
+    bool restoring_at_startup() const noexcept { return installer_.at_startup(); }
+    error startup_failure() const noexcept { return installer_.startup_failure(); }
+    /// The corruption that caused startup_failure(), if any.
+    const std::optional<damage>& startup_corruption() const noexcept {
         return installer_.startup_corruption();
     }
-    /// Clears open_failure() and quarantines the corrupt snapshot. A leader must send a new one.
-    void wait_for_install() {
+    /// Clears startup_failure() and quarantines the corrupt snapshot. A leader must send a new one.
+    void abandon_startup_restore() {
         installer_.abandon_startup_restore();
         execute_actions();
     }
     /// Enables or disables saves and scrubbing.
-    void serving(bool on) {
+    void set_serving(bool on) {
         if (scheduler_.serving() == on) return;
         scheduler_.set_serving(on);
         if (on) scrubber_.every(parts_.options.snapshot_scrub_interval, parts_.now);
@@ -102,20 +102,20 @@ public:
                scrubber_.idle() && shared_.idle();
     }
     /// Releases the quota slots, for which other Raft groups may be waiting.
-    void give_back() noexcept {
+    void release_quota() noexcept {
         saver_.release_quota();
         installer_.release_quota();
     }
 
     // ---- Client requests ----
 
-    void request(snapshot_ticket& waiter) {
+    void request_snapshot(snapshot_ticket& waiter) {
         shared_.saves.request(waiter, parts_.now, shared_.actions);
     }
     /// Completes the requests that their clients have cancelled.
-    void cancel_asked() { shared_.saves.advance(parts_.now, shared_.actions); }
+    void finish_cancelled_requests() { shared_.saves.advance(parts_.now, shared_.actions); }
     /// Fails the requests that wait for a capture.
-    void give_up(error why) { shared_.saves.give_up(why, shared_.actions); }
+    void fail_waiting_requests(error why) { shared_.saves.give_up(why, shared_.actions); }
     /// Applies changed node options.
     void reconfigure() {
         shared_.saves.reconfigure(parts_.options.for_snapshots());
@@ -129,7 +129,7 @@ public:
     // ---- The core and the peers ----
 
     /// Executes a snapshot effect of the core.
-    void effect(snapshot_effect& what) {
+    void execute_effect(snapshot_effect& what) {
         dispatch(what,
                  overloaded{
                      [this](const ship_snapshot& needed) { shipper_.ship(needed); },
@@ -139,11 +139,13 @@ public:
                      [this](const restore_snapshot&) { installer_.core_allows_restore(); },
                  });
     }
-    void want(node_id from, const snapshot_want& wanted) {
+    void handle_chunk_request(node_id from, const snapshot_want& wanted) {
         shipper_.handle_chunk_request(from, wanted);
     }
-    void piece(node_id from, const snapshot_piece& got) { installer_.handle_chunk(from, got); }
-    void heard_done(node_id from, const snapshot_done& done) {
+    void handle_chunk(node_id from, const snapshot_piece& got) {
+        installer_.handle_chunk(from, got);
+    }
+    void handle_install_response(node_id from, const snapshot_done& done) {
         shipper_.handle_response(from, done);
     }
     void peer_changed(node_id peer, bool reachable) {
@@ -157,7 +159,7 @@ public:
     // ---- Jobs, the applier and the log ----
 
     /// Passes a completed job step to the owner of the job.
-    void stepped(const snapshot_step& step) {
+    void job_stepped(const snapshot_step& step) {
         if (saver_.try_continue(step.job) || installer_.try_continue(step.job) ||
             shipper_.try_continue(step.job))
             return;
@@ -166,7 +168,7 @@ public:
         shared_.destroyed(step.job);
     }
     /// Takes the results of a step of the applier, before the driver clears them.
-    void machine_moved(typename snapshot_context<Parts>::apply_progress& moved) {
+    void applier_stepped(typename snapshot_context<Parts>::apply_progress& moved) {
         scheduler_.applied(moved);
         // This precedes captured(), so that a save which a state replacement has cancelled waits
         // for the end of the replacement before it is retried.
@@ -182,12 +184,12 @@ public:
     /// Whether the driver must call stable_reached(). This is false until the first install.
     bool watches_stable() const noexcept { return installer_.watches_stable(); }
     /// Has the log compacted past an entry that is corrupt, after a save if necessary.
-    void leave_behind(index_t corrupt) noexcept { scheduler_.log_corrupt_upto(corrupt); }
+    void log_corrupt_upto(index_t corrupt) noexcept { scheduler_.log_corrupt_upto(corrupt); }
     /// Reports that more of the log has been archived, and may therefore be compacted.
     void log_archived() noexcept { shared_.check_compaction = true; }
     /// Reports that the log had no space for `bytes`. A snapshot may free some.
-    void log_refused(u64 bytes) noexcept { scheduler_.log_rejected(bytes); }
-    /// Has the staged data of an aborted install deleted. log_refused() does not do this, because
+    void log_rejected(u64 bytes) noexcept { scheduler_.log_rejected(bytes); }
+    /// Has the staged data of an aborted install deleted. log_rejected() does not do this, because
     /// the log may only be waiting for its next file.
     void disk_is_full() noexcept { installer_.disk_is_full(); }
 

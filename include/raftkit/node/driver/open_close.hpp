@@ -69,7 +69,7 @@ result<void> driver<Parts>::open() {
 template <class Parts>
 void driver<Parts>::on_first_poll() noexcept {
     if (parts_.clocks.monotonic == nullptr) recovery_.start_timing();
-    snapshots_->listed(*bootstrap_.listing);
+    snapshots_->take_listing(*bootstrap_.listing);
     bootstrap_.listing.reset();
 }
 
@@ -83,7 +83,7 @@ void driver<Parts>::start_core() noexcept {
     if (parts_.clocks.monotonic != nullptr) parts_.now = parts_.clocks.monotonic();
     const index_t applied = parts_.core->status().applied;
     parts_.queue.starts_at(applied);
-    snapshots_->starts_at(applied);
+    snapshots_->set_initial_applied(applied);
     requests_.waiting.applied(applied, parts_.completer());
     recovery_.start(to_restore, [this](node_phase next) { enter(next); });
 }
@@ -100,7 +100,7 @@ void driver<Parts>::enter(node_phase next) noexcept {
     if (parts_.phase == next) return;
     const node_phase before = std::exchange(parts_.phase, next);
     const bool serving = next == node_phase::serving && !parts_.closing;
-    if (snapshots_) snapshots_->serving(serving);
+    if (snapshots_) snapshots_->set_serving(serving);
     if (serving) background_.log_scrub.every(parts_.options.snapshot_scrub_interval);
     recovery_.report_phase_change(before);
     publish();
@@ -142,12 +142,12 @@ void driver<Parts>::close(instant deadline) noexcept {
 template <class Parts>
 void driver<Parts>::advance_close() noexcept {
     if (!shutdown_.advance(snapshots_.get()) || !apply_.is_idle() || !background_.idle()) return;
-    if (snapshots_) snapshots_->give_back();
+    if (snapshots_) snapshots_->release_quota();
     requests_.fail_proposals(errc::stopped, "node: closed");
     requests_.fail_waiting();
     stop_core();
     drain_applier();
-    parts_.queue.end_reads({errc::stopped, 0, "node: closed"});
+    parts_.queue.fail_waiting_reads({errc::stopped, 0, "node: closed"});
     shut_down();
     enter(node_phase::stopped);
     notify_(raftkit::stopped{parts_.failure});

@@ -37,7 +37,7 @@ public:
         running_ = true;
         unfinished_ = false;
         job_slice_ = state_.options.apply_slice;
-        applier_.take();
+        applier_.take_staged();
         executor.run(static_cast<operation&>(*this));
         return false;
     }
@@ -53,7 +53,7 @@ private:
     static void run_on_executor(operation& job, error, byte_span) noexcept {
         auto& self = static_cast<apply_scheduler&>(job);
         self.job_unfinished_ =
-            self.applier_.step_taken(self.state_.clocks.monotonic, self.job_slice_);
+            self.applier_.run_step(self.state_.clocks.monotonic, self.job_slice_);
         self.state_.port().post(applied{self.applier_.applied(), {}});
     }
 

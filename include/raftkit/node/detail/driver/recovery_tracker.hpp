@@ -34,7 +34,7 @@ public:
         progress_.bytes_total = snapshot->bytes;
         enter(node_phase::restoring);
         serve_at_ = std::max(serve_at_, snapshot->id.at.index);
-        snapshots_->restore_at_open(*snapshot);
+        snapshots_->restore_at_startup(*snapshot);
     }
 
     /// Enters the next phases if their conditions hold. Returns an error if the node must stop.
@@ -49,8 +49,8 @@ public:
         if (state_.core->status().needs_install) return enter(node_phase::needs_install), error{};
         if (state_.phase == node_phase::needs_install) replay_after_install();
         if (state_.phase == node_phase::restoring) {
-            if (snapshots_->open_failure()) return wait_for_leaders_snapshot(corruption, enter);
-            if (snapshots_->restoring_at_open()) return {};
+            if (snapshots_->startup_failure()) return wait_for_leaders_snapshot(corruption, enter);
+            if (snapshots_->restoring_at_startup()) return {};
             restoring_ = false;
             enter(node_phase::replaying);
             snapshots_->stable_reached(state_.core->status().stable);
@@ -90,12 +90,12 @@ private:
     // The restore at startup has failed. If its snapshot is corrupt and the policy allows a repair,
     // the node keeps voting and storing entries until the leader sends a snapshot.
     error wait_for_leaders_snapshot(auto& corruption, auto& enter) noexcept {
-        if (!snapshots_->open_damage()) return snapshots_->open_failure();
-        const damage found = *snapshots_->open_damage();
+        if (!snapshots_->startup_corruption()) return snapshots_->startup_failure();
+        const damage found = *snapshots_->startup_corruption();
         const bool has_source = others_vote(state_.core->members(), state_.self.self);
         if (!corruption.wants_repair(found) || !has_source || !state_.core->wait_for_install())
             return corruption.reject(found, nullptr);
-        snapshots_->wait_for_install();
+        snapshots_->abandon_startup_restore();
         corruption.report_repair(found);
         restoring_ = false;
         enter(node_phase::needs_install);

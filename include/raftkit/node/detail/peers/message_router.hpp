@@ -61,10 +61,13 @@ public:
     /// Handles a request for snapshot chunks, or a chunk, of an InstallSnapshot.
     void operator()(const bulk_envelope& message) noexcept {
         if (!state_.core) return;
-        dispatch(message.body,
-                 overloaded{
-                     [&](const snapshot_want& request) { snapshots_->want(message.peer, request); },
-                     [&](const snapshot_piece& chunk) { snapshots_->piece(message.peer, chunk); }});
+        dispatch(message.body, overloaded{[&](const snapshot_want& request) {
+                                              snapshots_->handle_chunk_request(message.peer,
+                                                                               request);
+                                          },
+                                          [&](const snapshot_piece& chunk) {
+                                              snapshots_->handle_chunk(message.peer, chunk);
+                                          }});
     }
 
     /// Handles an extension message.
@@ -129,7 +132,7 @@ private:
             on_directory_rejected(message.peer);
         if (state_.core->rejected() != dropped) return check_for_corruption(message);
         if (const auto* done = std::get_if<snapshot_done>(&message.body))
-            snapshots_->heard_done(message.peer, *done);
+            snapshots_->handle_install_response(message.peer, *done);
     }
 
     // Entries can be corrupted in transit although the checksum of their frame is correct. The core

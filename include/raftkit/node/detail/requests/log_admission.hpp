@@ -26,7 +26,7 @@ public:
     bool has_space_for(u64 bytes) const noexcept {
         RAFTKIT_ASSERT(state_.core.has_value());
         if (storage_adapter::has_space_for(storage_, batch_bytes_ + bytes)) return true;
-        snapshots_->log_refused(bytes);
+        snapshots_->log_rejected(bytes);
         return false;
     }
     /// Returns true if `bytes` are known to fit without asking the storage.

@@ -104,7 +104,8 @@ public:
         if (applier_.applied() < std::max(members.index, state_.core->status().commit)) return;
         fail_proposals(errc::not_member, "node: removed from the cluster");
         if (saves_wait)
-            snapshots_->give_up({errc::not_member, 0, "snapshot_now: removed in a replacement"});
+            snapshots_->fail_waiting_requests(
+                {errc::not_member, 0, "snapshot_now: removed in a replacement"});
     }
 
     /// Completes all appended proposals with `outcome_unknown`.
@@ -124,8 +125,8 @@ public:
         waiting.cancel_asked(state_.completer());
         reads.outgoing.sweep(state_.now, state_.completer());
         idempotent.check_cancellations();
-        applier_.sweep_reads(state_.now);
-        if (snapshots_) snapshots_->cancel_asked();
+        applier_.expire_reads(state_.now);
+        if (snapshots_) snapshots_->finish_cancelled_requests();
     }
     void complete_expired() noexcept {
         proposals.in_flight().expire(state_.now, state_.completer());
@@ -177,7 +178,7 @@ private:
                 // A step on another thread replies to commands before the core learns that they are
                 // applied, so a snapshot taken now could miss a command that the caller has seen.
                 if (apply_.is_running()) return waiting.put_off(request);
-                snapshots_->request(static_cast<snapshot_ticket&>(request));
+                snapshots_->request_snapshot(static_cast<snapshot_ticket&>(request));
                 return fail_if_removed();
             case wait_applied: {
                 auto& wait = static_cast<applied_wait&>(request);

@@ -554,7 +554,7 @@ private:
     [[gnu::cold]] void restore_failed(error how, const std::string& file) {
         if (in_place()) {
             machine_lost_ = how;
-            parts_.queue.lose();
+            parts_.queue.mark_machine_lost();
         }
         receiver_.restore_ended(how, shared_.actions, file);
     }

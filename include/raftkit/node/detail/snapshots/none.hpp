@@ -21,46 +21,48 @@ public:
     explicit null_snapshot_manager(Parts& parts) noexcept : parts_(parts) {}
     null_snapshot_manager(null_snapshot_manager&&) = delete;
 
-    void effect(snapshot_effect& what) noexcept {
+    void execute_effect(snapshot_effect& what) noexcept {
         if (const auto* offered = std::get_if<accept_snapshot>(&what))
             parts_.core->accept_failed(offered->meta.id, install_status::busy);
     }
 
-    void listed(const std::vector<snapshot_manifest>&) noexcept {}
-    void starts_at(index_t) noexcept {}
-    void restore_at_open(const snapshot_meta&) noexcept {}
-    void serving(bool) noexcept {}
+    void take_listing(const std::vector<snapshot_manifest>&) noexcept {}
+    void set_initial_applied(index_t) noexcept {}
+    void restore_at_startup(const snapshot_meta&) noexcept {}
+    void set_serving(bool) noexcept {}
     void close(instant) noexcept {}
     void cancel_all() noexcept {}
-    void wait_for_install() noexcept {}
+    void abandon_startup_restore() noexcept {}
     void reconfigure() noexcept {}
-    void cancel_asked() noexcept {}
-    void give_up(error) noexcept {}
-    void request(snapshot_ticket& waiter) noexcept { parts_.end(waiter, {errc::no_snapshot}); }
-    void want(node_id, const snapshot_want&) noexcept {}
-    void piece(node_id, const snapshot_piece&) noexcept {}
-    void heard_done(node_id, const snapshot_done&) noexcept {}
+    void finish_cancelled_requests() noexcept {}
+    void fail_waiting_requests(error) noexcept {}
+    void request_snapshot(snapshot_ticket& waiter) noexcept {
+        parts_.end(waiter, {errc::no_snapshot});
+    }
+    void handle_chunk_request(node_id, const snapshot_want&) noexcept {}
+    void handle_chunk(node_id, const snapshot_piece&) noexcept {}
+    void handle_install_response(node_id, const snapshot_done&) noexcept {}
     void peer_changed(node_id, bool) noexcept {}
     void role_changed(bool) noexcept {}
-    void stepped(const snapshot_step&) noexcept {}
-    void machine_moved(const typename applier<typename Parts::machine_type>::progress_t&) noexcept {
-    }
+    void job_stepped(const snapshot_step&) noexcept {}
+    void applier_stepped(
+        const typename applier<typename Parts::machine_type>::progress_t&) noexcept {}
     void stable_reached(index_t) noexcept {}
-    void leave_behind(index_t) noexcept {}  // No snapshot could replace the corrupt entries.
+    void log_corrupt_upto(index_t) noexcept {}  // No snapshot could replace the corrupt entries.
     void log_archived() noexcept {}
-    void log_refused(u64) noexcept {}
+    void log_rejected(u64) noexcept {}
     void disk_is_full() noexcept {}
     void advance() noexcept {}
-    void give_back() noexcept {}
+    void release_quota() noexcept {}
 
     bool idle() const noexcept { return true; }
     instant deadline() const noexcept { return never; }
     const coordinator& saves() const noexcept { return never_used_; }
     bool installing() const noexcept { return false; }
     snapshot_activity activity() const noexcept { return {}; }
-    bool restoring_at_open() const noexcept { return false; }
-    error open_failure() const noexcept { return {}; }
-    std::optional<damage> open_damage() const noexcept { return {}; }
+    bool restoring_at_startup() const noexcept { return false; }
+    error startup_failure() const noexcept { return {}; }
+    std::optional<damage> startup_corruption() const noexcept { return {}; }
     error machine_lost() const noexcept { return {}; }
     bool watches_stable() const noexcept { return false; }
     term_t restoring_term() const noexcept { return {}; }
