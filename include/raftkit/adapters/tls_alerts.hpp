@@ -1,5 +1,5 @@
 #pragma once
-// Why OpenSSL ended a connection, in words for the operator of this side.
+// Translates the OpenSSL errors that close a connection into messages for this node's operator.
 
 #include <string>
 
@@ -9,7 +9,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace tls::inner {
 
-// An alert has a number and no more (RFC 8446 §6.2); the sender's log has the rest.
+// Explains an alert that the peer sent. An alert carries only a number (RFC 8446 §6.2), so the
+// details are in the peer's log.
 inline std::string alert_text(int alert, const files& own) {
     const std::string said = SSL_alert_desc_string_long(alert);
     if (!own.secret_file.empty()) {
@@ -40,7 +41,7 @@ inline std::string alert_text(int alert, const files& own) {
     }
 }
 
-// Of the calling thread's last failure, which is forgotten then.
+// Explains the first SSL error in the calling thread's OpenSSL error queue, and empties the queue.
 inline verdict verdict_of_errors(const files& own) {
     verdict made;
     for (unsigned long each = ERR_get_error(); each != 0; each = ERR_get_error()) {

@@ -1,6 +1,7 @@
 #pragma once
-// What the files of TLS said at one time, as OpenSSL needs it. It never changes: a context in use
-// must not, and a store can't forget a CA. New files make a new one (tls_credentials.hpp).
+// An OpenSSL context built from one reading of the TLS files. It is immutable, because an SSL_CTX
+// must not change while it is in use, and an X509_STORE cannot remove a CA. Reloading the files
+// therefore creates a new context (tls_credentials.hpp).
 
 #include <openssl/ssl.h>
 
@@ -20,6 +21,7 @@ namespace inner {
 
 inline constexpr unsigned char sessions_name[] = "raftkit";
 
+// The contents of the TLS files.
 struct texts {
     detail::kept_file certificate, key, ca, secrets;
     bool operator==(const texts& other) const noexcept {
@@ -28,7 +30,7 @@ struct texts {
     }
 };
 
-// What OpenSSL's callbacks find at a connection.
+// The state of one connection that OpenSSL's callbacks reach through SSL_get_ex_data().
 struct handshake {
     const context* of = nullptr;
     question asked;
@@ -54,6 +56,7 @@ inline X509* longest_lived_issuer(STACK_OF(X509) * candidates, X509* subject) no
 
 }  // namespace inner
 
+/// The time at which the certificates in one file stop being valid.
 struct ending {
     std::string file;
     i64 not_after = 0;  // seconds since 1970
@@ -62,9 +65,11 @@ struct ending {
     std::string intermediate{};
 };
 
+/// The certificates or shared secrets from one reading of the files. Thread-safe after make().
 class context {
 public:
-    // Why not, or nothing.
+    /// Builds the context from the file contents in `read`. Returns an error message, or an empty
+    /// string on success.
     [[nodiscard]] std::string make(const files& from, const inner::texts& read);
 
     const files& source() const noexcept { return from_; }
@@ -72,12 +77,16 @@ public:
     X509_STORE* trusted() const noexcept { return SSL_CTX_get_cert_store(native_.get()); }
     const std::vector<shared_secret>& secrets() const noexcept { return secrets_; }
     X509* leaf() const noexcept { return own_ == nullptr ? nullptr : sk_X509_value(own_.get(), 0); }
+    /// Returns a `question` with the file and option names that error messages should use.
     question asking() const {
         return {.ca_file = from_.ca_file, .name_option = from_.names.peer_name};
     }
 
+    /// Returns whether every CA of `earlier` is also a CA of this context.
     bool trusts_all_of(const context& earlier) const noexcept;
-    // What the other side will say of this one. The CA of a port for clients is theirs, not ours.
+    /// Returns the reason why a peer would reject this side's certificate at `now`, if any. On a
+    /// client port, only the dates and key usage are checked, because its CA file is for the
+    /// clients' certificates.
     verdict own_fault(const std::string& own_name, i64 now) const;
     /// Returns the earliest expiry along the chain in use, for the certificate file and then for
     /// the CA file. Certificates that are not part of that chain do not count.
@@ -121,25 +130,27 @@ inline void context::set_rules() noexcept {
     SSL_CTX* const to = native_.get();
     SSL_CTX_set_min_proto_version(to, from_.for_clients ? TLS1_2_VERSION : TLS1_3_VERSION);
     SSL_CTX_set_security_level(to, std::max(SSL_CTX_get_security_level(to), 2));
-    // AES-128 is the fastest. A shared secret goes with SHA-256 alone.
+    // AES-128 is the fastest cipher. Shared secrets work only with the SHA-256 suites.
     SSL_CTX_set_ciphersuites(to, from_.for_clients
                                      ? "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:"
                                        "TLS_CHACHA20_POLY1305_SHA256"
                                      : "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256");
     SSL_CTX_set_cipher_list(to, "ECDHE+AESGCM:ECDHE+CHACHA20");
-    // Not the finite fields: a stranger who names ffdhe8192 would have the loop for 0.1 s.
+    // Finite-field groups are excluded, because an unauthenticated client that selects ffdhe8192
+    // could block the event loop for 0.1 s.
     SSL_CTX_set1_groups_list(to, from_.for_clients ? "X25519:P-256:P-384" : "X25519:P-256");
     if (from_.for_clients) SSL_CTX_set_client_hello_cb(to, &prefer_quick_groups, nullptr);
-    // What is cut off is seen by the lengths of what TLS carries.
+    // An unexpected EOF is harmless, because the protocols inside TLS detect truncation by length.
     SSL_CTX_set_options(to, SSL_OP_IGNORE_UNEXPECTED_EOF | SSL_OP_NO_RENEGOTIATION |
                                 SSL_OP_CIPHER_SERVER_PREFERENCE);
     SSL_CTX_set_mode(to, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
-    SSL_CTX_set_read_ahead(to, 0);  // it moves all that is left for every record
+    // With read-ahead, OpenSSL would move all remaining buffered bytes for every record.
+    SSL_CTX_set_read_ahead(to, 0);
     SSL_CTX_set_max_cert_list(to, 32 << 10);
     SSL_CTX_set_session_cache_mode(to, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_num_tickets(to, from_.for_clients ? 1 : 0);
     if (from_.for_clients) SSL_CTX_set_session_ticket_cb(to, nullptr, &take_ticket, nullptr);
-    // Without it no session is resumed that had a client's certificate.
+    // Without a session id context, OpenSSL does not resume sessions with a client certificate.
     SSL_CTX_set_session_id_context(to, inner::sessions_name, sizeof inner::sessions_name);
     const client_certificates asks =
         from_.for_clients ? from_.auth_clients : client_certificates::yes;
@@ -158,7 +169,7 @@ inline std::string context::take_certificates(const inner::texts& read) {
     inner::held<EVP_PKEY, EVP_PKEY_free> key;
     why = inner::read_key(read.key.text().reveal(), from_, key);
     if (!why.empty()) return key_file + ": " + why;
-    // Some CAs send their own certificate first.
+    // Find the leaf by its key, because some CAs put their own certificate first in the file.
     int fits = 0;
     const int count = sk_X509_num(own_.get());
     while (fits < count && X509_check_private_key(sk_X509_value(own_.get(), fits), key.get()) != 1)
@@ -186,15 +197,17 @@ inline std::string context::take_certificates(const inner::texts& read) {
     return {};
 }
 
-// OpenSSL takes the group that a client has sent a share for, and P-384 costs it 4 ms, twenty times
-// the others. One more round trip is cheaper. In TLS 1.2 the list also limits certificates.
+// Avoids P-384 if a TLS 1.3 client also supports a faster group. OpenSSL prefers the group for
+// which the client sent a key share, but P-384 takes 4 ms, twenty times as long as the others, so
+// an extra round trip is cheaper. TLS 1.2 is left alone, because there the list also restricts
+// certificates.
 inline int context::prefer_quick_groups(SSL* ssl, int*, void*) noexcept {
     const unsigned char* list = nullptr;
     std::size_t bytes = 0;
     if (SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_key_share, &list, &bytes) != 1 ||
         SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_supported_groups, &list, &bytes) != 1)
         return SSL_CLIENT_HELLO_SUCCESS;
-    constexpr int p_256 = 23, x25519 = 29;  // RFC 8446 §4.2.7: u16 bytes | u16 each
+    constexpr int p_256 = 23, x25519 = 29;  // RFC 8446 §4.2.7: a u16 length, then u16 group ids
     for (std::size_t at = 2; at + 1 < bytes; at += 2) {
         if (list[at] != 0 || (list[at + 1] != p_256 && list[at + 1] != x25519)) continue;
         SSL_set1_groups_list(ssl, "X25519:P-256");
@@ -220,8 +233,9 @@ inline int context::verify(X509_STORE_CTX* shown, void*) noexcept {
     return going.found ? 0 : 1;
 }
 
-// A session that is resumed shows no certificate, and gets the next ticket: it would outlive its
-// certificate for ever. Tickets of other contexts can't be read, so a CA that went takes its own.
+// Ignores a session ticket whose client certificate has expired. A resumed session presents no
+// certificate and receives a new ticket, so it could otherwise outlive its certificate forever. A
+// removed CA needs no check, because a context cannot decrypt the tickets of an earlier context.
 inline SSL_TICKET_RETURN context::take_ticket(SSL* ssl, SSL_SESSION* earlier, const unsigned char*,
                                               std::size_t, SSL_TICKET_STATUS state,
                                               void*) noexcept {
@@ -272,7 +286,7 @@ inline bool context::trusts_all_of(const context& earlier) const noexcept {
     const int count = sk_X509_num(authorities_.get());
     for (int at = 0; at < sk_X509_num(earlier.authorities_.get()); ++at) {
         const X509* const wanted = sk_X509_value(earlier.authorities_.get(), at);
-        int passed = 0;  // from where it stood: a file may have hundreds
+        int passed = 0;  // the search starts at the CA's old position, as a file may have hundreds
         while (passed < count &&
                X509_cmp(wanted, sk_X509_value(authorities_.get(), (at + passed) % count)) != 0)
             ++passed;

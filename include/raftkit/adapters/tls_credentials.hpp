@@ -1,9 +1,8 @@
 #pragma once
-// Certificates or a shared secret that can be exchanged while they are used. Copies are the same
-// credentials, and every member may be called from any thread.
+// TLS certificates or shared secrets that can be replaced while they are in use.
 //
-//   files ─▶ load() ─▶ context ─▶ judged ─┬─ good: in force; transports judge their peers again
-//                                         └─ bad: why, and the one before stays
+//   files ─▶ load() ─▶ context ─▶ check ─┬─ valid: used; transports verify their peers again
+//                                        └─ invalid: an error message; the old context stays in use
 
 #include <array>
 #include <atomic>
@@ -19,32 +18,42 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace tls {
 
+/// Returns the current time in seconds since 1970.
 inline i64 seconds_now() noexcept { return static_cast<i64>(unix_ms() / 1000); }
 
+/// A handle to reloadable TLS credentials. Copies share their state. All members are thread-safe.
 class credentials {
 public:
     credentials() : credentials(files{}) {}
+    /// Remembers the paths in `from`. The files are not read until load().
     explicit credentials(files from) : all_(std::make_shared<shared>()) {
         all_->from = std::move(from);
     }
 
-    // Blocks. Reads the files, for the first time or again: why they are not taken, or nothing.
-    // What only others would refuse is taken at first, for its renewal may be on its way:
-    // warnings() has it. It never takes the place of what is good.
+    /// Reads or rereads the files, and blocks while doing so. Returns an error message, or an empty
+    /// string on success.
+    ///
+    /// The first call accepts a certificate that only peers would reject, such as an expired one,
+    /// because its renewal may be under way. warnings() reports the problem. Such a certificate
+    /// never replaces a valid one.
     [[nodiscard]] std::string load(i64 now = seconds_now());
-    // A sentence for each thing that needs a person: a fault, an end within 30 days, a slow key.
+    /// Returns one message for each problem that needs an operator: a certificate that peers will
+    /// reject, an expiry within 30 days, or a key that makes handshakes slow.
     std::vector<std::string> warnings(i64 now = seconds_now()) const;
 
-    // Null before the first load() that succeeds.
+    /// Returns the context in use, or null before the first successful load().
     std::shared_ptr<const context> in_force() const {
         const std::lock_guard<std::mutex> guard(all_->using_it);
         return all_->now;
     }
+    /// Returns a counter that increases each time load() installs a new context.
     u64 generation() const noexcept { return all_->generation.load(std::memory_order_acquire); }
+    /// Returns the number of connections that have failed for the reason `why`.
     u64 refused(fault why) const noexcept { return all_->refused[static_cast<u8>(why)]; }
 
-    // For what uses them.
+    /// Counts a failed connection. Sessions call this.
     void count(fault why) const noexcept { ++all_->refused[static_cast<u8>(why)]; }
+    /// Sets the DNS name that this node's certificate must have. The transport calls this.
     void set_own_name(std::string name) const {
         const std::lock_guard<std::mutex> guard(all_->using_it);
         all_->own_name = std::move(name);
@@ -54,14 +63,15 @@ private:
     struct shared {
         files from;
         std::mutex loading;
-        inner::texts read, taken;
-        std::mutex using_it;  // never held while a file is read
+        inner::texts read, taken;  // the contents that were last read, and those in use
+        std::mutex using_it;       // never held while a file is read
         std::shared_ptr<const context> now;
         std::string own_name;
         std::atomic<u64> generation{0};
         std::array<std::atomic<u64>, std::size(fault_names)> refused{};
     };
 
+    // Returns an error message if a required file is not configured, or if options conflict.
     std::string missing() const;
     std::string read_files() const;
     std::string own_name() const {

@@ -1,6 +1,7 @@
 #pragma once
-// The files of TLS as people have them: PEM, and shared secrets. Where one is wrong the answer says
-// how and what to do, and nothing of what is in it. Each reader returns why not, or nothing.
+// Parsers for PEM files and shared-secret files. Each read_ function returns an error message, or
+// an empty string on success. A message describes the problem and its remedy, but never quotes the
+// contents of the file.
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -18,7 +19,7 @@ namespace tls {
 
 using secret = detail::secret;
 
-// How messages call them: a program puts its own flags here.
+/// The option names that error messages use. An application can substitute its own flags.
 struct option_names {
     const char* cert_file = "cert_file";
     const char* key_file = "key_file";
@@ -29,20 +30,30 @@ struct option_names {
     const char* only_tls = "mode::secure";
 };
 
+/// Whether a client port requests or requires a certificate from its clients.
 enum class client_certificates : u8 { no, optional, yes };
 
+/// The files and settings from which `credentials` are loaded.
 struct files {
-    std::string cert_file{};  // this side's certificate, then those between it and its CA
+    /// This side's certificate, followed by any intermediate CAs.
+    std::string cert_file{};
+    /// The private key of the certificate.
     std::string key_file{};
-    std::string ca_file{};      // one CA or several
-    std::string secret_file{};  // between nodes, in the place of the three: NAME:HEX a line
-    secret passphrase{};        // of the key
-    // A port for clients takes TLS 1.2, too, and lets them resume sessions.
+    /// One or more trusted CAs.
+    std::string ca_file{};
+    /// Shared secrets, one NAME:HEX per line. Between nodes, they can replace the three files
+    /// above.
+    std::string secret_file{};
+    /// The passphrase of the private key, if the key is encrypted.
+    secret passphrase{};
+    /// Selects the settings for a client port, which also accepts TLS 1.2 and resumes sessions.
     bool for_clients = false;
-    client_certificates auth_clients = client_certificates::yes;  // there
+    /// Whether clients must present a certificate. It applies only if `for_clients` is set.
+    client_certificates auth_clients = client_certificates::yes;
     option_names names{};
 };
 
+/// A named pre-shared key: one line of a secret file.
 struct shared_secret {
     std::string name;
     secret key;
@@ -51,9 +62,10 @@ struct shared_secret {
 
 namespace inner {
 
-inline constexpr std::size_t file_bytes_max = 1u << 20;  // all public CAs together have 220 KiB
+inline constexpr std::size_t file_bytes_max = 1u << 20;  // all public CAs total 220 KiB
 
-// Without what editors add, and with the line end that `cat` finds missing.
+// Normalizes PEM text. Removes the whitespace that editors add, and restores the line break that is
+// missing if files without a final newline were concatenated.
 inline secret plain_pem(std::string_view text) {
     secret made = secret::with_room(2 * text.size() + 1);
     while (!text.empty()) {
@@ -63,7 +75,7 @@ inline secret plain_pem(std::string_view text) {
             made.add("\n");
             line.remove_prefix(joined);
         }
-        // Only the headers of an encrypted key end with an empty line.
+        // Empty lines are dropped, except for the one that ends the headers of an encrypted key.
         const bool headers = made.reveal().ends_with('\n') && line.starts_with("DEK-Info:");
         if (line.empty()) continue;
         made.add(line);
@@ -77,6 +89,7 @@ inline held<BIO, BIO_free> reader_of(const secret& text) noexcept {
         BIO_new_mem_buf(text.reveal().data(), static_cast<int>(text.reveal().size())));
 }
 
+// Guesses what the file contains instead of the expected PEM data, and suggests a remedy.
 inline std::string what_it_is(std::string_view text, const char* convert) {
     if (text.empty()) return "the file is empty";
     if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
@@ -152,7 +165,7 @@ inline std::string read_secret(std::string_view line, shared_secret& into) {
         name.find_first_not_of(letters) != name.npos)
         return "expected NAME:HEX, where NAME has up to 32 letters and digits";
     const std::string_view digits = detail::trimmed(line.substr(colon + 1));
-    // Whoever records a handshake can guess at a secret for as long as he likes.
+    // Secrets must be long, because an attacker who records a handshake can guess them offline.
     if (digits.size() < 64 || digits.size() > 128 || digits.size() % 2 != 0 ||
         digits.find_first_not_of(letters.substr(0, 22)) != digits.npos)
         return "a secret must be 32 to 64 random bytes in hex. Generate one with openssl rand -hex "

@@ -1,6 +1,6 @@
 #pragma once
-// Whether a certificate is good for what it is shown for, and if not why, as a sentence with its
-// remedy. A pure function of certificate, question and time; OpenSSL 3 builds the chain.
+// Certificate validation, with a message and a remedy for each failure. The result depends only on
+// the certificates and the `question`, which includes the time. OpenSSL 3 builds the chain.
 
 #include <openssl/x509v3.h>
 
@@ -16,37 +16,44 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace tls {
 
+/// The reason why a TLS connection failed.
 enum class fault : u8 {
     none,
-    unknown_ca,
-    ended,
-    not_begun,
-    other_name,
-    other_usage,
-    no_certificate,
-    unsound,
-    other_secret,
-    plain,     // it does not speak TLS
-    protocol,  // it does, but nothing that this side speaks
-    by_peer,   // it refuses this side
+    unknown_ca,      ///< No trusted CA signed the certificate.
+    ended,           ///< The certificate has expired.
+    not_begun,       ///< The certificate is not valid yet.
+    other_name,      ///< The certificate lacks the expected name.
+    other_usage,     ///< The certificate lacks the required extendedKeyUsage.
+    no_certificate,  ///< The peer presented no certificate.
+    unsound,         ///< The certificate failed verification for another reason.
+    other_secret,    ///< The peer has no shared secret in common with this side.
+    plain,           ///< The peer does not use TLS.
+    protocol,        ///< The peer uses an unsupported TLS version, cipher or feature.
+    by_peer,         ///< The peer rejected this side.
 };
 inline constexpr const char* fault_names[] = {
     "none",           "unknown_ca", "ended",        "not_begun", "other_name", "other_usage",
     "no_certificate", "unsound",    "other_secret", "plain",     "protocol",   "by_peer"};
 
+/// The result of a check. It converts to true if the check failed.
 struct verdict {
     fault cause = fault::none;
     std::string text{};
-    int code = X509_V_OK;  // decides on the alert that the other side gets
+    int code = X509_V_OK;  ///< Selects the TLS alert that the peer receives.
     explicit operator bool() const noexcept { return cause != fault::none; }
 };
 
+/// The requirements that a certificate must meet.
 struct question {
+    /// The roles for which the certificate must be valid.
     bool as_server = false, as_client = false;
-    std::string name{};  // of a member, letter for letter; empty: any
-    std::string host{};  // a name or an address that a client dialled; empty: any
-    i64 now = 0;         // seconds since 1970; 0: dates don't count
-    // For the words:
+    /// The member's DNS name, which must match without wildcards. Empty accepts any name.
+    std::string name{};
+    /// The host name or IP address to which a client connected. Empty accepts any host.
+    std::string host{};
+    /// The time in seconds since 1970. With 0, validity dates are not checked.
+    i64 now = 0;
+    /// The names that error messages use.
     std::string whose = "its certificate", ca_file = "the CA file", name_option = "peer_name";
 };
 
@@ -65,7 +72,7 @@ using held = std::unique_ptr<T, freed_by<Free>>;
 inline void free_chain(STACK_OF(X509) * all) noexcept { sk_X509_pop_free(all, X509_free); }
 using held_chain = held<STACK_OF(X509), free_chain>;
 
-// What is in a certificate was written by a stranger, and goes to a log.
+// Truncates text from an untrusted certificate and replaces unprintable characters, for logging.
 inline std::string harmless(std::string_view text) {
     std::string made(text.substr(0, 120));
     for (char& each : made) each = each >= ' ' && each <= '~' ? each : '?';
@@ -96,6 +103,7 @@ inline std::string names_in(X509* leaf) {
 
 }  // namespace inner
 
+/// Converts `time` to seconds since 1970. Returns 0 on failure.
 inline i64 seconds_of(const ASN1_TIME* time) noexcept {
     const inner::held<ASN1_TIME, ASN1_TIME_free> epoch(ASN1_TIME_set(nullptr, 0));
     int days = 0, seconds = 0;
@@ -103,6 +111,7 @@ inline i64 seconds_of(const ASN1_TIME* time) noexcept {
     return i64{days} * 86'400 + seconds;
 }
 
+/// Formats seconds since 1970 as an ISO 8601 time in UTC.
 inline std::string time_text(i64 seconds) {
     const auto time = static_cast<std::time_t>(seconds);
     std::tm parts{};
@@ -112,13 +121,15 @@ inline std::string time_text(i64 seconds) {
     return text;
 }
 
-// As clients judge it.
+/// Returns whether `leaf` is valid for `host` by the usual rules of clients, which allow wildcards.
 inline bool covers(X509* leaf, const std::string& host) noexcept {
     return X509_check_ip_asc(leaf, host.c_str(), 0) == 1 ||
            X509_check_host(leaf, host.data(), host.size(), 0, nullptr) == 1;
 }
 
-// One for *.orders would speak for every member, and a common name is no name (RFC 9525).
+/// Checks the host and the member name of `asked`. A member name must not match a wildcard, because
+/// a certificate for *.orders could impersonate every member. It must not match the common name
+/// either (RFC 9525).
 inline verdict judge_name(X509* leaf, const question& asked) {
     if (!asked.host.empty() && !covers(leaf, asked.host)) {
         return {fault::other_name,
@@ -137,6 +148,7 @@ inline verdict judge_name(X509* leaf, const question& asked) {
             X509_V_ERR_HOSTNAME_MISMATCH};
 }
 
+/// Checks that the certificate is valid at `now`, unless `now` is 0.
 inline verdict judge_dates(X509* one, const std::string& whose, i64 now) {
     const i64 begins = seconds_of(X509_get0_notBefore(one));
     const i64 ends = seconds_of(X509_get0_notAfter(one));
@@ -152,6 +164,7 @@ inline verdict judge_dates(X509* one, const std::string& whose, i64 now) {
             X509_V_ERR_CERT_NOT_YET_VALID};
 }
 
+/// Checks that the certificate's key usage permits the roles in `asked`.
 inline verdict judge_usage(X509* leaf, const question& asked) {
     if (asked.as_server && X509_check_purpose(leaf, X509_PURPOSE_SSL_SERVER, 0) != 1) {
         return {fault::other_usage,
@@ -181,7 +194,7 @@ inline verdict verdict_of(X509_STORE_CTX* search, const question& asked) {
         case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
         case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
         case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-        case X509_V_ERR_CERT_SIGNATURE_FAILURE:  // of another CA with the same name
+        case X509_V_ERR_CERT_SIGNATURE_FAILURE:  // a different CA has the same name
             return {fault::unknown_ca,
                     "no CA in " + asked.ca_file + " signed " + asked.whose + " (issuer " +
                         text_of(X509_get_issuer_name(leaf)) +
@@ -208,7 +221,9 @@ inline verdict verdict_of(X509_STORE_CTX* search, const question& asked) {
 
 }  // namespace inner
 
-// `others`: what came with it; may be null. Each certificate of `trusted` is an end of chains.
+/// Verifies the chain, dates, key usage and name of `leaf`. `others` holds the intermediates that
+/// came with it, and may be null. Every certificate in `trusted` is a trust anchor, even if it is
+/// not self-signed.
 inline verdict judge(X509_STORE* trusted, X509* leaf, STACK_OF(X509) * others,
                      const question& asked) {
     const inner::held<X509_STORE_CTX, X509_STORE_CTX_free> search(X509_STORE_CTX_new());
@@ -221,7 +236,8 @@ inline verdict judge(X509_STORE* trusted, X509* leaf, STACK_OF(X509) * others,
     if (asked.now != 0) X509_VERIFY_PARAM_set_time(how, static_cast<std::time_t>(asked.now));
     X509_VERIFY_PARAM_set_auth_level(how, 2);  // 112 bits: RSA-2048, no SHA-1
     const verdict usage = judge_usage(leaf, asked);
-    // That of the CAs; the leaf's own has better words.
+    // Have OpenSSL check the key usage of the CAs, unless the leaf's usage is already wrong.
+    // judge_usage() has the better message for that case.
     if (!usage) {
         X509_STORE_CTX_set_purpose(
             search.get(), asked.as_server ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT);

@@ -1,9 +1,10 @@
 #pragma once
-// TLS on one socket that never waits. OpenSSL does not get the descriptor: its write() could raise
-// SIGPIPE, and with a BIO that takes everything SSL_write never asks for a retry or for a read.
+// TLS over one non-blocking socket. OpenSSL uses a custom BIO instead of the descriptor, for two
+// reasons. Its own write() could raise SIGPIPE. Also, the BIO accepts all output, so SSL_write
+// never requests a retry or a read.
 //
-//   write ─▶ small pieces joined ─▶ SSL_write ─▶ ciphertext ─▶ send_some, once for 256 KiB
-//   receive_some ─▶ the thread's block ─▶ SSL_read ─▶ the caller's; what has no room: unread()
+//   write ─▶ join small buffers ─▶ SSL_write ─▶ ciphertext ─▶ send_some, once per 256 KiB
+//   receive_some ─▶ thread-local block ─▶ SSL_read ─▶ caller's buffer; unread() reports any excess
 
 #include <array>
 #include <cstring>
@@ -19,53 +20,68 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace tls {
 
+/// The TLS state of one connection. No call blocks. A session is not thread-safe.
 class session {
 public:
     static constexpr std::size_t record_bytes = 16u << 10, record_wire_bytes = record_bytes + 261;
     static constexpr std::size_t first_bytes = 16;
 
-    // `name`, `host`: as in a `question`. Requires: the keys were loaded.
+    /// `dialled` is true on the side that opened the connection. The peer's certificate must match
+    /// `name` and `host`, as in `question`. `keys` must have been loaded.
     session(const credentials& keys, bool dialled, std::string name, std::string host = {});
-    session(session&&) = delete;  // OpenSSL points at it
+    session(session&&) = delete;  // OpenSSL holds pointers to the session
 
-    // A step; `busy`: more has to come. It reads no byte beyond the handshake.
+    /// Advances the handshake, and fails with `busy` while it needs more input. It reads no bytes
+    /// beyond the end of the handshake.
     result<void> secure(const tcp_socket& over) noexcept;
-    // After its error: the caller does not speak TLS, and began with these bytes: first_bytes of
-    // them, or fewer at a port for clients.
+    /// After secure() has failed because the connecting peer does not use TLS, returns the bytes
+    /// that the peer sent first: `first_bytes` of them, or possibly fewer on a client port.
     std::string_view not_tls() const noexcept {
         return ssl_ == nullptr && !dialled_ ? early_ : std::string_view();
     }
 
-    // As transport/stream.hpp has them. Requires: secure() has succeeded.
+    /// Encrypts and sends data, and returns the number of plaintext bytes accepted. Reading and
+    /// writing follow transport/stream.hpp, and require that secure() has succeeded.
     result<u64> write(const tcp_socket& to, std::span<const byte_span> pieces) noexcept;
+    /// Returns whether ciphertext is waiting for the socket to become writable.
     bool unsent() const noexcept { return !out_.empty(); }
+    /// Decrypts received data into `into` and returns its size. Fails with `busy` if there is none.
     result<u64> read(const tcp_socket& from, mutable_byte_span into) noexcept {
         return read(from, into, std::max(into.size(), record_wire_bytes));
     }
+    /// Returns whether read() has buffered input or an error that the socket will not signal.
     bool unread() const noexcept {
         return shaken_ && (!early_.empty() || SSL_pending(ssl_.get()) > 0 || ended_);
     }
-    // Leaves nothing unread, for who must be able to stop reading. Requires: `into` is larger than
-    // record_wire_bytes.
+    /// Reads without leaving data for unread(), so that the caller can pause reading. `into` must
+    /// be larger than `record_wire_bytes`.
     result<u64> read_whole_records(const tcp_socket& from, mutable_byte_span into) noexcept {
         RAFTKIT_ASSERT(into.size() > record_wire_bytes);
         return read(from, into, into.size() - record_wire_bytes);
     }
-    // So that the other side can tell the end from a cut, if the socket has room.
+    /// Sends close_notify if the socket has space, so that the peer can distinguish an orderly
+    /// close from a truncation.
     void say_goodbye(const tcp_socket& to) noexcept;
 
-    // After the handshake. False: failure() says why.
+    /// Returns whether the peer is authenticated as `name`. If not, failure() has the reason. Call
+    /// it after the handshake.
     bool has_name(const std::string& name);
-    bool still_trusted();  // by what is in force now; an end of its dates does not count
+    /// Returns whether the current credentials still trust the peer. Expiry is not checked.
+    bool still_trusted();
+    /// Returns the reason why the connection failed, if there is one.
     const verdict& failure() const noexcept { return going_.found; }
+    /// Records `why` as the result of failure(), and counts it in the credentials.
     void fail(verdict why) {
         if (why) keys_.count(why.cause);
         going_.found = std::move(why);
     }
-    i64 peer_not_after() const noexcept;  // 0: it showed no certificate
+    /// Returns the expiry of the peer's certificate in seconds since 1970, or 0 if it has none.
+    i64 peer_not_after() const noexcept;
+    /// Returns the number of bytes allocated for this session's ciphertext buffers.
     std::size_t memory() const noexcept { return out_.capacity() + early_.capacity(); }
 
-    // RFC 8446 §5.5 allows AES-GCM 2^24.5 records a key, and OpenSSL does not count them.
+    /// The default number of records after which a session updates its key. RFC 8446 §5.5 limits
+    /// AES-GCM to 2^24.5 records per key, and OpenSSL does not count them.
     static constexpr u64 usual_records_a_key = u64{1} << 23;
     u64 records_a_key = usual_records_a_key;
 
@@ -102,16 +118,18 @@ private:
     inner::handshake going_;
     inner::held<SSL, SSL_free> ssl_;
     bool dialled_;
-    bool shaken_ = false;  // OpenSSL's own word is "no" again while it reads a ticket or a new key
-    std::string out_, early_;  // ciphertext for the socket; from it, for OpenSSL
+    // Whether the handshake has completed. OpenSSL's own flag turns false again while it processes
+    // a session ticket or a key update.
+    bool shaken_ = false;
+    std::string out_, early_;  // ciphertext to send, and received ciphertext not yet processed
     std::size_t out_at_ = 0;
-    std::string_view input_;               // during a call
-    const tcp_socket* shaking_ = nullptr;  // during a step of the handshake
+    std::string_view input_;               // the BIO's input during the current call
+    const tcp_socket* shaking_ = nullptr;  // non-null only inside secure()
     u32 reads_left_ = 0;
     std::size_t shaken_bytes_ = 0;
     u64 records_ = 0;
     instant new_keys_since_{};
-    u32 new_keys_ = 0;  // of the other side
+    u32 new_keys_ = 0;  // the peer's key updates since new_keys_since_
     error ended_;
 };
 
@@ -127,7 +145,7 @@ inline session::session(const credentials& keys, bool dialled, std::string name,
     going_.asked.now = seconds_now();
 }
 
-// ---- the handshake
+// ---- Handshake
 
 inline BIO_METHOD* session::bio_method() noexcept {
     static BIO_METHOD* const one = [] {
@@ -190,14 +208,16 @@ inline bool session::start() noexcept {
     return SSL_set_ex_data(ssl_.get(), 0, &going_) == 1;
 }
 
-// Nothing is spent on a caller before it has begun a ClientHello, and OpenSSL reserves what that
-// claims to be long: u8 22 | u16 version | u16 bytes | u8 1 | u24 bytes | u16 version.
+// Checks that an incoming connection starts with a plausible ClientHello before any OpenSSL state
+// is allocated for it. The length is limited too, because OpenSSL allocates as much as the message
+// claims. The expected bytes are:
+//   u8 22 | u16 version | u16 record length | u8 1 | u24 message length | u16 version
 inline result<void> session::look_at_caller(const tcp_socket& from) noexcept {
     std::array<std::byte, first_bytes> more{};
     const result<u64> got = receive_some(from, {more.data(), first_bytes - early_.size()});
     if (!got) return got.why();
     early_.append(as_text({more.data(), static_cast<std::size_t>(*got)}));
-    // A client's request may be shorter than that, and then it waits for its answer.
+    // A plaintext client may send fewer than first_bytes and then wait, so check the first byte.
     const bool clearly_not = context_->source().for_clients && early_[0] != 22;
     if (clearly_not) return error{errc::foreign, 0, "tls: not spoken by the caller"};
     if (early_.size() < first_bytes) return error{errc::busy, 0, "tls: the handshake goes on"};
@@ -221,7 +241,7 @@ inline result<void> session::secure(const tcp_socket& over) noexcept {
     shaking_ = nullptr;
     early_ = std::string(std::exchange(input_, {}));
     const error failed = done != 1 && !waits ? broken() : ended_;
-    const result<void> sent = send_out(over);  // an alert, too
+    const result<void> sent = send_out(over);  // sends the alert after a failure, too
     if (failed && dialled_ && shaken_bytes_ == 0 && !failure()) {
         fail({fault::plain,
               "it closed the connection at the start of the TLS handshake, so it probably uses "
@@ -241,9 +261,10 @@ inline error session::broken() noexcept {
     return ended_ = {errc::io, 0, "tls: the connection is broken"};
 }
 
-// ---- records
+// ---- Records
 
-// A KeyUpdate costs its sender 27 bytes and this side 10 us, and a server sees no byte to count.
+// Limits the rate of the peer's key updates. A KeyUpdate costs the sender 27 bytes but this side 10
+// us, and it produces no plaintext that the server's own rate limits could count.
 inline void session::count_new_key() noexcept {
     const instant now = monotonic_now();
     if (now - new_keys_since_ >= seconds(1)) {
@@ -295,7 +316,8 @@ inline std::size_t session::decrypt(const tcp_socket& from, mutable_byte_span in
                      ? error{errc::not_found, 0, "io/socket.receive: closed by the peer"}
                      : broken();
     }
-    // Each wish to renegotiate is answered with a warning: who does not read would pile them up.
+    // OpenSSL answers each renegotiation request with a warning alert. A peer that never reads
+    // could make those alerts accumulate without limit.
     if (!ended_ && out_.size() != unsent_before && SSL_version(ssl_.get()) < TLS1_3_VERSION) {
         fail({fault::protocol,
               "it requested TLS renegotiation, which is not supported. Disable renegotiation on "
@@ -304,7 +326,7 @@ inline std::size_t session::decrypt(const tcp_socket& from, mutable_byte_span in
     }
     if (!ended_) return filled;
     input_ = {};
-    (void)send_out(from);  // the alert
+    (void)send_out(from);  // sends the alert, if there is one
     return filled;
 }
 
@@ -319,7 +341,8 @@ inline bool session::encrypt(byte_span bytes) noexcept {
     return SSL_write_ex(ssl_.get(), bytes.data(), bytes.size(), &taken) == 1;
 }
 
-// About a block of `pieces`, whose first one begins at `skip`; both move on.
+// Encrypts about block_bytes from `pieces`, starting `skip` bytes into the first piece. Advances
+// `pieces` and `skip`, and adds the number of plaintext bytes to `taken`.
 inline bool session::encrypt_some(std::span<const byte_span>& pieces, std::size_t& skip,
                                   u64& taken) noexcept {
     auto& joined = of_thread().joined;
@@ -346,7 +369,7 @@ inline result<u64> session::write(const tcp_socket& to,
                                   std::span<const byte_span> pieces) noexcept {
     u64 taken = 0;
     result<void> sent = send_out(to);
-    // Only a connection whose socket is full keeps a block.
+    // Borrow the thread's output buffer. The connection keeps it only if the socket is full.
     for (std::size_t skip = 0; sent && out_.empty() && !pieces.empty();) {
         out_.swap(of_thread().output);
         ERR_clear_error();
@@ -355,10 +378,11 @@ inline result<u64> session::write(const tcp_socket& to,
         if (out_.empty()) out_.swap(of_thread().output);
     }
     if (sent) return taken;
-    // Who refuses a certificate has said why before it hung up.
+    // A peer that rejected the certificate sent an alert before closing. Read it to get the reason.
     std::array<std::byte, 64> unwanted{};
     (void)read(to, unwanted);
-    if (!ended_) ended_ = sent.why();  // what follows those bytes must not pass for their like
+    // Fail all later reads, because the read above may have discarded part of the stream.
+    if (!ended_) ended_ = sent.why();
     return sent.why();
 }
 
@@ -368,7 +392,7 @@ inline result<void> session::send_out(const tcp_socket& to) noexcept {
     return sent;
 }
 
-// Its memory stays.
+// Sends as much of out_ as the socket accepts. Unlike send_out(), it keeps the buffer's capacity.
 inline result<void> session::send_block(const tcp_socket& to) noexcept {
     if (out_.empty()) return {};
     const byte_span rest = as_bytes(std::string_view(out_).substr(out_at_));
@@ -388,11 +412,11 @@ inline void session::say_goodbye(const tcp_socket& to) noexcept {
     (void)send_out(to);
 }
 
-// ---- who it is
+// ---- Peer identity
 
 inline bool session::has_name(const std::string& name) {
     X509* const leaf = SSL_get0_peer_certificate(ssl_.get());
-    if (leaf == nullptr) return !going_.used.name.empty();  // a secret is that of every member
+    if (leaf == nullptr) return !going_.used.name.empty();  // a secret authenticates any member
     going_.asked.name = name;
     fail(judge_name(leaf, going_.asked));
     return !failure();
@@ -400,10 +424,10 @@ inline bool session::has_name(const std::string& name) {
 
 inline bool session::still_trusted() {
     const std::shared_ptr<const context> now = keys_.in_force();
-    // A handshake asks when it is over.
+    // During the handshake there is nothing to check yet: secure() calls this when it completes.
     if (now == context_ || !shaken_) return true;
     if (X509* const leaf = SSL_get0_peer_certificate(ssl_.get())) {
-        // Not only quicker: a resumed session has no chain any more that could be judged.
+        // This shortcut is required, because a resumed session has no chain left to verify.
         if (now->trusts_all_of(*context_)) return true;
         going_.asked.now = 0;
         fail(judge(now->trusted(), leaf, SSL_get_peer_cert_chain(ssl_.get()), going_.asked));

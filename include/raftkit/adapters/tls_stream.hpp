@@ -1,7 +1,8 @@
 #pragma once
-// TLS 1.3 between nodes, by OpenSSL 3 (link with -lssl -lcrypto): the stream of a TCP transport. A
-// certificate speaks for one id of one cluster; addresses don't count. The frames inside are those
-// of the plain transport. See docs/operations/tls.md.
+// TLS 1.3 between nodes, as a stream for the TCP transport. It uses OpenSSL 3: link with -lssl
+// -lcrypto. A certificate authenticates one node id of one cluster, regardless of the node's
+// address. The encrypted frames are the same as those of the plain transport. See
+// docs/operations/tls.md.
 //
 //   tls::credentials keys({.cert_file = "1.pem", .key_file = "1.key", .ca_file = "ca.pem"});
 //   if (const std::string why = keys.load(); !why.empty()) std::puts(why.c_str());
@@ -23,7 +24,7 @@ using tcp_streams::mode;
 
 class stream;
 
-// `pattern` with {id} and {group} filled in.
+/// Returns `pattern` with {id} and {group} replaced by their values.
 inline std::string name_of(std::string pattern, node_id id, u64 group) {
     for (const auto& [place, value] : {std::pair("{id}", id.value), std::pair("{group}", group)}) {
         for (std::size_t at = 0; (at = pattern.find(place, at)) != pattern.npos;)
@@ -32,7 +33,8 @@ inline std::string name_of(std::string pattern, node_id id, u64 group) {
     return pattern;
 }
 
-// DNS labels with dots between them. An empty first one would stand for all names below the rest.
+/// Returns whether `pattern` expands to dot-separated DNS labels. Empty labels are rejected,
+/// because OpenSSL treats a name with a leading dot as matching every subdomain.
 inline bool is_name_pattern(const std::string& pattern) {
     constexpr std::string_view letters =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-";
@@ -47,21 +49,25 @@ inline bool is_name_pattern(const std::string& pattern) {
     return name.size() <= 200;
 }
 
-// What the connections of one transport share.
+/// The TLS settings that all connections of one transport share.
 class peers {
 public:
     using stream_type = stream;
 
-    peers() = default;  // plain TCP
-    // `peer_name`: the DNS name that a member's certificate must have, such as "node-{id}.orders".
-    // Without {id} each member can speak for any other. A shared secret needs none.
+    /// Selects plain TCP.
+    peers() = default;
+    /// `peer_name` is the DNS name that a member's certificate must have, such as
+    /// "node-{id}.orders". Without {id}, any member can impersonate any other. The name is not
+    /// needed with a shared secret.
     peers(credentials keys, std::string peer_name, tls::mode how = mode::secure)
         : keys_(std::move(keys)), peer_name_(std::move(peer_name)), mode_(how) {}
 
-    duration try_again = minutes(1);  // mode::both: TLS beside a link that is plain
+    /// In mode::both, the interval at which TLS is tried again for a peer connected by plain TCP.
+    duration try_again = minutes(1);
+    /// The number of TLS records after which a connection updates its key.
     u64 records_a_key = session::usual_records_a_key;
 
-    // For the transport.
+    // The remaining members are called by the transport.
     tls::mode mode() const noexcept { return mode_; }
     duration secure_again() const noexcept { return try_again; }
     result<void> validate(const identity& who) noexcept {
@@ -76,6 +82,7 @@ public:
         seen_ = keys_.generation();
         return {};
     }
+    /// Returns whether the credentials were replaced since the previous call or validate().
     bool changed() noexcept {
         const u64 now = keys_.generation();
         return std::exchange(seen_, now) != now;
@@ -90,7 +97,7 @@ private:
     u64 seen_ = 0;
 };
 
-// transport/stream.hpp says what its members mean.
+/// One connection of tls::transport. transport/stream.hpp documents the members of a stream.
 class stream {
 public:
     using setup = peers;
@@ -106,7 +113,7 @@ public:
     result<void> secure(const tcp_socket& over) noexcept {
         const result<void> done = tls_->secure(over);
         const std::string_view first = done ? "" : tls_->not_tls();
-        constexpr std::size_t kind_at = 9;  // in a frame; a ClientHello has its version there
+        constexpr std::size_t kind_at = 9;  // a frame's kind; a ClientHello has its version here
         if (first.size() < session::first_bytes || first[kind_at] != char{1}) return done;
         if (all_->mode() == mode::both) {
             first_ = first;
@@ -136,7 +143,8 @@ public:
     bool speaks_for(node_id id) { return tls_ == nullptr || tls_->has_name(name_for(id)); }
     bool still_trusted() { return tls_ == nullptr || tls_->still_trusted(); }
     std::optional<tcp_streams::failure> failure() const;
-    // Of the certificate that the peer had when this began; 0: none.
+    /// Returns the expiry of the certificate that the peer presented in the handshake, in seconds
+    /// since 1970, or 0 if it presented none.
     i64 peer_not_after() const noexcept { return tls_ != nullptr ? tls_->peer_not_after() : 0; }
 
 private:
@@ -146,12 +154,12 @@ private:
     u64 group_ = 0;
     bool dialled_ = false;
     std::unique_ptr<session> tls_;
-    std::string first_;  // of a plain caller: read to tell what it speaks
+    std::string first_;  // the bytes that were read to detect a plain TCP peer
 };
 
 inline std::optional<tcp_streams::failure> stream::failure() const {
     if (tls_ == nullptr || !tls_->failure()) return std::nullopt;
-    // A log holds back what comes again from one place: each cause has its own.
+    // The log suppresses repeated errors with the same `where`, so each cause has its own string.
     static constexpr const char* places[] = {"",
                                              "transport: not proven: CA",
                                              "transport: not proven: ended",
@@ -173,6 +181,7 @@ inline std::optional<tcp_streams::failure> stream::failure() const {
         why.text + (falls_back ? " (falling back to plain TCP)" : "")};
 }
 
+/// The TCP transport with TLS.
 using transport = tcp_streams::basic_tcp_transport<stream>;
 
 }  // namespace tls
