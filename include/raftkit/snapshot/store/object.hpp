@@ -73,17 +73,17 @@ private:
     using names = std::vector<std::string>;
     static constexpr u32 erased_per_call = 32;  // bounds the cleanup requests of one call
 
-    result<store_report> find_all();
+    result<store_report> scan_bucket();
     result<void> probe();
     result<names> names_below(const char* folder);
-    static names with_unlisted(const names& manifests, const names& data);
-    result<void> list_stored(snapshot_id id, const names& data);
-    result<snapshot_objects::stored_snapshot> load_again(const std::string& name,
-                                                         bool whole = true);
+    static names candidate_manifests(const names& manifests, const names& data);
+    result<void> load_snapshot(snapshot_id id, const names& data);
+    result<snapshot_objects::stored_snapshot> load_with_retry(const std::string& name,
+                                                              bool whole = true);
     result<void> find_suspended(const names& staged, names& wanted);
-    bool has_more(const char* folder, std::string_view id, const names& known);
+    bool may_have_unlisted(const char* folder, std::string_view id, const names& known);
     template <class Wanted>
-    u32 find_left_over(const names& data, Wanted&& wanted);
+    u32 collect_abandoned(const names& data, Wanted&& wanted);
     result<void> set_aside(snapshot_id id, u64 draw);
     // Returns the reason why the store cannot be modified, or an empty error if it can.
     error unwritable() const noexcept {

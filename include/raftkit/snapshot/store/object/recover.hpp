@@ -28,7 +28,7 @@ result<store_report> object_snapshots<Client>::recover(const identity& who) {
     if (const result<void> sound = catalog_->options.validate(); !sound) return sound.why();
     catalog_->root = catalog_->options.prefix + "/" + snapshot_objects::owner_name(who) + "/";
     const result<void> usable = catalog_->options.read_only ? result<void>() : probe();
-    result<store_report> report = usable ? find_all() : result<store_report>(usable.why());
+    result<store_report> report = usable ? scan_bucket() : result<store_report>(usable.why());
     if (!report) {
         catalog_->root.clear();
         catalog_->clear_published();
@@ -88,7 +88,7 @@ result<std::vector<std::string>> object_snapshots<Client>::names_below(const cha
 }
 
 template <class Client>
-result<store_report> object_snapshots<Client>::find_all() {
+result<store_report> object_snapshots<Client>::scan_bucket() {
     const result<names> manifests = names_below("manifest/"), aside = names_below("corrupt/"),
                         staged = names_below("staged/"), data = names_below("data/");
     for (const result<names>* each : {&manifests, &aside, &staged, &data}) {
@@ -96,9 +96,9 @@ result<store_report> object_snapshots<Client>::find_all() {
     }
     names wanted;  // the name prefixes of the data objects to keep
     std::vector<std::pair<snapshot_id, error>> damaged;
-    for (const std::string& name : with_unlisted(*manifests, *data)) {
+    for (const std::string& name : candidate_manifests(*manifests, *data)) {
         const std::optional<snapshot_id> id = snapshot_disk::id_in(name, "");
-        const error why = id ? list_stored(*id, *data).why() : error{};
+        const error why = id ? load_snapshot(*id, *data).why() : error{};
         if (why && why.code != errc::corrupt && why.code != errc::not_found) return why;
         if (why.code == errc::corrupt) damaged.emplace_back(*id, why);
         const bool listed = std::binary_search(manifests->begin(), manifests->end(), name);
@@ -129,12 +129,13 @@ result<store_report> object_snapshots<Client>::find_all() {
         const snapshot_id id = each.manifest.meta.id;
         wanted.push_back(snapshot_objects::attempt_name(id, each.place->frames.draw) + "/");
     }
-    report.removed = find_left_over(*data, [&](std::string_view attempt, std::string_view id) {
+    report.removed = collect_abandoned(*data, [&](std::string_view attempt, std::string_view id) {
         const auto is_of = [&](const std::string& each) {
             return (std::string(attempt) + "/").starts_with(each);
         };
         return std::any_of(wanted.begin(), wanted.end(), is_of) ||
-               has_more("staged/", id, *staged) || has_more("corrupt/", id, *aside);
+               may_have_unlisted("staged/", id, *staged) ||
+               may_have_unlisted("corrupt/", id, *aside);
     });
     catalog_->sweep(erased_per_call);
     return report;
@@ -143,8 +144,8 @@ result<store_report> object_snapshots<Client>::find_all() {
 // Returns `manifests` plus the ids of data objects that have no listed manifest, because the
 // listing may have omitted those manifests.
 template <class Client>
-std::vector<std::string> object_snapshots<Client>::with_unlisted(const names& manifests,
-                                                                 const names& data) {
+std::vector<std::string> object_snapshots<Client>::candidate_manifests(const names& manifests,
+                                                                       const names& data) {
     names all = manifests;
     for (const std::string& object : data) {
         const std::string id(snapshot_objects::id_of_object(object));
@@ -157,7 +158,7 @@ std::vector<std::string> object_snapshots<Client>::with_unlisted(const names& ma
 // Loads a manifest object, and retries once if it is corrupt, because it may have been corrupted in
 // transit.
 template <class Client>
-result<snapshot_objects::stored_snapshot> object_snapshots<Client>::load_again(
+result<snapshot_objects::stored_snapshot> object_snapshots<Client>::load_with_retry(
     const std::string& name, bool whole) {
     auto stored = snapshot_objects::load_stored(catalog_->client, name, whole);
     const bool damaged = stored.why().code == errc::corrupt;
@@ -168,8 +169,8 @@ result<snapshot_objects::stored_snapshot> object_snapshots<Client>::load_again(
 // Adds a snapshot to the catalog after checking that all of its objects exist. Fails with
 // `not_found` if the manifest does not exist, for example because the listing was stale.
 template <class Client>
-result<void> object_snapshots<Client>::list_stored(snapshot_id id, const names& data) {
-    auto stored = load_again(catalog_->manifest_name(id));
+result<void> object_snapshots<Client>::load_snapshot(snapshot_id id, const names& data) {
+    auto stored = load_with_retry(catalog_->manifest_name(id));
     if (!stored) return stored.why();
     if (stored->manifest.meta.id != id)
         return error{errc::corrupt, 0, "snapshot store: the manifest of another snapshot"};
@@ -200,7 +201,7 @@ result<void> object_snapshots<Client>::find_suspended(const names& staged, names
         const std::string record = catalog_->staged_name(*id);
         const bool outdated =
             catalog_->supersedes(*id) || (best && older(*id, best->manifest.meta.id));
-        auto found = outdated ? error{errc::corrupt} : load_again(record, false);
+        auto found = outdated ? error{errc::corrupt} : load_with_retry(record, false);
         const errc code = found.why().code;
         if (code == errc::not_found) {  // the record is listed but does not exist
             wanted.push_back(name + "-");
@@ -219,8 +220,8 @@ result<void> object_snapshots<Client>::find_suspended(const names& staged, names
 // Lists the objects of `id` in `folder` again. Returns true if that finds a name that is not in
 // `known`, or if the listing fails.
 template <class Client>
-bool object_snapshots<Client>::has_more(const char* folder, std::string_view id,
-                                        const names& known) {
+bool object_snapshots<Client>::may_have_unlisted(const char* folder, std::string_view id,
+                                                 const names& known) {
     const std::string root = catalog_->root + folder;
     const result<names> found = catalog_->client.list(root + std::string(id), "");
     return !found || std::any_of(found->begin(), found->end(), [&](const std::string& each) {
@@ -232,7 +233,7 @@ bool object_snapshots<Client>::has_more(const char* folder, std::string_view id,
 // attempts. Objects whose names contain no snapshot id do not belong to this store and are kept.
 template <class Client>
 template <class Wanted>
-u32 object_snapshots<Client>::find_left_over(const names& data, Wanted&& wanted) {
+u32 object_snapshots<Client>::collect_abandoned(const names& data, Wanted&& wanted) {
     u32 attempts = 0;
     std::string_view last;
     bool stays = true;
