@@ -1,5 +1,6 @@
 #pragma once
-// Where completions go: to the mailbox of a node (port/mailbox.hpp).
+// The handle through which a component reports completions to its node's mailbox
+// (port/mailbox.hpp).
 
 #include <raftkit/config.hpp>
 
@@ -7,12 +8,15 @@ RAFTKIT_NAMESPACE_BEGIN
 
 class mailbox;
 
-// One pointer; copyable; safe from any thread until close() of its owner has returned.
+/// A copyable pointer to a node's mailbox. A component may use it from any thread until the
+/// component's close() has returned.
 struct completion_port {
     mailbox* box = nullptr;
+    /// Queues an event for the node's event loop. The mailbox never rejects an event.
     template <class E>
     void post(E&& what) const noexcept;
-    // Has the node polled soon. A transport calls it after it has queued something for drain().
+    /// Makes the event loop poll the node soon. A transport calls this after it has queued messages
+    /// for drain().
     inline void wake() const noexcept;
 };
 

@@ -1,9 +1,10 @@
 #pragma once
-// What makes a request the same one, however often it is sent; and how it stands in the log. Once
-// a list of members has core::trait_keyed, every command behind it has this frame. Little-endian:
+// The request id, which identifies all attempts of one request, and its encoding in a log entry.
+// Every command after a configuration with core::trait_keyed starts with this little-endian frame.
+// A command without a request id has only the first line, and its key_bytes is 0.
 //
-//   u32 mark | u8 1 | u8 flags (1: in order, 2: settles) | u8 key_bytes | u8 0     plain: only this
-//   u64 number | u64 answered | i64 until | key, padded to 8 | the command
+//   u32 mark | u8 1 | u8 flags (1: in_order, 2: settles) | u8 key_bytes | u8 0
+//   u64 number | u64 answered | i64 until | session, padded to 8 bytes | the command
 
 #include <string_view>
 
@@ -14,17 +15,26 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace any_member {
 
+/// The maximum length of request_key::session.
 inline constexpr u32 key_bytes_max = 64;
 
+/// The id of an idempotent request. See docs/guides/exactly-once.md.
 struct request_key {
-    std::string_view session;  // 1 to 64 bytes that no other client has
-    u64 number = 1;            // of the request in its session, from 1 on
-    u64 answered = 0;          // no number below this one is asked for again
-    // The log time up to which it may be executed: the machine's latest_until() at the first try,
-    // and the same in every later one.
+    /// Identifies the client with 1 to 64 bytes that no other client uses.
+    std::string_view session;
+    /// The sequence number of the request within its session, starting at 1.
+    u64 number = 1;
+    /// The client's promise not to retry any request whose number is below this value.
+    u64 answered = 0;
+    /// The log time after which the request must not be executed. Take it from latest_until()
+    /// before the first attempt, and keep it unchanged for every retry.
     instant until{};
-    bool in_order = false;  // `busy` while number - 1 is neither executed nor given up
-    bool settles = false;   // executes nothing: it ends as the request did, or that never will be
+    /// If true, the request fails with `busy` until request `number - 1` has been executed or
+    /// cancelled, or is below `answered`.
+    bool in_order = false;
+    /// If true, the attempt executes nothing. It returns the result of an earlier attempt, or
+    /// cancels the request so that it can never be executed.
+    bool settles = false;
 };
 
 }  // namespace any_member
@@ -47,7 +57,8 @@ constexpr bool is_sound(const any_member::request_key& key) noexcept {
 
 class command_frame {
 public:
-    // Without a session: that of a plain command. Requires: else it is sound.
+    // Encodes `key`, which must satisfy is_sound(). A key with an empty session instead yields the
+    // frame of a command without a request id.
     explicit command_frame(const any_member::request_key& key = {}) noexcept
         : size_(frame_bytes_for(key.session.size())) {
         const u64 flags = (key.in_order ? 1 : 0) | (key.settles ? 2 : 0);
@@ -66,12 +77,13 @@ private:
     u32 size_;
 };
 
-// Requires: read_command_frame() took it.
+// Returns the command that follows the frame. read_command_frame() must have accepted `entry`.
 inline byte_span behind_frame(byte_span entry) noexcept {
     return entry.subspan(frame_bytes_for(load_le<u8>(entry.data() + 6)));
 }
 
-// Requires: the frame is whole. The key points into `entry`.
+// Decodes the request id without validation, so `entry` must contain a complete frame. The returned
+// session points into `entry`.
 inline any_member::request_key key_in_frame(byte_span entry) noexcept {
     const u8 flags = load_le<u8>(entry.data() + 5), key_bytes = load_le<u8>(entry.data() + 6);
     if (key_bytes == 0) return {};
@@ -83,8 +95,8 @@ inline any_member::request_key key_in_frame(byte_span entry) noexcept {
             (flags & 2) != 0};
 }
 
-// False: it has no frame that this program knows. `key` points into `entry`; that of a plain
-// command has no session.
+// Validates and decodes the frame of `entry`. Returns false if it is malformed or of an unknown
+// version. `key.session` points into `entry`, and is empty for a command without a request id.
 inline bool read_command_frame(byte_span entry, any_member::request_key& key) noexcept {
     if (entry.size() < plain_frame_bytes) return false;
     const u64 word = load_le<u64>(entry.data());

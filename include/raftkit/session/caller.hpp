@@ -1,13 +1,16 @@
 #pragma once
-// Whom a client asks next, when, and what it may say in the end: for one request, over any
-// protocol. It does no I/O and reads no clock.
+// The client's retry logic for one request. It chooses the member and the time for each attempt,
+// and determines the final outcome. It does no I/O and reads no clock, so it works with any
+// protocol.
 //
-//   next = begin(now);  while (!next.ended) { wait until next.at; ask next.member;
+//   next = begin(now);  while (!next.ended) { wait until next.at; send to next.member;
 //                                             next = answered(error, now), or lost(now) }
 //
-//   not_leader with a name ─▶ that one, at once       busy ─▶ the same one, after a pause
-//   another that can't serve ─▶ the next member, after a pause
-//   lost, outcome_unknown ─▶ with a key the next member; without one it ends unknown
+//   Result of an attempt          Next step
+//   not_leader with a leader id   try that leader immediately
+//   busy                          try the same member after a pause
+//   another temporary error       try the next member after a pause
+//   no reply, or outcome_unknown  retry if the request is idempotent; otherwise report `unknown`
 
 #include <algorithm>
 #include <optional>
@@ -22,32 +25,37 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace client {
 
+/// The next step for a request: either an attempt or the final outcome.
 struct next {
-    node_id member;
-    instant at{};
-    std::optional<outcome> ended{};  // then nobody is asked any more
+    node_id member;                  ///< The member to which the client should send the request.
+    instant at{};                    ///< The time at which to send it.
+    std::optional<outcome> ended{};  ///< If set, this is the final outcome and no attempt follows.
 };
 
+/// Schedules the attempts of one request. It is not thread-safe.
 class caller {
 public:
-    // `members`: the first is asked first. Requires: there is one. `keyed`: asking again does no
-    // harm, as with a request key or for a read.
+    /// `members` must not be empty, and its first element is tried first. Set `keyed` if a retry is
+    /// harmless, as it is for a read or with a request id. `seed` seeds the jitter of the pauses.
     caller(std::vector<node_id> members, instant deadline, bool keyed, u64 seed)
         : members_(std::move(members)), deadline_(deadline), keyed_(keyed), random_(seed) {
         RAFTKIT_ASSERT(!members_.empty());
     }
 
+    /// Returns the first attempt.
     next begin(instant now) const noexcept { return {members_[at_], now}; }
-    // A member that could not be reached, so that nothing was sent, says `not_started`.
+    /// Reports the result of the last attempt, and returns the next step. If the member was
+    /// unreachable and nothing was sent, pass an error with the code `not_started`.
     next answered(error how, instant now);
-    // It was sent, perhaps, and no answer came.
+    /// Reports that the last attempt may have been sent but got no reply, and returns the next
+    /// step.
     next lost(instant now) { return answered({errc::outcome_unknown, 0, "caller: lost"}, now); }
 
 private:
     static constexpr duration pause_min = milliseconds(10), pause_max = seconds(1);
 
     next end(outcome how) const noexcept { return {members_[at_], {}, how}; }
-    // That a later try was refused says nothing of an earlier one.
+    // The outcome stays unknown once an attempt was in doubt, even if later ones were rejected.
     next give_up() const noexcept { return end(in_doubt_ ? outcome::unknown : outcome::not_done); }
     next follow(node_id leader, instant now);
     next after_pause(std::size_t members_further, instant now) noexcept;
@@ -64,7 +72,7 @@ inline next caller::answered(error how, instant now) {
     switch (how.code) {
         case errc::ok:
         case errc::reply_lost: return end(outcome::done);
-        // The table's word holds for every try.
+        // `stale_session` comes from the deduplication table, so it covers earlier attempts too.
         case errc::stale_session: return end(outcome::not_done);
         case errc::outcome_unknown:
             in_doubt_ = true;
@@ -83,7 +91,7 @@ inline next caller::answered(error how, instant now) {
     }
 }
 
-// Hints that go round in a circle are a failure like any other.
+// Follows a redirect to `leader`. Redirects that form a cycle are treated as a temporary failure.
 inline next caller::follow(node_id leader, instant now) {
     const auto known = std::find(members_.begin(), members_.end(), leader);
     const bool circles =
@@ -96,7 +104,8 @@ inline next caller::follow(node_id leader, instant now) {
     return {leader, now};
 }
 
-// Between half of the pause and all of it, so that clients do not come back in step.
+// Schedules a retry with exponential backoff. The delay is random, between half of the pause and
+// all of it, so that clients do not retry in lockstep.
 inline next caller::after_pause(std::size_t members_further, instant now) noexcept {
     if (now >= deadline_) return give_up();
     const auto longest =

@@ -1,11 +1,12 @@
 #pragma once
-// Which requests were executed, and their replies: a part of a machine's state, changed by entries
-// alone. README.md has its rules. One thread changes it; a frozen one is read on any.
+// The deduplication table, which records the executed requests and their replies. It is part of the
+// replicated state, so only log entries may change it. README.md lists its invariants.
 //
 //   for each entry:  pass_time(stamp) ─▶ judge(key) ─▶ execute? ─▶ executed(key, reply)
 //
-//   root ─▶ 1,024 buckets ─▶ records       freeze() shares the root. Whatever is of an earlier
-//                                          generation than the table is copied before it changes.
+// The table is a copy-on-write tree: a root, 1,024 buckets, and one record per session. freeze()
+// shares the root and starts a new generation. A tree node of an earlier generation is copied
+// before it is modified.
 
 #include <array>
 #include <functional>
@@ -26,32 +27,39 @@ namespace any_member::once {
 
 using any_member::request_key;
 
-// Members with other bounds would execute other requests: they are constants of a program, and
-// stay for the life of its cluster.
+/// The limits of a table. They must be the same on all members for the lifetime of the cluster,
+/// because members with different limits would execute different requests.
 struct bounds {
+    /// The maximum size of the table.
     u64 table_bytes = u64{64} << 20;
+    /// The size of the largest reply that is stored.
     u32 reply_bytes = 4096;
+    /// The maximum number of stored replies per session.
     u32 replies_a_session = 16'384;
-    duration window = minutes(10);  // of log time: how far `until` may be ahead
+    /// How far a request's `until` may be ahead of log time, and how long after `until` the table
+    /// remembers the request.
+    duration window = minutes(10);
 };
 
+/// The table's decision about one attempt of a request.
 enum class verdict : u8 {
-    execute,
-    same_reply,  // it was executed before
-    reply_lost,  // the same, but its reply was not kept
-    never,       // it was not executed, and will not be
-    forgotten,   // nobody can tell any more
-    too_early,   // these three: not by this entry
-    out_of_order,
-    full
+    execute,       ///< The request is new and must be executed.
+    same_reply,    ///< The request was executed before, and its reply is stored.
+    reply_lost,    ///< The request was executed before, but its reply is not stored.
+    never,         ///< The request was not executed, and never will be.
+    forgotten,     ///< The table no longer knows whether the request was executed.
+    too_early,     ///< This attempt is rejected because `until` is too far in the future.
+    out_of_order,  ///< This attempt is rejected because the preceding request is not finished.
+    full           ///< This attempt is rejected because the table is full.
 };
 
+/// The result of table::judge().
 struct decision {
     verdict what{};
-    byte_span reply{};  // of `same_reply`; valid until the table changes
+    byte_span reply{};  ///< The stored reply for `same_reply`. Valid until the table changes.
 };
 
-// How its proposal ends.
+/// Returns the error with which a proposal completes after the verdict `what`, if there is one.
 constexpr error error_of(verdict what) noexcept {
     switch (what) {
         case verdict::execute:
@@ -67,8 +75,8 @@ constexpr error error_of(verdict what) noexcept {
     return {errc::busy, 0, "once: the table is full"};
 }
 
-// Made of the leaders' stamps. It never falls, a wrong clock moves it by a second, and it stands
-// still while nothing is written.
+/// Derives log time from the timestamps that leaders put on entries. Log time never decreases and
+/// stands still while nothing is written. A jump of a wall clock advances it by at most one second.
 struct log_clock {
     instant now{};
     i64 last_stamp = 0;
@@ -83,6 +91,7 @@ struct log_clock {
     }
 };
 
+/// The deduplication table. It is not thread-safe, but freeze() returns a view that is.
 class table {
     using record = raftkit::detail::session_record;
     struct bucket {
@@ -102,25 +111,34 @@ public:
     table(table&&) noexcept = default;
     table& operator=(table&&) noexcept = default;
 
+    /// Returns the current log time.
     instant log_time() const noexcept { return clock_.now; }
+    /// Returns the latest `until` that a request may have now.
     instant latest_until() const noexcept { return clock_.now + bounds_.window; }
+    /// Returns the number of sessions.
     u64 sessions() const noexcept { return expiries_.size(); }
+    /// Returns the size that counts towards bounds::table_bytes.
     u64 bytes() const noexcept { return bytes_; }
 
-    // Once for each entry, with a key or without.
+    /// Advances log time to an entry's timestamp, and removes a few expired sessions. Call it once
+    /// for every entry, whether or not the entry has a request id.
     void pass_time(i64 stamp) {
         clock_.pass(stamp);
         if (!expiries_.empty() && expiries_.begin()->first < clock_.now) drop_expired();
     }
+    /// Decides an attempt of the request `key`. This may modify the table, so every member must
+    /// call it for the same entries.
     decision judge(const request_key& key);
-    // Requires: judge() has just said `execute`.
+    /// Records the reply of a request for which judge() has just returned `execute`.
     void executed(const request_key& key, byte_span reply);
-    // The same for a command that the machine refused: a retry hears `reply_lost`.
+    /// Records a command that the state machine rejected without a reply. It counts as executed,
+    /// and a retry fails with `reply_lost`.
     void executed_without_reply(const request_key& key) {
         remember(key, raftkit::detail::request_end::reply_lost, {});
     }
-    // A short cut for judge() and executed(), of a request that a forecast has let pass: one that
-    // follows its session's last with the same reply. False: it is none, and nothing has changed.
+    /// A fast path that replaces judge() and executed() for a request that a forecast has accepted.
+    /// It applies if the request directly follows its session's previous one and has the same
+    /// reply. Otherwise it returns false and changes nothing.
     bool executed_alike(const request_key& key, byte_span reply) noexcept {
         return last_ != nullptr && raftkit::detail::same_text(last_session_, key.session) &&
                last_->expires >= key.until + bounds_.window &&
@@ -135,16 +153,20 @@ public:
         }
     }
 
-    frozen freeze() noexcept;  // O(1)
+    /// Returns an immutable view of the current contents in constant time.
+    frozen freeze() noexcept;
+    /// Serializes the table in the format of table_bytes.hpp.
     std::vector<std::byte> encode() const;
-    // `corrupt`, or `incompatible` for one of a later version or of wider bounds.
+    /// Parses the output of encode(). Fails with `corrupt` if it is malformed, or with
+    /// `incompatible` if it has another format version or does not fit into the bounds `of`.
     static result<table> decode(byte_span bytes, const bounds& of);
 
 private:
     static constexpr u32 expired_an_entry = 4;
     static constexpr std::size_t replies_when_crowded = 8;
 
-    // New sessions find no room first, then more runs and replies; what is left is for settling.
+    // As the table fills, it first rejects new sessions, and then additional runs and replies. The
+    // remaining space is reserved for requests with `settles`.
     u64 room_for_sessions() const noexcept { return bounds_.table_bytes / 8 * 7; }
     u64 room_for_runs() const noexcept { return bounds_.table_bytes / 16 * 15; }
     std::size_t runs_max() const noexcept {
@@ -153,6 +175,8 @@ private:
     static std::size_t bucket_of(std::string_view session) noexcept {
         return crc32c(as_bytes(session)) % std::tuple_size_v<decltype(root::buckets)>;
     }
+    // Returns the tree node at `link` for modification. Creates it if it is missing, and copies it
+    // if a frozen view may share it.
     template <class Node>
     Node& own(std::shared_ptr<Node>& link) {
         if (link != nullptr && link->generation == generation_) return *link;
@@ -179,11 +203,12 @@ private:
     std::shared_ptr<root> root_;
     u64 generation_ = 1, bytes_ = 0;
     std::set<std::pair<instant, std::string>> expiries_;
-    // Most requests are of the session before them.
+    // Caches the most recently used record, because consecutive requests usually share a session.
     record* last_ = nullptr;
     std::string last_session_;
 };
 
+/// An immutable view of a table, which any thread may encode while the table keeps changing.
 class table::frozen {
 public:
     frozen(std::shared_ptr<const root> all, log_clock clock) noexcept
@@ -195,13 +220,15 @@ private:
     log_clock clock_;
 };
 
-// Which of the next entries judge() will let be executed, whatever those before them reply: a
-// machine can be given these as one batch, and the table be told afterwards.
+/// Predicts which of the next entries judge() will execute, regardless of the replies to the
+/// entries before them. The state machine can apply those entries as one batch before the table is
+/// updated.
 class table::forecast {
 public:
     explicit forecast(const table& of) noexcept : of_(&of), clock_(of.clock_) {}
     forecast(forecast&&) = delete;
-    // After a `false` it knows no more.
+    /// Returns true if the next entry is certain to be executed. Once it has returned false, the
+    /// forecast must not be used again.
     bool executes(const request_key& key, i64 stamp);
 
 private:
@@ -211,7 +238,7 @@ private:
     struct session {
         u64 highest = 0;
         std::size_t runs = 0;
-        instant expires = never;  // no later than its record; `never`: it has none
+        instant expires = never;  // a lower bound for the record's expiry; `never` if there is none
     };
     session& session_of(std::string_view name);
 
@@ -233,7 +260,7 @@ inline auto table::find(std::string_view session) const noexcept -> const record
     return found != in->records.end() ? found->second.get() : nullptr;
 }
 
-// One that is not there is made; its caller gives it an expiry.
+// Returns the session's record for modification. If it is created, the caller must set its expiry.
 inline auto table::own_record(std::string_view session) -> record& {
     if (last_ != nullptr && last_session_ == session) return *last_;
     last_session_ = session;
@@ -273,7 +300,8 @@ inline decision table::judge(const request_key& key) {
     return {verdict::never};
 }
 
-// At the cost of its own replies. So a session without gaps always goes on.
+// Drops the session's own oldest replies until another run fits, and returns whether it does. Runs
+// without replies merge, so a session without gaps in its numbers can always continue.
 inline bool table::makes_room(record& in, bool settles) {
     const auto fits = [&] {
         const u64 room = settles ? bounds_.table_bytes : room_for_runs();
@@ -305,13 +333,14 @@ inline void table::remember(const request_key& key, raftkit::detail::request_end
         while (one.replies() > kept) one.lose_oldest_reply();
     });
     if (one.expires >= key.until + bounds_.window) return;
-    // A little longer than needed, so that the next requests need not move it.
+    // Extend the expiry a little further than needed, so that the next requests need not update it.
     expiries_.erase({one.expires, last_session_});
     one.expires = key.until + bounds_.window + bounds_.window / 64;
     expiries_.insert({one.expires, last_session_});
 }
 
-// A few an entry, in the order of expiry and name: the same on a member that was restored.
+// Removes a few expired sessions per entry. They are ordered by expiry and then by name, so a
+// member that was restored from a snapshot removes the same ones.
 inline void table::drop_expired() {
     last_ = nullptr;
     for (u32 left = expired_an_entry; left > 0 && !expiries_.empty(); --left) {
@@ -342,7 +371,7 @@ inline bool table::forecast::executes(const request_key& key, i64 stamp) {
     const bool as_before =
         last_ != nullptr && raftkit::detail::same_text(last_->first, key.session);
     session& mine = as_before ? last_->second : session_of(key.session);
-    if (mine.expires < clock_.now) return false;  // it may be gone by then
+    if (mine.expires < clock_.now) return false;  // the session may have been removed by then
     const instant needed = key.until + limits.window;
     mine.expires = mine.expires == never ? needed : std::max(mine.expires, needed);
     if (key.answered != 0) mine.highest = std::max(mine.highest, key.answered - 1);

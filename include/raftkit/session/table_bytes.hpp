@@ -1,6 +1,6 @@
 #pragma once
-// A once::table as bytes: the section `once` of a snapshot. Equal tables have equal bytes.
-// Little-endian:
+// The serialized form of a once::table, which is the section `once` of a snapshot. Equal tables
+// have identical bytes. All integers are little-endian:
 //
 //   16 bytes of magic | u32 version | u32 sessions | i64 log time | i64 last stamp
 //   a session:  u8 key_bytes | key | u64 answered | i64 expires | u32 runs

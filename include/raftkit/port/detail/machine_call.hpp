@@ -1,12 +1,12 @@
 #pragma once
-// Calls into a user's state machine that must not throw. What they throw all the same ends the
-// process: the state may be half changed. But its last words then say where it was and what to do.
-// They are an exception in the place of the first one, because that is what the usual handler of
-// std::terminate prints, and prints last.
+// Guards the calls into the application's state machine that must not throw. An exception
+// terminates the process, because the state may be partly modified. The guard first replaces the
+// exception with one that names the call, the log entry and the remedy, because the default handler
+// of std::terminate prints the active exception as the last output of the process.
 //
 //   machine.apply(...) ── throws ──▶ call_machine ──▶ end_with(words) ──▶ std::terminate()
 //
-// A call that returns pays nothing. Without exceptions this is a plain call.
+// The guard costs nothing if the call returns. With exceptions disabled, it is a plain call.
 
 #include <cstdio>
 #include <exception>
@@ -19,21 +19,21 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Which one it was, as exactly as is known.
+// Identifies a call into the state machine for an error message.
 struct machine_call {
-    const char* name = "";  // of the member
+    const char* name = "";  // the member function that was called
     const char* advice = "";
-    index_t first{}, last{};  // the entries; 0: none
-    u64 bytes = 0;            // of their commands
-    index_t replied{};        // of several the last one that had its reply; 0: none
+    index_t first{}, last{};  // the range of log entries, or 0 if there is none
+    u64 bytes = 0;            // the total size of their commands
+    index_t replied{};        // in a batch, the last entry that received a reply, or 0
 };
 
-// The state after an entry, and not the entry itself.
+// Describes a call that works on the state as of index `state`, rather than on a log entry.
 constexpr machine_call call_at(index_t state, const char* name, const char* advice) noexcept {
     return {name, advice, state, state, 0, {}};
 }
 
-// What a person can do about it.
+// The remedies that the error messages suggest to the operator.
 namespace advice {
 
 inline constexpr const char* apply =
@@ -61,7 +61,7 @@ inline constexpr const char* machine =
 
 }  // namespace advice
 
-// One line without its end.
+// Formats the message about a failed call as one line, without a newline.
 struct last_words {
     last_words(const machine_call& in, const char* how, const char* why,
                const char* first_advice = "") noexcept {
@@ -88,14 +88,14 @@ struct last_words {
     char text[1000];
 };
 
-// Of a node that stops, whose process may go on.
+// Prints the message for a failure that stops the node but not necessarily the process.
 [[gnu::cold, gnu::noinline]] inline void say_last_words(const last_words& words) noexcept {
     std::fprintf(stderr, "%s\n", words.text);
 }
 
 #if defined(__cpp_exceptions)
 
-// Needs no memory of its own: there may be none.
+// The message is stored inline, because the process may have run out of memory.
 class machine_threw : public std::exception {
 public:
     explicit machine_threw(const last_words& words) noexcept : words_(words) {}
@@ -113,7 +113,8 @@ private:
     }
 }
 
-// `which()` gives the machine_call, and is asked only if it threw.
+// Returns `call()`, or terminates the process if it throws. `which()` returns the machine_call for
+// the message, and is evaluated only after an exception.
 template <class Call, class Which>
 [[gnu::always_inline]] inline decltype(auto) call_machine(Call&& call, const Which& which) {
     try {
@@ -126,7 +127,7 @@ template <class Call, class Which>
         end_with({which(), "threw", "not a std::exception"});
     }
 }
-// For those whose callers may catch it: `note()` remembers which one it was.
+// Returns `call()`. If it throws, calls `note()` to record which call failed, and rethrows.
 template <class Call, class Note>
 [[gnu::always_inline]] inline decltype(auto) call_noting(Call&& call, const Note& note) {
     try {

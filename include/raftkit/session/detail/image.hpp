@@ -1,8 +1,9 @@
 #pragma once
-// Snapshots of a machine with a once::table: the table is a section before the machine's own, which
-// never sees it. A delta has the whole table again.
+// Adds the deduplication table to a state machine's snapshots, and removes it again on restore. The
+// table is a section that precedes the state machine's sections, and the state machine never sees
+// it. Every delta contains the entire table.
 //
-//   whole   [once][state ...]          chain   [once][state ...][once][changes ...]
+//   full    [once][state ...]          chain   [once][state ...][once][changes ...]
 
 #include <algorithm>
 #include <optional>
@@ -17,10 +18,11 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
+// A snapshot image that yields the table's section, followed by the sections of `Image`.
 template <class Image>
 class once_image {
 public:
-    // Without a table it is the machine's own image, byte for byte.
+    // Without a table, the output is identical to that of the state machine's own image.
     once_image(std::optional<any_member::once::table::frozen> table, Image inner)
         : keyed_(table.has_value()), table_(std::move(table)), inner_(std::move(inner)) {}
 
@@ -58,22 +60,23 @@ private:
     }
 
     bool keyed_;
-    std::optional<any_member::once::table::frozen> table_;  // until all of it is given
+    std::optional<any_member::once::table::frozen> table_;  // reset after its last byte
     std::vector<std::byte> bytes_;
     std::size_t given_ = 0;
     Image inner_;
-    u32 sections_ = 0;  // of the machine's, that have ended
+    u32 sections_ = 0;  // the number of the state machine's sections that are complete
 };
 
-// Takes the tables out of a snapshot's chunks, and numbers the other sections anew. Chunks have no
-// names: a table is known by its first bytes, and never follows another one.
+// Extracts the tables from a snapshot's chunks, and renumbers the remaining sections. Chunks carry
+// no section names, so a table is recognized by its magic bytes. The section that directly follows
+// a table is never treated as one.
 class once_splitter {
 public:
-    // `may_begin`: with a table.
+    // If `may_begin` is false, the snapshot is known to have no table and is passed on unchanged.
     once_splitter(const any_member::once::bounds& of, bool may_begin) noexcept
         : bounds_(of), undecided_(may_begin), looks_(may_begin) {}
 
-    // pass(const chunk&) -> result<void>, for those of the machine.
+    // Consumes a chunk. Calls `pass(const chunk&) -> result<void>` for the state machine's data.
     template <class Pass>
     result<void> write(const chunk& piece, Pass&& pass);
     std::optional<any_member::once::table>& table() noexcept { return table_; }
@@ -83,7 +86,7 @@ private:
 
     any_member::once::bounds bounds_;
     std::optional<any_member::once::table> table_;
-    std::vector<std::byte> held_;  // of a table, or too little to tell
+    std::vector<std::byte> held_;  // a partial table, or too few bytes to check the magic
     bool undecided_, in_table_ = false, looks_;
     u32 tables_ = 0;
 };
@@ -109,7 +112,7 @@ result<void> once_splitter::write(const chunk& piece, Pass&& pass) {
             if (!own.bytes.valid()) return error{errc::no_space, 0, "once: no memory for a chunk"};
         }
         held_.clear();
-        looks_ = tables_ != 0;  // a snapshot that begins without one has none
+        looks_ = tables_ != 0;  // if the first section is not a table, no later one is
     }
     undecided_ = ends && looks_;
     return pass(own);

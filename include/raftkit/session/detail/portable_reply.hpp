@@ -73,7 +73,7 @@ struct portable_value<std::optional<T>> {
     }
 };
 
-/// As portable_value, for a whole reply. Only there can an error be followed by its text.
+/// Extends portable_value for a top-level reply, the only place where an error keeps its text.
 template <class Reply>
 struct portable_reply : portable_value<Reply> {
     /// Returns true if the object begins with an `error`.

@@ -1,9 +1,9 @@
 #pragma once
-// What became of the requests of one session: runs of consecutive numbers that ended alike, sorted.
-// A client that writes one command after another, and is always told "OK", has one run.
+// The results of one session's requests, stored as sorted runs of consecutive request numbers with
+// the same result. A client that sends commands in sequence and always receives "OK" needs one run.
 //
-//   answered            [5..7 reply lost] [8 "41"] [9 "42"]      [11 settled]
-//   1 2 3 4: forgotten                                       10: open
+//   answered = 5        [5..7 reply lost] [8 "41"] [9 "42"]      [11 settled]
+//   1 2 3 4: forgotten                                       10: not yet decided
 
 #include <algorithm>
 #include <span>
@@ -18,12 +18,14 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// As ==, without a call of memcmp for the usual cases: an empty reply, a node's 8-byte session.
+// Equivalent to `a == b`, but avoids a call to memcmp in the common cases: an empty reply, and the
+// 8-byte session id that a node generates.
 inline bool same_text(std::string_view a, std::string_view b) noexcept {
     if (a.size() != b.size()) return false;
     return a.size() == 8 ? std::memcmp(a.data(), b.data(), 8) == 0 : a.empty() || a == b;
 }
 
+// The result of a request. `settled` means that it was cancelled and will never be executed.
 enum class request_end : u8 { replied, reply_lost, settled };
 
 struct request_run {
@@ -34,7 +36,9 @@ struct request_run {
 
 class session_record {
 public:
-    // What is counted against a table's bound: the same on every machine, and near what it takes.
+    // The sizes that count towards bounds::table_bytes. They approximate the real memory use, but
+    // are constants so that every host makes the same decisions. A session is always charged for
+    // its first runs, and short replies are free.
     static constexpr u64 own_bytes = 512, run_bytes = 64;
     static constexpr std::size_t runs_prepaid = 3, reply_bytes_prepaid = 15;
     static constexpr u64 cost_of(std::size_t reply_bytes) noexcept {
@@ -42,7 +46,7 @@ public:
     }
 
     instant expires{};
-    u64 generation = 0;  // of its table, when it was copied last
+    u64 generation = 0;  // the table's generation when this record was created or copied
 
     u64 answered() const noexcept { return answered_; }
     std::span<const request_run> runs() const noexcept { return std::span(runs_).subspan(head_); }
@@ -50,17 +54,19 @@ public:
     u64 bytes() const noexcept {
         return own_bytes + run_bytes * std::max(runs().size(), runs_prepaid) + reply_bytes_;
     }
-    // No number above it has ended; it has itself, unless it is 0.
+    // Returns the highest request number that has a result or is forgotten, or 0 if there is none.
     u64 highest() const noexcept { return runs().empty() ? answered_ - 1 : runs_.back().last; }
     const request_run* find(u64 number) const noexcept {
         const std::size_t at = place_of(number);
         return at != runs_.size() && runs_[at].first <= number ? &runs_[at] : nullptr;
     }
 
+    // Raises answered() to `number`, and frees the results of all lower request numbers.
     void forget_below(u64 number) noexcept;
-    // Requires: it is not below answered(), and has no run.
+    // Records a result. `number` must be at least answered(), and must not have a result yet.
     void add(u64 number, request_end end, std::string_view reply);
-    // forget_below() and add() in one, where its only run just grows and bytes() stays the same.
+    // A fast path for forget_below() followed by add(), for when the session's only run grows by
+    // one and bytes() stays the same. Otherwise it returns false and changes nothing.
     bool prolong(u64 number, u64 answered, std::string_view reply) noexcept {
         if (runs_.size() != head_ + 1 || answered > number) return false;
         request_run& only = runs_.back();
@@ -72,15 +78,15 @@ public:
         only.last = number;
         return true;
     }
-    // As it is, behind all others.
+    // Appends `run` after all other runs, without merging it.
     void append(request_run run) { insert(runs_.size(), std::move(run)); }
-    // Requires: replies() > 0.
+    // Changes the oldest run that has a reply to `reply_lost`. replies() must be greater than 0.
     void lose_oldest_reply() noexcept;
     /// Implements table::rewrite_replies() for this session. Runs that become equal are merged.
     void rewrite_replies(bool (*rewrite)(std::string& reply));
 
 private:
-    // Of the first run that does not end before `number`.
+    // Returns the index of the first run whose `last` is at least `number`.
     std::size_t place_of(u64 number) const noexcept {
         if (number > highest()) return runs_.size();
         const auto before = [number](const request_run& each) { return each.last < number; };
@@ -104,12 +110,12 @@ private:
         if (++head_ * 2 < runs_.size()) return;
         runs_.erase(runs_.begin(), runs_.begin() + static_cast<std::ptrdiff_t>(head_));
         head_ = 0;
-        // What a burst left would be memory that nobody counts.
+        // Release the capacity left by a burst, because bytes() does not account for it.
         if (runs_.capacity() > 16 + 4 * runs_.size()) runs_.shrink_to_fit();
     }
 
     u64 answered_ = 1;
-    std::vector<request_run> runs_;  // those before head_ are gone
+    std::vector<request_run> runs_;  // the elements before head_ have been removed
     std::size_t head_ = 0, replies_ = 0;
     u64 reply_bytes_ = 0;
 };

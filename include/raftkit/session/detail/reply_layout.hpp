@@ -39,7 +39,8 @@ constexpr object_bytes<sizeof(T)> bytes_of_zeroed() noexcept {
     return __builtin_bit_cast(bytes, __builtin_bit_cast(T, bytes{}));
 }
 
-/// No larger reply is forwarded, and compilers limit the work in a constant expression.
+/// Larger types are not inspected. Such replies are never forwarded, and compilers limit the work
+/// in a constant expression.
 inline constexpr std::size_t inspected_bytes_max = 64U << 10;
 
 template <class T>
@@ -135,7 +136,7 @@ struct member_probe {
     // These keep the converting constructors of std::optional and std::variant from accepting a
     // probe, so that the probe sees the type of the member itself.
     template <class Member>
-        requires true  // which makes it the better match
+        requires true  // the constraint makes this overload the better match
     explicit operator Member() && = delete;
     template <class Member>
     explicit operator Member&() && = delete;
@@ -194,7 +195,7 @@ constexpr std::size_t count_members() noexcept {
     }
 }
 
-// The members of a class that is not an aggregate cannot be probed, so the usual ones are listed.
+// The members of a non-aggregate class cannot be probed, so common wrapper types are listed here.
 template <class T, class... Outer>
 inline constexpr bool wraps_pointer =
     std::ranges::enable_borrowed_range<T> || !std::is_same_v<std::unwrap_reference_t<T>, T> ||
