@@ -153,7 +153,7 @@ struct message_schema<vote_reply> : with_kind<frame_kind::vote_reply> {
 template <>
 struct message_schema<append_request> : with_kind<frame_kind::append_request> {
     static constexpr const char* names = "append term prev commit last round entries";
-    static void fields(auto& m, auto list) {
+    [[gnu::always_inline]] static void fields(auto& m, auto list) {
         list(m.term, m.previous, m.commit, m.last, m.read_round, m.entries);
     }
 };
@@ -161,7 +161,7 @@ struct message_schema<append_request> : with_kind<frame_kind::append_request> {
 template <>
 struct message_schema<append_reply> : with_kind<frame_kind::append_reply> {
     static constexpr const char* names = "append_reply term match rejected conflict round";
-    static void fields(auto& m, auto list) {
+    [[gnu::always_inline]] static void fields(auto& m, auto list) {
         list(m.term, m.match, m.rejected, m.conflict, m.read_round);
     }
 };

@@ -106,16 +106,16 @@ inline wire_lane lane_of(const bulk_envelope& mail) noexcept {
     return std::holds_alternative<snapshot_piece>(mail.body) ? wire_lane::bulk : wire_lane::control;
 }
 
-/// Encodes one frame and overwrites `into`. A `snapshot_offer` needs a copy of its two byte strings,
-/// and fails with `busy` if there is no memory for it. No other message can fail.
+/// Encodes one frame and overwrites `into`. A `snapshot_offer` needs a copy of its two byte
+/// strings, and fails with `busy` if there is no memory for it. No other message can fail.
 result<void> encode(const envelope& mail, encoded_frame& into) noexcept;
 result<void> encode(const bulk_envelope& mail, encoded_frame& into) noexcept;
 void encode(const hello& greeting, encoded_frame& into) noexcept;
 void encode(const refusal& last, encoded_frame& into) noexcept;
 
-/// Decodes a header, so that the caller knows the frame's size before it allocates memory. `at` must
-/// point to `frame_header_bytes` bytes. Fails with `incompatible` for another protocol version, with
-/// `too_large` if the body exceeds `body_bytes_max`, and otherwise with `corrupt`.
+/// Decodes a header, so that the caller knows the frame's size before it allocates memory. `at`
+/// must point to `frame_header_bytes` bytes. Fails with `incompatible` for another protocol
+/// version, with `too_large` if the body exceeds `body_bytes_max`, and otherwise with `corrupt`.
 result<frame_head> peek_frame(const std::byte* at, u32 body_bytes_max) noexcept;
 
 /// Decodes the frame at `offset` in `from`, which must hold all of it. `head` is the result of
@@ -126,7 +126,7 @@ result<frame_head> peek_frame(const std::byte* at, u32 body_bytes_max) noexcept;
 result<wire_frame> decode_frame(const frame_head& head, block& from, u32 offset, node_id peer,
                                 u64 incarnation) noexcept;
 
-/// Returns false if the frame is an AppendEntries whose records are corrupt or contradict its fields.
+/// Returns false if the frame is an AppendEntries with corrupt or inconsistent records.
 inline bool records_are_sound(const wire_frame& decoded) noexcept {
     const auto* mail = std::get_if<envelope>(&decoded);
     const auto* request = mail == nullptr ? nullptr : std::get_if<append_request>(&mail->body);

@@ -56,21 +56,24 @@ struct message_schema {
 template <class Body>
 inline constexpr u8 kind_of = message_schema<Body>::kind;
 
-void visit_field(auto& field, auto& visit) noexcept { visit(field); }
+// These helpers are always inlined, so that the state of a visitor can stay in registers.
+[[gnu::always_inline]] inline void visit_field(auto& field, auto& visit) noexcept { visit(field); }
 template <class Field, class Encoding>
-void visit_field(encoded<Field, Encoding>& wrapped, auto& visit) noexcept {
+[[gnu::always_inline]] inline void visit_field(encoded<Field, Encoding>& wrapped,
+                                               auto& visit) noexcept {
     visit(wrapped.field, wrapped.encoding);
 }
 
 /// Calls visit(field), or visit(field, encoding), for each field of a message in wire order. `body`
 /// is a message or a variant of messages.
 template <class Body, class Visitor>
-void for_each_field(Body& body, Visitor&& visit) noexcept {
+[[gnu::always_inline]] inline void for_each_field(Body& body, Visitor&& visit) noexcept {
     if constexpr (requires { body.index(); }) {
         dispatch(body, [&](auto& m) { for_each_field(m, visit); });
     } else {
         message_schema<std::remove_const_t<Body>>::fields(
-            body, [&](auto&&... fields) { (visit_field(fields, visit), ...); });
+            body, [&](auto&&... fields)
+                      __attribute__((always_inline)) { (visit_field(fields, visit), ...); });
     }
 }
 

@@ -117,15 +117,18 @@ private:
 /// Decodes a frame whose head has been verified. `Frame` is either `Body` itself, or an envelope
 /// that is made of `address` and the body.
 template <class Frame, class Body, class... Address>
-result<wire_frame> decode_body(Body body, const frame_head& head, const std::byte* at, block& owner,
+result<wire_frame> decode_body(const frame_head& head, const std::byte* at, block& owner,
                                Address... address) noexcept {
+    Body body;
     frame_reader reader(head, at, &owner);
     for_each_field(body, reader);
     if (head.tail_crc != reader.expected_tail_crc())
         return bad_frame("transport/wire.tail_checksum");
-    if (reader.complete()) return wire_frame(Frame{address..., body});
-    if constexpr (std::is_same_v<Frame, Body>) return bad_frame("transport/wire.control");
-    return bad_frame("transport/wire.message");
+    if (!reader.complete()) {
+        if constexpr (std::is_same_v<Frame, Body>) return bad_frame("transport/wire.control");
+        return bad_frame("transport/wire.message");
+    }
+    return wire_frame(Frame{address..., body});
 }
 
 /// Checks the part of a header that all protocol versions share.
@@ -165,18 +168,18 @@ inline result<wire_frame> decode_frame(const frame_head& head, block& from, u32 
     if (!detail::head_is_sound(head, at)) return detail::bad_frame("transport/wire.head_checksum");
     const auto kind = static_cast<u8>(head.kind);
     if (detail::has_kind<message>(kind)) {
-        return detail::dispatch_on_kind<message>(kind, [&](auto body) {
-            return detail::decode_body<envelope>(body, head, at, from, peer, incarnation);
+        return detail::dispatch_on_kind<message>(kind, [&]<class Body>(const Body&) {
+            return detail::decode_body<envelope, Body>(head, at, from, peer, incarnation);
         });
     }
     if (detail::has_kind<bulk_message>(kind)) {
-        return detail::dispatch_on_kind<bulk_message>(kind, [&](auto body) {
-            return detail::decode_body<bulk_envelope>(body, head, at, from, peer, incarnation);
+        return detail::dispatch_on_kind<bulk_message>(kind, [&]<class Body>(const Body&) {
+            return detail::decode_body<bulk_envelope, Body>(head, at, from, peer, incarnation);
         });
     }
-    if (head.kind == frame_kind::hello) return detail::decode_body<hello>(hello{}, head, at, from);
+    if (head.kind == frame_kind::hello) return detail::decode_body<hello, hello>(head, at, from);
     if (head.kind != frame_kind::refusal) return detail::bad_frame("transport/wire.kind");
-    return detail::decode_body<refusal>(refusal{}, head, at, from);
+    return detail::decode_body<refusal, refusal>(head, at, from);
 }
 
 RAFTKIT_NAMESPACE_END

@@ -7,8 +7,9 @@
 // header, and are sent only to a peer that has sent a marker.
 //
 // A later software version may extend a message in two ways, which this decoder skips: it may
-// append fields to the fixed part, and it may add tagged records to the tail of `about`. A record is
-// u16 tag | u16 size | value, padded to 8 bytes. Anything that must not be skipped needs a new kind.
+// append fields to the fixed part, and it may add tagged records to the tail of `about`. A record
+// is u16 tag | u16 size | value, padded to 8 bytes. Anything that must not be skipped needs a new
+// frame kind.
 
 #include <algorithm>
 #include <optional>
