@@ -109,8 +109,8 @@ def definitions():
 def is_where(literal, before):
     """Tells whether a literal that equals a defined `where` is one. `before` is the code that precedes it.
 
-    A single word such as "apply" also has other uses, so it counts only in the place of an error's `where`."""
-    return not literal.isidentifier() or bool(re.search(r"(, 0,|unknown_outcome\([^()]*,|where =)\s*$", before))
+    A single word such as "apply" also has other uses, so it counts only in a statement that builds an error."""
+    return not literal.isidentifier() or bool(re.search(r"(, 0,\s*|(errc::|unknown_outcome\(|where =)[^;]*)$", before))
 
 
 @functools.cache

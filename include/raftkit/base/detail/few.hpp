@@ -42,23 +42,23 @@ void heap_sort(T* first, std::size_t count, Less&& less) noexcept {
 
 // Its end() if there is none.
 template <class List, class Predicate>
-auto first_where(List& among, Predicate&& fits) {
-    auto at = among.begin();
-    while (at != among.end() && !fits(*at)) ++at;
+auto first_where(List& list, Predicate&& matches) {
+    auto at = list.begin();
+    while (at != list.end() && !matches(*at)) ++at;
     return at;
 }
 
 template <class List, class Predicate>
-bool some_of(const List& among, Predicate&& fits) {
-    for (const auto& each : among) {
-        if (fits(each)) return true;
+bool some_of(const List& list, Predicate&& matches) {
+    for (const auto& each : list) {
+        if (matches(each)) return true;
     }
     return false;
 }
 
 template <class T, class List>
-bool is_among(const T& wanted, const List& among) {
-    for (const auto& each : among) {
+bool is_among(const T& wanted, const List& list) {
+    for (const auto& each : list) {
         if (each == wanted) return true;
     }
     return false;
@@ -66,16 +66,16 @@ bool is_among(const T& wanted, const List& among) {
 
 // How many went.
 template <class List, class Predicate>
-std::size_t drop_few(List& from, Predicate&& goes) noexcept {
+std::size_t drop_few(List& from, Predicate&& matches) noexcept {
     std::size_t kept = 0;
     for (std::size_t at = 0; at < from.size(); ++at) {
-        if (goes(from[at])) continue;
+        if (matches(from[at])) continue;
         if (kept != at) from[kept] = std::move(from[at]);
         ++kept;
     }
-    const std::size_t gone = from.size() - kept;
+    const std::size_t erased = from.size() - kept;
     while (from.size() > kept) from.pop_back();
-    return gone;
+    return erased;
 }
 
 }  // namespace detail

@@ -18,8 +18,9 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 // For elements that can be moved by copying their bytes: one function for all their types.
-[[gnu::cold, gnu::noinline]] inline void* grown(void* old, std::size_t used, std::size_t wanted,
-                                                std::align_val_t align) {
+[[gnu::cold, gnu::noinline]] inline void* reallocate_bytes(void* old, std::size_t used,
+                                                           std::size_t wanted,
+                                                           std::align_val_t align) {
     void* larger = ::operator new(wanted, align);
     if (used != 0) std::memcpy(larger, old, used);
     ::operator delete(old, align);
@@ -35,9 +36,9 @@ public:
 
     lean_vector() noexcept = default;
     lean_vector(lean_vector&& other) noexcept
-        : first_(other.first_), size_(other.size_), room_(other.room_) {
+        : first_(other.first_), size_(other.size_), capacity_(other.capacity_) {
         other.first_ = nullptr;
-        other.size_ = other.room_ = 0;
+        other.size_ = other.capacity_ = 0;
     }
     lean_vector(const lean_vector& other) : lean_vector() { append(other.begin(), other.end()); }
     lean_vector& operator=(lean_vector other) noexcept {
@@ -45,18 +46,18 @@ public:
         return *this;
     }
     ~lean_vector() {
-        if constexpr (!std::is_trivially_destructible_v<T>) cut(0);
+        if constexpr (!std::is_trivially_destructible_v<T>) truncate(0);
         ::operator delete(first_, std::align_val_t{alignof(T)});
     }
     void swap(lean_vector& other) noexcept {
         lean_swap(first_, other.first_);
         lean_swap(size_, other.size_);
-        lean_swap(room_, other.room_);
+        lean_swap(capacity_, other.capacity_);
     }
 
     bool empty() const noexcept { return size_ == 0; }
     std::size_t size() const noexcept { return size_; }
-    std::size_t capacity() const noexcept { return room_; }
+    std::size_t capacity() const noexcept { return capacity_; }
     T* data() noexcept { return first_; }
     const T* data() const noexcept { return first_; }
     T* begin() noexcept { return first_; }
@@ -90,7 +91,7 @@ public:
 
     // References live until it grows. `value` may be one of its own.
     T& push_back(T value) {
-        if (size_ == room_) grow(size_ + 1);
+        if (size_ == capacity_) grow(size_ + 1);
         return *new (first_ + size_++) T(static_cast<T&&>(value));
     }
     template <class... Arguments>
@@ -103,12 +104,12 @@ public:
     }
     // Before `at`; the new one.
     T* insert(const T* at, T value) {
-        const std::size_t place = place_of(at);
-        if (place == size_) return &push_back(static_cast<T&&>(value));
+        const std::size_t index = index_of(at);
+        if (index == size_) return &push_back(static_cast<T&&>(value));
         push_back(static_cast<T&&>(back()));
-        for (std::size_t k = size_ - 2; k > place; --k) first_[k] = static_cast<T&&>(first_[k - 1]);
-        first_[place] = static_cast<T&&>(value);
-        return first_ + place;
+        for (std::size_t k = size_ - 2; k > index; --k) first_[k] = static_cast<T&&>(first_[k - 1]);
+        first_[index] = static_cast<T&&>(value);
+        return first_ + index;
     }
     // They must not be its own.
     void append(const T* from, const T* end) {
@@ -127,59 +128,60 @@ public:
     // What follows it now.
     T* erase(const T* at) noexcept { return erase(at, at + 1); }
     T* erase(const T* from, const T* end) noexcept {
-        T* const kept = first_ + place_of(from);
+        T* const kept = first_ + index_of(from);
         if (from == end) return kept;  // nothing is moved onto itself
         T* to = kept;
-        for (T* each = first_ + place_of(end); each != this->end(); ++each, ++to)
+        for (T* each = first_ + index_of(end); each != this->end(); ++each, ++to)
             *to = static_cast<T&&>(*each);
-        cut(static_cast<std::size_t>(to - first_));
+        truncate(static_cast<std::size_t>(to - first_));
         return kept;
     }
     // How many went.
     template <class Predicate>
-    std::size_t erase_if(Predicate&& goes) noexcept {
+    std::size_t erase_if(Predicate&& matches) noexcept {
         const std::size_t before = size_;
         std::size_t kept = 0;
         for (std::size_t k = 0; k < before; ++k) {
-            if (goes(first_[k])) continue;
+            if (matches(first_[k])) continue;
             if (kept != k) first_[kept] = static_cast<T&&>(first_[k]);
             ++kept;
         }
-        cut(kept);
+        truncate(kept);
         return before - kept;
     }
     // Keeps the capacity.
-    void clear() noexcept { cut(0); }
+    void clear() noexcept { truncate(0); }
     void reserve(std::size_t count) {
-        if (count > room_) grow(count);
+        if (count > capacity_) grow(count);
     }
     void resize(std::size_t count) {
         reserve(count);
-        if (count < size_) cut(count);
+        if (count < size_) truncate(count);
         for (; size_ < count; ++size_) new (first_ + size_) T();
     }
 
 private:
-    std::size_t place_of(const T* at) const noexcept {
-        const std::size_t place = static_cast<std::size_t>(at - first_);
-        RAFTKIT_ASSERT(place <= size_);
-        return place;
+    std::size_t index_of(const T* at) const noexcept {
+        const std::size_t index = static_cast<std::size_t>(at - first_);
+        RAFTKIT_ASSERT(index <= size_);
+        return index;
     }
     // Requires: count <= size().
-    void cut(std::size_t count) noexcept {
+    void truncate(std::size_t count) noexcept {
         if constexpr (std::is_trivially_destructible_v<T>) {
             size_ = count;
         } else {
             while (size_ > count) first_[--size_].~T();
         }
     }
-    [[gnu::cold, gnu::noinline]] void grow(std::size_t least) {
+    [[gnu::cold, gnu::noinline]] void grow(std::size_t needed) {
         static_assert(__is_nothrow_constructible(T, T&&), "T must be nothrow move-constructible");
-        const std::size_t wanted = least > room_ * 2 ? least : room_ * 2;
+        const std::size_t wanted = needed > capacity_ * 2 ? needed : capacity_ * 2;
         RAFTKIT_ASSERT(wanted <= ~std::size_t{0} / 2 / sizeof(T));
         constexpr std::align_val_t align{alignof(T)};
         if constexpr (__is_trivially_copyable(T)) {
-            first_ = static_cast<T*>(grown(first_, size_ * sizeof(T), wanted * sizeof(T), align));
+            first_ = static_cast<T*>(
+                reallocate_bytes(first_, size_ * sizeof(T), wanted * sizeof(T), align));
         } else {
             T* larger = static_cast<T*>(::operator new(wanted * sizeof(T), align));
             for (std::size_t k = 0; k < size_; ++k) {
@@ -189,11 +191,11 @@ private:
             ::operator delete(first_, align);
             first_ = larger;
         }
-        room_ = wanted;
+        capacity_ = wanted;
     }
 
     T* first_ = nullptr;
-    std::size_t size_ = 0, room_ = 0;
+    std::size_t size_ = 0, capacity_ = 0;
 };
 
 }  // namespace detail

@@ -29,68 +29,68 @@ class one_of {
 public:
     template <class T>
         requires(std::is_same_v<T, Types> || ...)
-    one_of(T value) noexcept : place_(place_of<T>()) {
+    one_of(T value) noexcept : index_(index_of<T>()) {
         new (bytes_) T(std::move(value));
     }
-    one_of(one_of&& other) noexcept { take(other); }
+    one_of(one_of&& other) noexcept { move_from(other); }
     one_of& operator=(one_of&& other) noexcept {
         if (this != &other) {
-            drop();
-            take(other);
+            destroy();
+            move_from(other);
         }
         return *this;
     }
-    ~one_of() { drop(); }
+    ~one_of() { destroy(); }
 
     // Which of the types it is, in their order.
-    u8 index() const noexcept { return place_; }
+    u8 index() const noexcept { return index_; }
     template <class T>
     bool is() const noexcept {
-        return place_ == place_of<T>();
+        return index_ == index_of<T>();
     }
     // Null if it is another type.
     template <class T>
     T* get_if() noexcept {
-        return place_ == place_of<T>() ? reinterpret_cast<T*>(bytes_) : nullptr;
+        return index_ == index_of<T>() ? reinterpret_cast<T*>(bytes_) : nullptr;
     }
     template <class T>
     const T* get_if() const noexcept {
-        return place_ == place_of<T>() ? reinterpret_cast<const T*>(bytes_) : nullptr;
+        return index_ == index_of<T>() ? reinterpret_cast<const T*>(bytes_) : nullptr;
     }
     template <class T>
     T& emplace() noexcept {
-        drop();
-        place_ = place_of<T>();
+        destroy();
+        index_ = index_of<T>();
         return *new (bytes_) T();
     }
     template <class F>
     void visit(F&& f) {
-        (void)((place_ == place_of<Types>() && (f(*reinterpret_cast<Types*>(bytes_)), true)) ||
+        (void)((index_ == index_of<Types>() && (f(*reinterpret_cast<Types*>(bytes_)), true)) ||
                ...);
     }
 
 private:
     template <class T>
-    static consteval u8 place_of() noexcept {
-        u8 place = 0;
-        (void)((std::is_same_v<T, Types> || (++place, false)) || ...);
-        return place;
+    static consteval u8 index_of() noexcept {
+        u8 position = 0;
+        (void)((std::is_same_v<T, Types> || (++position, false)) || ...);
+        return position;
     }
     // Requires: holds nothing.
-    [[gnu::noinline]] void take(one_of& other) noexcept {
-        place_ = other.place_;
-        (void)((place_ == place_of<Types>() &&
+    [[gnu::noinline]] void move_from(one_of& other) noexcept {
+        index_ = other.index_;
+        (void)((index_ == index_of<Types>() &&
                 (new (bytes_) Types(std::move(*reinterpret_cast<Types*>(other.bytes_))), true)) ||
                ...);
     }
-    void drop() noexcept {
-        (void)((place_ == place_of<Types>() &&
+    void destroy() noexcept {
+        (void)((index_ == index_of<Types>() &&
                 (reinterpret_cast<Types*>(bytes_)->~Types(), true)) ||
                ...);
     }
 
     alignas(Types...) std::byte bytes_[largest_size<Types...>()];
-    u8 place_;
+    u8 index_;
 };
 
 }  // namespace detail

@@ -14,24 +14,24 @@ template <class T>
 class owned {
 public:
     owned() noexcept = default;
-    explicit owned(T* one) noexcept : one_(one) {}
-    owned(owned&& other) noexcept : one_(other.release()) {}
+    explicit owned(T* object) noexcept : object_(object) {}
+    owned(owned&& other) noexcept : object_(other.release()) {}
     owned& operator=(owned&& other) noexcept {
         reset(other.release());
         return *this;
     }
-    ~owned() { delete one_; }
+    ~owned() { delete object_; }
 
-    explicit operator bool() const noexcept { return one_ != nullptr; }
-    T* operator->() const noexcept { return one_; }
-    T& operator*() const noexcept { return *one_; }
-    T* get() const noexcept { return one_; }
+    explicit operator bool() const noexcept { return object_ != nullptr; }
+    T* operator->() const noexcept { return object_; }
+    T& operator*() const noexcept { return *object_; }
+    T* get() const noexcept { return object_; }
 
-    [[nodiscard]] T* release() noexcept { return lean_exchange(one_, nullptr); }
-    void reset(T* next = nullptr) noexcept { delete lean_exchange(one_, next); }
+    [[nodiscard]] T* release() noexcept { return lean_exchange(object_, nullptr); }
+    void reset(T* next = nullptr) noexcept { delete lean_exchange(object_, next); }
 
 private:
-    T* one_ = nullptr;
+    T* object_ = nullptr;
 };
 
 template <class T, class... Arguments>

@@ -22,11 +22,11 @@ inline std::string_view take_line(std::string_view& text) noexcept {
 inline std::string_view trimmed(std::string_view text) noexcept {
     // Files that were joined have byte order marks inside; web pages give spaces that don't break
     // or have no width; `copy` of Windows ends a file with Ctrl-Z.
-    constexpr std::string_view unseen[] = {" ",        "\t",           "\xef\xbb\xbf",
-                                           "\xc2\xa0", "\xe2\x80\x8b", "\x1a"};
+    constexpr std::string_view invisible[] = {" ",        "\t",           "\xef\xbb\xbf",
+                                              "\xc2\xa0", "\xe2\x80\x8b", "\x1a"};
     for (std::size_t before = text.npos; text.size() != before;) {
         before = text.size();
-        for (const std::string_view each : unseen) {
+        for (const std::string_view each : invisible) {
             if (text.starts_with(each)) text.remove_prefix(each.size());
             if (text.ends_with(each)) text.remove_suffix(each.size());
         }
@@ -36,8 +36,8 @@ inline std::string_view trimmed(std::string_view text) noexcept {
 
 // Without a comment from `#` on.
 inline std::string_view take_entry(std::string_view& text) noexcept {
-    const std::string_view whole = take_line(text);
-    return trimmed(whole.substr(0, whole.find('#')));
+    const std::string_view line = take_line(text);
+    return trimmed(line.substr(0, line.find('#')));
 }
 
 }  // namespace detail

@@ -85,11 +85,11 @@ inline phrase phrase_of(errc code, bool numbered) noexcept {
     return {"an unknown error"};
 }
 
-inline const char* remedy_of(int os, bool of_socket) noexcept {
+inline const char* remedy_of(int os, bool is_socket) noexcept {
     switch (os) {
         case EACCES:
         case EPERM:
-            return of_socket ? "Ports below 1024 require privileges, so choose a higher port"
+            return is_socket ? "Ports below 1024 require privileges, so choose a higher port"
                              : "Grant access to the user that runs this process";
         case EROFS: return "Mount the file system read-write, or use a different one";
         case ENOENT:

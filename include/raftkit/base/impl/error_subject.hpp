@@ -15,7 +15,7 @@ public:
     error remember(error why, std::string_view subject, bool numbered) noexcept {
         if (subject.size() > subject_bytes_max)
             subject.remove_prefix(subject.size() - subject_bytes_max);
-        if (subject.empty() || !enter()) return why;
+        if (subject.empty() || !try_lock()) return why;
         entry* found = nullptr;
         for (entry& each : entries_) {
             const bool same_number =
@@ -24,38 +24,38 @@ public:
         }
         if (found == nullptr) {  // one that fails again and again takes one place
             found = &entries_[next_++ % subjects_kept];
-            if (!numbered) why.detail = subject_mark + ++made_;
+            if (!numbered) why.detail = subject_mark + ++last_id_;
             found->why = why;
             found->size = subject.size();
             std::memcpy(found->text, subject.data(), subject.size());
         }
         why.detail = found->why.detail;
-        leave();
+        unlock();
         return why;
     }
 
     std::string find(const error& why) {
-        if (!enter()) return {};
+        if (!try_lock()) return {};
         entry found;
         for (const entry& each : entries_) {
             // An offset alone may be that of any file.
             const bool same = each.size != 0 && each.why.detail == why.detail &&
                               (is_subject(why.detail) || same_call(each.why, why));
             if (!same) continue;
-            const bool several = found.size != 0 && found.name() != each.name();
+            const bool ambiguous = found.size != 0 && found.name() != each.name();
             found = each;
-            if (several) {
+            if (ambiguous) {
                 found.size = 0;
                 break;
             }
         }
-        leave();
+        unlock();
         return std::string(found.name());
     }
 
     // Only the first ones: a text that somebody has is never taken back.
     const char* keep(std::string_view text) noexcept {
-        if (!enter()) return "";
+        if (!try_lock()) return "";
         const char* found = "";
         for (kept& each : kept_) {
             if (each.text[0] == '\0') text.copy(each.text, sizeof each.text - 1);
@@ -63,7 +63,7 @@ public:
             found = each.text;
             break;
         }
-        leave();
+        unlock();
         return found;
     }
 
@@ -83,16 +83,16 @@ private:
         return a.where == b.where && a.os == b.os;
     }
     // Nobody waits for long: this may be a copy of the process, made while another thread was here.
-    bool enter() noexcept {
+    bool try_lock() noexcept {
         for (int attempt = 0; attempt < 10'000; ++attempt) {
-            if (!busy_.test_and_set(std::memory_order_acquire)) return true;
+            if (!locked_.test_and_set(std::memory_order_acquire)) return true;
         }
         return false;
     }
-    void leave() noexcept { busy_.clear(std::memory_order_release); }
+    void unlock() noexcept { locked_.clear(std::memory_order_release); }
 
-    std::atomic_flag busy_ = ATOMIC_FLAG_INIT;
-    u32 made_ = 0;
+    std::atomic_flag locked_ = ATOMIC_FLAG_INIT;
+    u32 last_id_ = 0;
     std::size_t next_ = 0;
     entry entries_[subjects_kept];
     kept kept_[subjects_kept];

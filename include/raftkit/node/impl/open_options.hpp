@@ -36,11 +36,11 @@ RAFTKIT_INLINE void list_members(open_options& options) {
 
 RAFTKIT_INLINE logged_policies add_log(node_id self, bool log, default_policies& rules) {
     using level = presets::log_lines::level;
-    logged_policies made{std::move(rules)};
-    made.observer.id = self;
-    made.observer.shows = log ? level::problems : level::nothing;
-    made.observer.turned_off = "Set open_options::log = false to turn off this log";
-    return made;
+    logged_policies logged{std::move(rules)};
+    logged.observer.id = self;
+    logged.observer.shows = log ? level::problems : level::nothing;
+    logged.observer.turned_off = "Set open_options::log = false to turn off this log";
+    return logged;
 }
 
 }  // namespace detail
