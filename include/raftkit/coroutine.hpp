@@ -25,15 +25,14 @@ class [[nodiscard(
     "raftkit: the command is not submitted until you co_await this object")]] awaited_command
     : async_command {
 public:
-    awaited_command(void* host, const host_calls& calls, std::string_view text, duration patience,
-                    Scheduler* scheduler)
-        : async_command(&awaited_command::end, host, calls, text),
-          patience_(patience),
+    awaited_command(host_base& host, std::string_view text, duration timeout, Scheduler* scheduler)
+        : async_command(&awaited_command::complete, host, text),
+          timeout_(timeout),
           scheduler_(scheduler) {}
     // Requires: not awaited yet. Libraries move awaiters into wrappers of their own.
     awaited_command(awaited_command&& other) noexcept
         : async_command(static_cast<async_command&&>(other)),
-          patience_(other.patience_),
+          timeout_(other.timeout_),
           scheduler_(other.scheduler_) {}
 
     bool await_ready() const noexcept { return false; }
@@ -42,7 +41,7 @@ public:
         RAFTKIT_ASSERT(!waiter_);
         waiter_ = waiter;
         waits_for_leader = true;
-        submit(patience_);
+        submit(timeout_);
         return arrives_first();
     }
     result<Reply> await_resume() { return std::move(*reply_); }
@@ -52,18 +51,18 @@ private:
     // inside submit(): to resume there would deepen the stack with every command.
     bool arrives_first() noexcept { return !arrived_.exchange(true, std::memory_order_acq_rel); }
 
-    static void end(operation& self, error how, byte_span bytes) noexcept {
-        auto& mine = static_cast<awaited_command&>(self);
-        mine.reply_.emplace(decode_reply<Reply>(mine.explained(how), bytes));
-        if (mine.arrives_first()) return;
-        const std::coroutine_handle<> waiter = mine.waiter_;
+    static void complete(operation& self, error failure, byte_span bytes) noexcept {
+        auto& awaiter = static_cast<awaited_command&>(self);
+        awaiter.reply_.emplace(decode_reply<Reply>(awaiter.explain(failure), bytes));
+        if (awaiter.arrives_first()) return;
+        const std::coroutine_handle<> waiter = awaiter.waiter_;
         if constexpr (!std::is_void_v<Scheduler>) {
-            if (mine.scheduler_ != nullptr) return void((*mine.scheduler_)(waiter));
+            if (awaiter.scheduler_ != nullptr) return void((*awaiter.scheduler_)(waiter));
         }
         waiter.resume();
     }
 
-    duration patience_;
+    duration timeout_;
     Scheduler* scheduler_;
     std::coroutine_handle<> waiter_;
     std::optional<result<Reply>> reply_;

@@ -7,9 +7,7 @@
 #define RAFTKIT_COMPILED
 #endif
 #define RAFTKIT_IMPL
-#include <raftkit/impl/compiled_host.hpp>
-#include <raftkit/node/compiled/impl/drives.hpp>
-#include <raftkit/node/compiled/impl/node.hpp>
+#include <raftkit/impl/open_compiled.hpp>
 #include <raftkit/open.hpp>
 #include <raftkit/policy/impl/execute.hpp>
 #include <raftkit/policy/impl/thread_executor.hpp>

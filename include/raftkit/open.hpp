@@ -33,8 +33,6 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 template <class Machine>
-using open_machine = std::conditional_t<state_machine<Machine>, Machine, simple_adapter<Machine>>;
-template <class Machine>
 using open_store = std::conditional_t<stateless_machine<Machine>,
                                       metadata_snapshots<file_snapshots>, file_snapshots>;
 
@@ -47,22 +45,18 @@ struct diagnose_open {
     static constexpr bool said = true;
 };
 
-struct opened_host {
-    void* host = nullptr;
-    const host_calls* calls = nullptr;
-};
 // Takes all three.
 template <class Machine, class Policies>
-result<opened_host> open_host(open_options& options, Machine& machine, Policies& policies);
+result<host_base*> open_host(open_options& options, Machine& machine, Policies& policies);
 
 }  // namespace detail
 
 template <class Machine, class Policies = default_policies>
 result<replicated<Machine>> open(open_options options, Machine machine = {},
                                  Policies policies = {}) {
-    const result<detail::opened_host> made = detail::open_host(options, machine, policies);
-    if (!made) return made.why();
-    return replicated<Machine>(made->host, *made->calls);
+    const result<detail::host_base*> host = detail::open_host(options, machine, policies);
+    if (!host) return host.why();
+    return replicated<Machine>(**host);
 }
 
 // Takes what open_options::with() returns. The `int` keeps `&open<Machine, Policies>` unambiguous.

@@ -18,11 +18,11 @@ namespace tcp_streams {
 template <class Machine, class Policies = default_policies, class Setup>
 result<replicated<Machine>> open(open_options options, Setup setup, Machine machine = {},
                                  Policies policies = {}) {
-    const result<detail::opened_host> made =
+    const result<detail::host_base*> host =
         detail::open_typed<basic_tcp_transport<typename Setup::stream_type>>(options, machine,
                                                                              policies, setup);
-    if (!made) return made.why();
-    return replicated<Machine>(made->host, *made->calls);
+    if (!host) return host.why();
+    return replicated<Machine>(**host);
 }
 
 // Takes what open_options::with() returns.

@@ -278,7 +278,7 @@ TEST_CASE("a precompiled node compacts at durable_index(), and an archive still 
 TEST_CASE("the type-erased proxy reports the optional features of its state machine") {
     machine_record of;
     const auto stand_in_of = [&]<class Machine>(Machine& machine) {
-        return detail::machine_stand_in(&machine, detail::machine_calls_of<Machine>);
+        return detail::machine_proxy(&machine, detail::machine_calls_of<Machine>);
     };
     letters least{&of};
     overwritten_letters overwritten{least};
@@ -472,10 +472,10 @@ TEST_CASE("a precompiled node calls every policy that is involved in a write or 
 TEST_CASE("the type-erased policy proxies forward the remaining calls and return their results") {
     call_counts calls;
     counting_policies mine(calls, "unused");
-    detail::policies_stand_in seen(&mine, detail::policy_calls_of<counting_policies>);
+    detail::policies_proxy seen(&mine, detail::policy_calls_of<counting_policies>);
     CHECK(seen.conflict.decide({}) == clash_verdict::run_both);
     CHECK(seen.corruption.decide({}) == damage_verdict::repair);
-    CHECK_FALSE(detail::quota_stand_in::slot(seen.quota, bulk_use::save, {}).waits());
+    CHECK_FALSE(detail::quota_proxy::slot(seen.quota, bulk_use::save, {}).waits());
     for (const std::string name : {"clash", "damaged", "waits"})
         CHECK_MESSAGE(calls.of(name) == 1, name);
     CHECK(seen.archive.every() == milliseconds(1));
@@ -486,7 +486,7 @@ TEST_CASE("the type-erased policy proxies forward the remaining calls and return
     CHECK_FALSE(seen.apply_on.runs_in_poll());
 
     loop_policies defaults;
-    const detail::policies_stand_in plain(&defaults, detail::policy_calls_of<loop_policies>);
+    const detail::policies_proxy plain(&defaults, detail::policy_calls_of<loop_policies>);
     CHECK_FALSE(plain.compaction.keeps_for_ever());
     CHECK(plain.apply_on.runs_in_poll());
 }

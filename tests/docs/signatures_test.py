@@ -26,7 +26,7 @@ PARTIAL = ("base/error.hpp", "base/error_text.hpp", "base/instant.hpp", "core/ty
 # The public members of this internal base class belong to `replicated`.
 BASES = {"detail::node_handle": "replicated"}
 # The node uses these members to queue a request. The constructor of the handle is for open().
-INTERNAL = re.compile(r"operation: .*\b(?:kind|next)\b|replicated: node_handle \(")
+INTERNAL = re.compile(r"operation: .*\b(?:kind|next)\b|replicated: (?:explicit )?node_handle \(")
 # The pages show these internal types as the plain types that a caller passes.
 PLAIN_TYPES = (("detail :: ", ""), ("any_duration", "duration"), ("raftkit :: chrono_duration auto", "duration"),
                ("chrono_duration auto", "duration"), ("chrono_duration", "class"), ("int = 0 , ", ""),

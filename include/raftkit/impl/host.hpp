@@ -1,11 +1,13 @@
 #pragma once
-// What open() makes: a node, the loop that drives it, and the calls by which a handle reaches them.
+// The host is the object behind the handle that open() returns. It owns a node and the event loop
+// that drives it. Requests do not pass through this file, because the handle puts them directly
+// into the node's mailbox (node/impl/replicated.hpp).
 
 #include <memory>
 #include <utility>
 
 #include <raftkit/base/detail/owned.hpp>
-#include <raftkit/impl/logged.hpp>
+#include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/drive/loop.hpp>
 #include <raftkit/open.hpp>
 #include <raftkit/snapshot/store/file_published.hpp>
@@ -15,165 +17,123 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// A Host has submit(), machine(), and these members: here, loop, patience, begin_with_ignored,
-// first_start.
-template <class Host>
-struct host_table {
-    static Host& of(void* self) noexcept { return *static_cast<Host*>(self); }
-    static void stop(void* self) noexcept {
-        of(self).loop.stop(of(self).patience);
-        of(self).loop.join();
-    }
-    static constexpr host_calls calls{
-        [](void* self, operation& request, operation::kind what) noexcept {
-            of(self).submit(request, what);
-            if (of(self).loop.ended()) of(self).loop.refuse_late();
-        },
-        [](void* self) { return of(self).here.status(); },
-        [](void* self) noexcept { return of(self).machine(); },
-        [](void* self) noexcept { return of(self).here.members(); },
-        [](void* self) noexcept { return of(self).loop.here(); },
-        &stop,
-        [](void* self) noexcept {
-            stop(self);
-            delete &of(self);
-        },
-        [](void* self) noexcept { return of(self).begin_with_ignored; },
-        [](void* self, const node_options& next) noexcept {
-            return of(self).here.reconfigure(next);
-        }};
-};
-
-inline duration patience_of(const open_options& from) noexcept {
-    return from.node.close_timeout + from.node.election_timeout_min;
+inline wal_options wal_options_of(const open_options& options) {
+    wal_options merged;
+    if (options.storage != nullptr) merged = *options.storage;
+    merged.directory = options.directory;
+    return merged;
 }
-inline wal_options log_options_of(const open_options& from) {
-    wal_options made;
-    if (from.storage != nullptr) made = *from.storage;
-    made.directory = from.directory;
-    return made;
-}
-inline tcp_options wire_options_of(const open_options& from) {
-    tcp_options made;
-    if (from.transport != nullptr) made = *from.transport;
-    made.listen = from.listen;
-    made.addresses = from.addresses;
-    made.message_bytes_max = from.node.message_bytes_max;
-    made.command_bytes_max = from.node.command_bytes_max;
-    return made;
+inline tcp_options tcp_options_of(const open_options& options) {
+    tcp_options merged;
+    if (options.transport != nullptr) merged = *options.transport;
+    merged.listen = options.listen;
+    merged.addresses = options.addresses;
+    merged.message_bytes_max = options.node.message_bytes_max;
+    merged.command_bytes_max = options.node.command_bytes_max;
+    return merged;
 }
 
-// What of the options is needed when a host was made of them.
-struct begin_options {
-    std::string begin_with, directory;
-    damage* found;
-};
-inline begin_options begin_options_of(const open_options& from) {
-    return {from.begin_with, from.directory, from.found};
-}
-
-template <class Host>
-result<opened_host> begin(owned<Host> made, const begin_options& with) {
-    if (!with.begin_with.empty()) {
-        const result<bool> begun = made->begin_with(with.begin_with);
-        made->begin_with_ignored = begun && !*begun;  // an error is said by open() again
-    }
-    if (result<void> opened = made->loop.open(); !opened) {
-        if (with.found != nullptr && made->here.found() != nullptr)
-            *with.found = *made->here.found();
-        return opened.why();
-    }
-    log_first_start(*made, with.directory);
-    if (result<void> started = made->loop.start(); !started) return started.why();
-    return opened_host{made.release(), &host_table<Host>::calls};
-}
-
-template <class Machine, class Policies, class Transport>
-struct host {
-    static_assert(diagnose_open<Policies>::said);
-    using inner = open_machine<Machine>;
-    using store = open_store<inner>;
-    using node_type = node<wal, Transport, inner, store, Policies>;
-
-    template <class... Setup>
-    host(open_options from, Machine machine, Policies rules, Setup&... setup)
-        : patience(patience_of(from)),
-          here(std::move(from.node), wal(log_options_of(from)),
-               Transport(wire_options_of(from), std::move(setup)...), inner(std::move(machine)),
-               store(file_snapshots(from.directory + "/snap")), std::move(rules)) {
-        first_start.to = added_log(here.policies());
+// `Node` is a raftkit::node in header-only mode, and an owning_node in precompiled mode.
+template <class Node, class Loop = drive::loop<Node>>
+class host : public host_base {
+public:
+    // Moves from `options.node` and from the other arguments. `setup` is the setup of the
+    // transport's stream layer, if it has one.
+    template <class Machine, class Policies, class... Setup>
+    host(open_options& options, Machine& state, Policies& policies, Setup&... setup)
+        : host_base{&table},
+          stop_timeout_(options.node.close_timeout + options.node.election_timeout_min),
+          node_(std::move(options.node), wal(wal_options_of(options)),
+                typename Node::transport_type(tcp_options_of(options), std::move(setup)...),
+                typename Node::machine_type(std::move(state)),
+                typename Node::store_type(file_snapshots(options.directory + "/snap")),
+                std::move(policies)) {
+        inbox = &node_.inbox();
     }
 
-    result<bool> begin_with(const std::string& directory) {
-        return here.bootstrap_if_new([&] { return open_published(posix_files{}, directory); });
-    }
-    void submit(operation& request, operation::kind what) noexcept {
-        switch (what) {
-            case operation::kind::propose:
-                if constexpr (keyed_machine<inner>) {
-                    here.propose_once(static_cast<proposal&>(request));
-                } else {
-                    here.propose(static_cast<proposal&>(request));
-                }
-                break;
-            case operation::kind::propose_keyed:
-                if constexpr (keyed_machine<inner>)
-                    here.propose_once(static_cast<any_member::write&>(request));
-                break;
-            case operation::kind::replace_member:
-                here.replace_member(static_cast<member_care::replacement&>(request));
-                break;
-            case operation::kind::read_anywhere:
-                here.read_anywhere(static_cast<any_member::read&>(request));
-                break;
-            case operation::kind::change:
-                here.change_members(static_cast<membership_change&>(request));
-                break;
-            case operation::kind::transfer:
-                here.transfer(static_cast<leadership_transfer&>(request));
-                break;
-            case operation::kind::snapshot:
-                here.snapshot_now(static_cast<snapshot_ticket&>(request));
-                break;
-            case operation::kind::raise_level: here.raise_level(request); break;
-            case operation::kind::serving: here.when_serving(request); break;
-            default: here.run(request); break;
+    Node& node() noexcept { return node_; }
+
+    // Opens the node and starts the thread of its event loop. The progress of a first start is
+    // written to `log`, unless that is null.
+    result<void> start(const open_options& options, presets::log_lines* log) {
+        if (!options.begin_with.empty()) {
+            auto open_snapshot = [&] { return open_published(posix_files{}, options.begin_with); };
+            // If the import fails, opening the node below fails with the same error.
+            const result<bool> imported = node_.bootstrap_if_new(open_snapshot);
+            begin_with_ignored = imported && !*imported;
         }
-    }
-    const void* machine() noexcept {
-        if constexpr (!state_machine<Machine>) {
-            return &here.machine().machine();
-        } else {
-            return &here.machine();
+        if (result<void> opened = loop_.open(); !opened) {
+            if (options.found != nullptr && node_.found() != nullptr)
+                *options.found = *node_.found();
+            return opened;
         }
+        node_.publish_status();
+        first_start_.to = log;
+        if (first_start_.begin(node_.status(), options.directory))
+            loop_.on_turn_end(&log_first_start, this);
+        return loop_.start();
     }
 
-    duration patience;
-    bool begin_with_ignored = false;
-    first_start_log first_start;
-    node_type here;
-    drive::loop<node_type> loop{here};
+private:
+    static host& of(host_base& base) noexcept { return static_cast<host&>(base); }
+
+    // Runs after each event-loop iteration until the first start is complete.
+    static void log_first_start(void* context) noexcept {
+        host& self = *static_cast<host*>(context);
+        if (!self.first_start_.look(self.node_.status())) self.loop_.on_turn_end(nullptr, nullptr);
+    }
+    static void stop(host_base& base) noexcept {
+        of(base).loop_.stop(of(base).stop_timeout_);
+        of(base).loop_.join();
+    }
+    static void destroy(host_base& base) noexcept {
+        stop(base);
+        delete &of(base);
+    }
+    static void reject_if_stopped(host_base& base) noexcept {
+        if (of(base).loop_.ended()) of(base).loop_.refuse_late();
+    }
+    static node_status status(host_base& base) noexcept { return of(base).node_.status(); }
+    static const configuration* members(host_base& base) noexcept {
+        return of(base).node_.members();
+    }
+    static bool on_loop(host_base& base) noexcept { return of(base).loop_.here(); }
+    static result<void> reconfigure(host_base& base, const node_options& next) noexcept {
+        return of(base).node_.reconfigure(next);
+    }
+    static constexpr host_calls table{&stop,    &destroy, &reject_if_stopped, &status,
+                                      &members, &on_loop, &reconfigure};
+
+    duration stop_timeout_;
+    first_start_log first_start_;
+    Node node_;
+    Loop loop_{node_};
 };
 
-// `setup`: of the transport's stream, if it has one.
+// Opens a host whose node is compiled in the calling translation unit.
 template <class Transport, class Machine, class Policies, class... Setup>
-result<opened_host> open_typed(open_options& options, Machine& machine, Policies& policies,
-                               Setup&... setup) {
+result<host_base*> open_typed(open_options& options, Machine& machine, Policies& policies,
+                              Setup&... setup) {
     if constexpr (std::is_same_v<Policies, default_policies>) {
         logged_policies logged = add_log(options.node.who.self, options.log, policies);
         return open_typed<Transport>(options, machine, logged, setup...);
     } else {
+        static_assert(diagnose_open<Policies>::said);
+        using adapted = adapted_machine<Machine>;
+        using node_type = node<wal, Transport, adapted, open_store<adapted>, Policies>;
         list_members(options);
-        const begin_options with = begin_options_of(options);
-        return begin(make_owned<host<Machine, Policies, Transport>>(
-                         std::move(options), std::move(machine), std::move(policies), setup...),
-                     with);
+        auto opened = make_owned<host<node_type>>(options, machine, policies, setup...);
+        opened->machine = &opened->node().machine();
+        opened->deduplicates = keyed_machine<adapted>;
+        const result<void> started = opened->start(options, added_log(opened->node().policies()));
+        if (!started) return started.why();
+        return opened.release();
     }
 }
 
 #if RAFTKIT_BODIES
 template <class Machine, class Policies>
-result<opened_host> open_host(open_options& options, Machine& machine, Policies& policies) {
+result<host_base*> open_host(open_options& options, Machine& machine, Policies& policies) {
     return open_typed<tcp_transport>(options, machine, policies);
 }
 #endif

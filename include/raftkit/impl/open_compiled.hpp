@@ -1,6 +1,6 @@
 #pragma once
-// open() in a program with a compiled part. The part makes node and loop, and borrows machine and
-// policies from the unit that knows their types.
+// open() in precompiled mode. The caller's translation unit erases the types of the state machine
+// and the policies, and passes them to impl.cpp, which creates the host.
 
 #include <type_traits>
 #include <utility>
@@ -8,50 +8,89 @@
 #include <raftkit/node/compiled/policies.hpp>
 #include <raftkit/node/detail/compiled/machine.hpp>
 #include <raftkit/open.hpp>
+#if RAFTKIT_BODIES
+#include <raftkit/impl/host.hpp>
+#include <raftkit/node/detail/compiled/impl/drives.hpp>
+#endif
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Its host owns it from now on.
-struct lent_part {
-    void* self;
-    void (*destroy)(void*) noexcept;
+struct erased_machine {
+    erased_ptr object;
+    const machine_calls* calls;
 };
-struct lent_machine : lent_part {
-    const machine_calls* how;
-    const void* plain;  // as the user named it
+struct erased_policies {
+    erased_ptr object;
+    const policy_calls* calls;
+    presets::log_lines* log;  // The log in the observer, or null if there is none.
 };
 
-result<opened_host> open_lent(open_options& options, const lent_machine& machine,
-                              default_policies& policies);
-result<opened_host> open_lent(open_options& options, const lent_machine& machine,
-                              lent_part policies, const policy_calls& how, presets::log_lines* log);
-
-#if !RAFTKIT_BODIES
-template <class Machine>
-lent_machine lend_machine(Machine& machine) {
-    using inner = open_machine<Machine>;
-    auto* const made = new inner(std::move(machine));
-    const void* plain = made;
-    if constexpr (!state_machine<Machine>) plain = &made->machine();
-    return {{made, &destroy<inner>}, &machine_calls_of<inner>, plain};
+template <class Policies>
+erased_policies erase_policies(Policies& policies) {
+    auto* const object = new Policies(std::move(policies));
+    return {erased_ptr(object), &policy_calls_of<Policies>, added_log(*object)};
 }
 
+result<host_base*> open_erased(open_options& options, erased_machine machine,
+                               erased_policies policies);
+// This overload spares the caller from compiling the function table of the default policies.
+result<host_base*> open_erased(open_options& options, erased_machine machine,
+                               default_policies& policies);
+
+#if !RAFTKIT_BODIES
 template <class Machine, class Policies>
-result<opened_host> open_host(open_options& options, Machine& machine, Policies& policies) {
-    using inner = open_machine<Machine>;
+result<host_base*> open_host(open_options& options, Machine& machine, Policies& policies) {
+    using adapted = adapted_machine<Machine>;
     if constexpr (state_machine<Machine>) static_assert(diagnose_state_machine<Machine>::said);
+    erased_machine erased{erased_ptr(new adapted(std::move(machine))), &machine_calls_of<adapted>};
     if constexpr (std::is_same_v<Policies, default_policies>) {
-        return open_lent(options, lend_machine(machine), policies);
+        return open_erased(options, std::move(erased), policies);
     } else {
         static_assert(diagnose_open<Policies>::said);
         static_assert(diagnose_policies<Policies>::said && diagnose_loop<Policies>::said);
-        static_assert(diagnose_together<inner, open_store<inner>, Policies>::said);
-        auto* const kept = new Policies(std::move(policies));
-        return open_lent(options, lend_machine(machine), {kept, &destroy<Policies>},
-                         policy_calls_of<Policies>, added_log(*kept));
+        static_assert(diagnose_together<adapted, open_store<adapted>, Policies>::said);
+        return open_erased(options, std::move(erased), erase_policies(policies));
     }
+}
+#else
+// An erased_node that owns its state machine and its policies.
+class owning_node : machine_holder<erased_machine>, public erased_node {
+public:
+    using transport_type = tcp_transport;
+    using machine_type = erased_machine;
+    using store_type = file_snapshots;
+
+    owning_node(node_options options, wal log, tcp_transport transport, erased_machine machine,
+                file_snapshots snapshots, erased_policies policies)
+        : machine_holder{std::move(machine)},
+          erased_node(std::move(options), std::move(log), std::move(transport),
+                      {held_machine.object.get(), *held_machine.calls}, std::move(snapshots),
+                      {policies.object.get(), *policies.calls}),
+          policies_(std::move(policies.object)) {}
+
+private:
+    // Destroyed first, so that the executors join their threads while the node still exists.
+    erased_ptr policies_;
+};
+
+RAFTKIT_INLINE result<host_base*> open_erased(open_options& options, erased_machine machine,
+                                              erased_policies policies) {
+    void* const object = machine.object.get();
+    const bool deduplicates = machine.calls->latest_until != nullptr;
+    presets::log_lines* const log = policies.log;
+    list_members(options);
+    auto opened = make_owned<host<owning_node, erased_loop>>(options, machine, policies);
+    opened->machine = object;
+    opened->deduplicates = deduplicates;
+    if (const result<void> started = opened->start(options, log); !started) return started.why();
+    return opened.release();
+}
+RAFTKIT_INLINE result<host_base*> open_erased(open_options& options, erased_machine machine,
+                                              default_policies& policies) {
+    logged_policies logged = add_log(options.node.who.self, options.log, policies);
+    return open_erased(options, std::move(machine), erase_policies(logged));
 }
 #endif
 

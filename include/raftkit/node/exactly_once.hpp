@@ -38,7 +38,7 @@ namespace any_member {
 
 template <class Machine, once::bounds Bounds = once::bounds{}>
 class exactly_once : public detail::schema_of<Machine> {
-    using inner = std::conditional_t<state_machine<Machine>, Machine, simple_adapter<Machine>>;
+    using inner = detail::adapted_machine<Machine>;
     using conversions = detail::reply_conversions<detail::reply_object_of<Machine>>;
     static constexpr bool converts_replies = conversions::form::converted;
     static_assert(detail::diagnose_state_machine<inner>::said);
@@ -92,13 +92,13 @@ public:
         requires(!batch_machine<inner>)
     {
         return framed_ ? apply_one(entry, replies,
-                                   [&](const command& plain) { return call(plain, replies); })
-                       : call(entry, replies);
+                                   [&](const command& plain) { return call_inner(plain, replies); })
+                       : call_inner(entry, replies);
     }
     result<void> apply(command_range batch, reply_sink& replies)
         requires batch_machine<inner>
     {
-        return framed_ ? apply_batch(batch.entries(), replies) : call(batch, replies);
+        return framed_ ? apply_batch(batch.entries(), replies) : call_inner(batch, replies);
     }
     void on_membership(log_id at, const configuration& now) {
         // It never ends: the list that comes with a replaced state may be an older one.
@@ -130,7 +130,7 @@ public:
 
 private:
     template <class Commands>
-    error call(const Commands& plain, reply_sink& replies) {
+    error call_inner(const Commands& plain, reply_sink& replies) {
         if constexpr (std::is_void_v<decltype(inner_.apply(plain, replies))>) {
             inner_.apply(plain, replies);
             return {};
@@ -141,7 +141,7 @@ private:
     template <class Execute>
     error apply_one(const command& entry, reply_sink& replies, Execute&& execute);
     error apply_batch(run_view rest, reply_sink& replies);
-    void keep_end(const once::request_key& key, index_t at, const reply_sink& replies) {
+    void record_result(const once::request_key& key, index_t at, const reply_sink& replies) {
         if (replies.has_refused(at)) return table_.executed_without_reply(key);
         // Until all members have agreed, the table must hold the same bytes as that of a 0.2 node.
         if (!converts_replies || !portable_) return table_.executed(key, replies.given_for(at));
@@ -156,8 +156,8 @@ private:
             return replies.refuse(at, detail::reply_has_pointer);
         replies.reply(at, as_bytes(converted_));
     }
-    void keep_ends(const run_view& executed, const reply_sink& replies);
-    run_view surely_executed(const run_view& entries) const;
+    void record_results(const run_view& executed, const reply_sink& replies);
+    run_view executable_prefix(const run_view& entries) const;
     result<image> with_table(result<image_of<inner>> own) {
         if (!own) return own.why();
         return image(framed_ ? std::optional(table_.freeze()) : std::nullopt, std::move(*own));
@@ -183,12 +183,12 @@ public:
           portable_((of.members.traits & core::trait_portable_replies) != 0),
           split_(Bounds, of.sections != 1) {}
 
-    result<void> write(const chunk& piece) {
+    result<void> write(const chunk& part) {
         if (result<void> done =
-                split_.write(piece, [this](const chunk& own) { return own_.write(own); });
+                split_.write(part, [this](const chunk& own) { return own_.write(own); });
             !done)
             return done;
-        if (!piece.end || foreign_) return {};
+        if (!part.end || foreign_) return {};
         if (!framed_) split_.table().emplace(Bounds);
         if (split_.table()) return {};
         return error{errc::corrupt, 0, "once: the snapshot lacks its table of requests"};
@@ -230,20 +230,20 @@ error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink&
     until_.set(table_.latest_until());
     const command plain{entry.at, detail::behind_frame(entry.body), entry.unix_ns};
     if (key.session.empty()) return execute(plain);
-    const once::decision made = table_.judge(key);
-    if (made.what == once::verdict::execute) {
+    const once::decision decision = table_.judge(key);
+    if (decision.what == once::verdict::execute) {
         if (const error why = execute(plain)) return why;
-        keep_end(key, entry.at.index, replies);
-    } else if (made.what == once::verdict::same_reply) {
-        repeat_reply(entry.at.index, made.reply, replies);
+        record_result(key, entry.at.index, replies);
+    } else if (decision.what == once::verdict::same_reply) {
+        repeat_reply(entry.at.index, decision.reply, replies);
     } else {
-        replies.refuse(entry.at.index, once::error_of(made.what));
+        replies.refuse(entry.at.index, once::error_of(decision.what));
     }
     return {};
 }
 
 template <class Machine, once::bounds Bounds>
-[[gnu::flatten]] run_view exactly_once<Machine, Bounds>::surely_executed(
+[[gnu::flatten]] run_view exactly_once<Machine, Bounds>::executable_prefix(
     const run_view& entries) const {
     once::table::forecast next(table_);
     for (const command each : command_range(entries)) {
@@ -256,16 +256,17 @@ template <class Machine, once::bounds Bounds>
 
 // Requires: surely_executed() gave them.
 template <class Machine, once::bounds Bounds>
-void exactly_once<Machine, Bounds>::keep_ends(const run_view& executed, const reply_sink& replies) {
+void exactly_once<Machine, Bounds>::record_results(const run_view& executed,
+                                                   const reply_sink& replies) {
     for (const command each : command_range(executed)) {
         const once::request_key key = detail::key_in_frame(each.body);
         table_.pass_time(each.unix_ns);
         const index_t at = each.at.index;
         if (key.session.empty()) continue;
         if (!replies.has_refused(at) && table_.executed_alike(key, replies.given_for(at))) continue;
-        const once::decision made = table_.judge(key);
-        RAFTKIT_ASSERT(made.what == once::verdict::execute);
-        keep_end(key, at, replies);
+        const once::decision decision = table_.judge(key);
+        RAFTKIT_ASSERT(decision.what == once::verdict::execute);
+        record_result(key, at, replies);
     }
     until_.set(table_.latest_until());
 }
@@ -273,19 +274,19 @@ void exactly_once<Machine, Bounds>::keep_ends(const run_view& executed, const re
 // A batch is cut only where an entry may not be executed.
 template <class Machine, once::bounds Bounds>
 error exactly_once<Machine, Bounds>::apply_batch(run_view rest, reply_sink& replies) {
-    const auto give = [&](run_view some) {
-        some.framed = true;
-        return call(command_range(some), replies);
+    const auto apply_range = [&](run_view entries) {
+        entries.framed = true;
+        return call_inner(command_range(entries), replies);
     };
     while (!rest.empty()) {
-        run_view next = surely_executed(rest);
+        run_view next = executable_prefix(rest);
         if (!next.empty()) {
-            if (const error why = give(next)) return why;
-            keep_ends(next, replies);
+            if (const error why = apply_range(next)) return why;
+            record_results(next, replies);
         } else {
             next = rest.slice(rest.first, rest.first);
-            const auto alone = [&](const command&) { return give(next); };
-            if (const error why = apply_one(*command_range(next).begin(), replies, alone))
+            const auto apply_single = [&](const command&) { return apply_range(next); };
+            if (const error why = apply_one(*command_range(next).begin(), replies, apply_single))
                 return why;
         }
         rest = rest.slice(next.end_index(), rest.last());

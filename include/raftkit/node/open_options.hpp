@@ -57,7 +57,7 @@ struct logged_policies : default_policies {
     presets::log_lines observer{};
 };
 // Takes `rules`.
-logged_policies add_log(node_id self, bool log, default_policies& rules);
+logged_policies add_log(node_id self, bool log, default_policies& policies);
 
 // A tee is known by its shape: to declare it here would make the C library's tee() ambiguous.
 template <class Observer, std::size_t At>
@@ -76,11 +76,14 @@ presets::log_lines* log_in(Observer& observer) noexcept {
         return nullptr;
     }
 }
+template <class Policies>
+concept policies_with_observer =
+    requires(Policies& policies) { detail::log_in(policies.observer); };
 // Where the lines of the first start go: to the log that open() added, or to the program's own.
 template <class Policies>
-presets::log_lines* added_log(Policies& rules) noexcept {
-    if constexpr (requires { detail::log_in(rules.observer); }) {
-        return detail::log_in(rules.observer);
+presets::log_lines* added_log(Policies& policies) noexcept {
+    if constexpr (policies_with_observer<Policies>) {
+        return detail::log_in(policies.observer);
     } else {
         return nullptr;  // no second error after the sentence about such policies
     }

@@ -11,25 +11,25 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-class loop_part {
+class erased_loop {
 public:
-    using hook = void (*)(void* with) noexcept;
+    using hook = void (*)(void* context) noexcept;
 
-    explicit loop_part(node_part& driven);
-    loop_part(loop_part&&) = delete;
-    ~loop_part();
+    explicit erased_loop(erased_node& driven);
+    erased_loop(erased_loop&&) = delete;
+    ~erased_loop();
 
     result<void> open();
     result<void> start();
     void run_here() noexcept;
-    result<void> watch(watcher& one, u32 events) noexcept;
-    result<void> change(watcher& one, u32 events) noexcept;
-    void unwatch(watcher& one) noexcept;
-    void on_turn_end(hook what, void* with) noexcept;
+    result<void> watch(watcher& source, u32 events) noexcept;
+    result<void> change(watcher& source, u32 events) noexcept;
+    void unwatch(watcher& source) noexcept;
+    void on_turn_end(hook callback, void* context) noexcept;
     void run(operation& job) noexcept;
-    void stop(duration patience) noexcept;
-    void stop(raftkit::detail::chrono_duration auto patience) noexcept {
-        stop(duration::from(patience));
+    void stop(duration timeout) noexcept;
+    void stop(raftkit::detail::chrono_duration auto timeout) noexcept {
+        stop(duration::from(timeout));
     }
     void join() noexcept;
     bool here() const noexcept;
@@ -37,15 +37,15 @@ public:
     void refuse_late() noexcept;
 
 private:
-    struct loop;
-    loop* loop_;
+    struct impl;
+    impl* impl_;
 };
 
-class manual_part {
+class erased_manual {
 public:
-    explicit manual_part(node_part& driven);
-    manual_part(manual_part&&) = delete;
-    ~manual_part();
+    explicit erased_manual(erased_node& driven);
+    erased_manual(erased_manual&&) = delete;
+    ~erased_manual();
 
     result<void> open();
     result<void> open_with_descriptor();
@@ -53,13 +53,13 @@ public:
     int fd() const noexcept;
 
 private:
-    struct manual;
-    manual* manual_;
+    struct impl;
+    impl* impl_;
 };
 
 template <class Node>
-concept has_compiled_part = requires(Node& node) {
-    { node_access::part(node) } -> std::same_as<node_part&>;
+concept has_erased_node = requires(Node& node) {
+    { node_access::impl(node) } -> std::convertible_to<erased_node&>;
 };
 
 }  // namespace detail
@@ -67,19 +67,19 @@ concept has_compiled_part = requires(Node& node) {
 namespace drive {
 
 template <class Node>
-    requires detail::has_compiled_part<Node>
-class loop<Node> : public detail::loop_part {
+    requires detail::has_erased_node<Node>
+class loop<Node> : public detail::erased_loop {
     static_assert(detail::diagnose_loop<typename Node::policies_type>::said);
 
 public:
-    explicit loop(Node& driven) : loop_part(detail::node_access::part(driven)) {}
+    explicit loop(Node& driven) : erased_loop(detail::node_access::impl(driven)) {}
 };
 
 template <class Node>
-    requires detail::has_compiled_part<Node>
-class manual<Node> : public detail::manual_part {
+    requires detail::has_erased_node<Node>
+class manual<Node> : public detail::erased_manual {
 public:
-    explicit manual(Node& driven) : manual_part(detail::node_access::part(driven)) {}
+    explicit manual(Node& driven) : erased_manual(detail::node_access::impl(driven)) {}
 };
 
 template <class Node>

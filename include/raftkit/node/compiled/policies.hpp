@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <raftkit/concepts/refinements.hpp>
+#include <raftkit/node/detail/compiled/erased_ptr.hpp>
 #include <raftkit/policy/compaction/combine.hpp>
 #include <raftkit/policy/detail/parts.hpp>
 #include <raftkit/policy/execute.hpp>
@@ -20,30 +21,36 @@ namespace detail {
 
 struct archive_work;
 
+template <class Policies>
+concept policies_with_quota = requires(Policies& policies) { policies.quota; };
+template <class Policies>
+concept policies_with_archive = requires(Policies& policies) { policies.archive; };
+
 // ---- events of observers, by their place in the list ----
 
 template <class Event, class... Events>
-constexpr u32 place_in(event_list<Events...>) noexcept {
-    u32 place = 0;
-    (void)((std::is_same_v<Event, Events> || (++place, false)) || ...);
-    return place;
+constexpr u32 index_in(event_list<Events...>) noexcept {
+    u32 index = 0;
+    (void)((std::is_same_v<Event, Events> || (++index, false)) || ...);
+    return index;
 }
 template <class Event>
-inline constexpr u32 event_place = place_in<Event>(observed_events{});
+inline constexpr u32 event_index = index_in<Event>(observed_events{});
 
 template <class Observer, class... Events>
-constexpr u32 heard_by(event_list<Events...>) noexcept {
-    return ((hears<Observer, Events> ? u32{1} << event_place<Events> : 0) | ...);
+constexpr u32 event_mask(event_list<Events...>) noexcept {
+    return ((hears<Observer, Events> ? u32{1} << event_index<Events> : 0) | ...);
 }
 
 template <class Observer, class... Events>
-void tell_one(event_list<Events...>, Observer& observer, u32 place, const void* what) noexcept {
-    const auto tell_if = [&]<class Event>(const Event* event) {
+void dispatch_event(event_list<Events...>, Observer& observer, u32 index,
+                    const void* event) noexcept {
+    const auto dispatch_if = [&]<class Event>(const Event* typed) {
         if constexpr (hears<Observer, Event>) {
-            if (event_place<Event> == place) observer.on(*event);
+            if (event_index<Event> == index) observer.on(*typed);
         }
     };
-    (tell_if(static_cast<const Events*>(what)), ...);
+    (dispatch_if(static_cast<const Events*>(event)), ...);
 }
 
 // ---- the table ----
@@ -53,7 +60,6 @@ struct slot_calls {
     bool (*came)(void*) noexcept;
     bool (*waits)(void*) noexcept;
     void (*give)(void*) noexcept;
-    void (*destroy)(void*) noexcept;
 };
 
 struct policy_calls {
@@ -68,13 +74,13 @@ struct policy_calls {
     void (*apply_on)(void*, operation&) noexcept;
     void (*work_on)(void*, operation&) noexcept;
     bool applies_in_poll, keeps_for_ever;
-    u32 heard;  // a bit for each event
+    u32 event_mask;  // a bit for each event
     // Null: there is no such member.
-    void (*notify)(void*, u32 place, const void* event) noexcept;
+    void (*notify)(void*, u32 index, const void* event) noexcept;
     instant (*trigger_wakes)(const void*, const growth&) noexcept;
     instant (*compaction_wakes)(const void*, const log_shape&) noexcept;
     void (*log_synced)(void*, duration took, instant now) noexcept;
-    void* (*slot)(void*, bulk_use, completion_port);
+    erased_ptr (*slot)(void*, bulk_use, completion_port);
     const slot_calls* slots;
     archive_work* (*archive_work_new)(void*, file_snapshots& from, completion_port);
     void (*archive_work_delete)(archive_work*) noexcept;
@@ -84,149 +90,133 @@ struct policy_calls {
 
 // ---- the node's side ----
 
-struct policy_stand_in : stand_in {
-    policy_stand_in(void* policies, const policy_calls& how) noexcept
-        : policies_(policies), calls_(&how) {}
-
-protected:
-    void* policies_;
-    const policy_calls* calls_;
+struct policy_proxy : stand_in {
+    void* policies;
+    const policy_calls* calls;
 };
 
-struct trigger_stand_in : policy_stand_in {
-    using policy_stand_in::policy_stand_in;
-    result<void> validate() const noexcept { return calls_->validate(policies_); }  // of them all
+struct trigger_proxy : policy_proxy {
+    result<void> validate() const noexcept { return calls->validate(policies); }  // of them all
     trigger_verdict due(const growth& since, instant now) noexcept {
-        return calls_->due(policies_, since, now);
+        return calls->due(policies, since, now);
     }
     instant wake_at(const growth& since) const noexcept {
-        return calls_->trigger_wakes ? calls_->trigger_wakes(policies_, since) : never;
+        return calls->trigger_wakes ? calls->trigger_wakes(policies, since) : never;
     }
 };
-struct compaction_stand_in : policy_stand_in {
-    using policy_stand_in::policy_stand_in;
-    index_t keep_from(const log_shape& log) noexcept { return calls_->keep_from(policies_, log); }
+struct compaction_proxy : policy_proxy {
+    index_t keep_from(const log_shape& log) noexcept { return calls->keep_from(policies, log); }
     instant wake_at(const log_shape& log) const noexcept {
-        return calls_->compaction_wakes ? calls_->compaction_wakes(policies_, log) : never;
+        return calls->compaction_wakes ? calls->compaction_wakes(policies, log) : never;
     }
-    bool keeps_for_ever() const noexcept { return calls_->keeps_for_ever; }
+    bool keeps_for_ever() const noexcept { return calls->keeps_for_ever; }
 };
-struct retention_stand_in : policy_stand_in {
-    using policy_stand_in::policy_stand_in;
+struct retention_proxy : policy_proxy {
     bool keeps(const kept_snapshot& kept, instant now) const noexcept {
-        return calls_->keeps(policies_, kept, now);
+        return calls->keeps(policies, kept, now);
     }
 };
-struct throttle_stand_in : policy_stand_in {
-    using policy_stand_in::policy_stand_in;
+struct throttle_proxy : policy_proxy {
     instant admit(const bulk_request& request, instant now) noexcept {
-        return calls_->admit(policies_, request, now);
+        return calls->admit(policies, request, now);
     }
     void log_synced(duration took, instant now) noexcept {
-        if (calls_->log_synced) calls_->log_synced(policies_, took, now);
+        if (calls->log_synced) calls->log_synced(policies, took, now);
     }
-    bool spares_log() const noexcept { return calls_->log_synced != nullptr; }
+    bool spares_log() const noexcept { return calls->log_synced != nullptr; }
 };
-struct conflict_stand_in : policy_stand_in {
-    using policy_stand_in::policy_stand_in;
+struct conflict_proxy : policy_proxy {
     clash_verdict decide(const install_clash& clash) const noexcept {
-        return calls_->clash(policies_, clash);
+        return calls->clash(policies, clash);
     }
 };
-struct corruption_stand_in : policy_stand_in {
-    using policy_stand_in::policy_stand_in;
+struct corruption_proxy : policy_proxy {
     static constexpr bool repairs = true;
     damage_verdict decide(const damage& found) const noexcept {
-        return calls_->damaged(policies_, found);
+        return calls->damaged(policies, found);
     }
 };
-struct apply_on_stand_in : policy_stand_in {
-    using policy_stand_in::policy_stand_in;
-    void bind(completion_port to) noexcept { calls_->bind(policies_, to); }  // the other one, too
-    void run(operation& job) noexcept { calls_->apply_on(policies_, job); }
-    bool runs_in_poll() const noexcept { return calls_->applies_in_poll; }
+struct apply_on_proxy : policy_proxy {
+    void bind(completion_port to) noexcept { calls->bind(policies, to); }  // the other one, too
+    void run(operation& job) noexcept { calls->apply_on(policies, job); }
+    bool runs_in_poll() const noexcept { return calls->applies_in_poll; }
 };
-struct work_on_stand_in : policy_stand_in {
-    using policy_stand_in::policy_stand_in;
-    void run(operation& job) noexcept { calls_->work_on(policies_, job); }
+struct work_on_proxy : policy_proxy {
+    void run(operation& job) noexcept { calls->work_on(policies, job); }
 };
-struct observer_stand_in : policy_stand_in {
-    using policy_stand_in::policy_stand_in;
+struct observer_proxy : policy_proxy {
     template <class Event>
     bool is_heard() const noexcept {
-        return (calls_->heard >> event_place<Event> & 1) != 0;
+        return (calls->event_mask >> event_index<Event> & 1) != 0;
     }
     template <class Event>
-    void on(const Event& what) noexcept {
-        if (is_heard<Event>()) calls_->notify(policies_, event_place<Event>, &what);
+    void on(const Event& event) noexcept {
+        if (is_heard<Event>()) calls->notify(policies, event_index<Event>, &event);
     }
 };
 
-struct quota_stand_in : policy_stand_in {
-    using policy_stand_in::policy_stand_in;
+struct quota_proxy : policy_proxy {
     // Without a quota there is always one.
     class slot {
     public:
-        slot(const quota_stand_in& from, bulk_use use, completion_port to)
-            : calls_(from.calls_->slots) {
-            if (calls_ != nullptr) slot_ = from.calls_->slot(from.policies_, use, to);
+        slot(const quota_proxy& from, bulk_use use, completion_port to)
+            : calls_(from.calls->slots) {
+            if (calls_ != nullptr) slot_ = from.calls->slot(from.policies, use, to);
         }
         slot(slot&&) = delete;
-        ~slot() {
-            if (slot_ != nullptr) calls_->destroy(slot_);
-        }
         bool take(instant now, instant until = never) noexcept {
-            return slot_ == nullptr || calls_->take(slot_, now, until);
+            return calls_ == nullptr || calls_->take(slot_.get(), now, until);
         }
-        bool came() noexcept { return slot_ != nullptr && calls_->came(slot_); }
-        bool waits() const noexcept { return slot_ != nullptr && calls_->waits(slot_); }
+        bool came() noexcept { return calls_ != nullptr && calls_->came(slot_.get()); }
+        bool waits() const noexcept { return calls_ != nullptr && calls_->waits(slot_.get()); }
         void give() noexcept {
-            if (slot_ != nullptr) calls_->give(slot_);
+            if (calls_ != nullptr) calls_->give(slot_.get());
         }
 
     private:
         const slot_calls* calls_;
-        void* slot_ = nullptr;
+        erased_ptr slot_;
     };
 };
 
-struct archive_stand_in : policy_stand_in {
-    using policy_stand_in::policy_stand_in;
+struct archive_proxy : policy_proxy {
     // With a null pointer, if there is no archive.
     template <class Owner>
     Owner make_work(file_snapshots& from, completion_port to) {
-        if (calls_->archive_work_new == nullptr) return {nullptr, nullptr};
-        return {calls_->archive_work_new(policies_, from, to), calls_->archive_work_delete};
+        if (calls->archive_work_new == nullptr) return {nullptr, nullptr};
+        return {calls->archive_work_new(policies, from, to), calls->archive_work_delete};
     }
-    duration every() const noexcept { return calls_->archive_every(policies_); }
-    u64 piece_bytes() const noexcept { return calls_->archive_piece_bytes(policies_); }
+    duration every() const noexcept { return calls->archive_every(policies); }
+    u64 piece_bytes() const noexcept { return calls->archive_piece_bytes(policies); }
 };
 
-struct policies_stand_in {
-    policies_stand_in(void* real, const policy_calls& how) noexcept
-        : trigger(real, how),
-          compaction(real, how),
-          retention(real, how),
-          throttle(real, how),
-          conflict(real, how),
-          corruption(real, how),
-          apply_on(real, how),
-          work_on(real, how),
-          observer(real, how),
-          quota(real, how),
-          archive(real, how) {}
+struct policies_proxy {
+    policies_proxy(void* policies, const policy_calls& calls) noexcept
+        : policies_proxy(policy_proxy{{}, policies, &calls}) {}
+    explicit policies_proxy(policy_proxy all) noexcept
+        : trigger{all},
+          compaction{all},
+          retention{all},
+          throttle{all},
+          conflict{all},
+          corruption{all},
+          apply_on{all},
+          work_on{all},
+          observer{all},
+          quota{all},
+          archive{all} {}
 
-    trigger_stand_in trigger;
-    compaction_stand_in compaction;
-    retention_stand_in retention;
-    throttle_stand_in throttle;
-    conflict_stand_in conflict;
-    corruption_stand_in corruption;
-    apply_on_stand_in apply_on;
-    work_on_stand_in work_on;
-    observer_stand_in observer;
-    quota_stand_in quota;
-    archive_stand_in archive;
+    trigger_proxy trigger;
+    compaction_proxy compaction;
+    retention_proxy retention;
+    throttle_proxy throttle;
+    conflict_proxy conflict;
+    corruption_proxy corruption;
+    apply_on_proxy apply_on;
+    work_on_proxy work_on;
+    observer_proxy observer;
+    quota_proxy quota;
+    archive_proxy archive;
 };
 
 // ---- the table of one type, where it is known ----
@@ -238,8 +228,7 @@ inline constexpr slot_calls slot_calls_of{
     },
     [](void* self) noexcept { return static_cast<Slot*>(self)->came(); },
     [](void* self) noexcept { return static_cast<Slot*>(self)->waits(); },
-    [](void* self) noexcept { static_cast<Slot*>(self)->give(); },
-    [](void* self) noexcept { delete static_cast<Slot*>(self); }};
+    [](void* self) noexcept { static_cast<Slot*>(self)->give(); }};
 
 template <class Policies>
 struct policy_table {
@@ -248,16 +237,18 @@ struct policy_table {
         return *static_cast<const Policies*>(self);
     }
     static result<void> validate(const void* self) noexcept {
-        const Policies& rules = of(self);
-        return validate_all(rules.trigger, rules.compaction, rules.retention, rules.throttle,
-                            quota_of(rules));
+        const Policies& policies = of(self);
+        return validate_all(policies.trigger, policies.compaction, policies.retention,
+                            policies.throttle, quota_of(policies));
     }
     static void bind(void* self, completion_port to) noexcept {
-        Policies& rules = of(self);
-        if constexpr (bindable_executor<bare<decltype((rules.apply_on))>>) rules.apply_on.bind(to);
-        if constexpr (bindable_executor<bare<decltype((rules.work_on))>>) rules.work_on.bind(to);
+        Policies& policies = of(self);
+        if constexpr (bindable_executor<bare<decltype((policies.apply_on))>>)
+            policies.apply_on.bind(to);
+        if constexpr (bindable_executor<bare<decltype((policies.work_on))>>)
+            policies.work_on.bind(to);
     }
-    static constexpr policy_calls made() noexcept;
+    static constexpr policy_calls make() noexcept;
 
 private:
     using observer = bare<decltype((std::declval<Policies&>().observer))>;
@@ -270,7 +261,7 @@ private:
 };
 
 template <class Policies>
-constexpr policy_calls policy_table<Policies>::made() noexcept {
+constexpr policy_calls policy_table<Policies>::make() noexcept {
     policy_calls calls{};
     calls.validate = &validate;
     calls.due = [](void* self, const growth& since, instant now) noexcept {
@@ -317,31 +308,31 @@ constexpr void policy_table<Policies>::add_refinements(policy_calls& calls) noex
             of(self).throttle.log_synced(took, now);
         };
     }
-    calls.heard = heard_by<observer>(observed_events{});
-    if constexpr (heard_by<observer>(observed_events{}) != 0) {
-        calls.notify = [](void* self, u32 place, const void* what) noexcept {
-            tell_one(observed_events{}, of(self).observer, place, what);
+    calls.event_mask = event_mask<observer>(observed_events{});
+    if constexpr (event_mask<observer>(observed_events{}) != 0) {
+        calls.notify = [](void* self, u32 index, const void* event) noexcept {
+            dispatch_event(observed_events{}, of(self).observer, index, event);
         };
     }
-    if constexpr (requires(Policies& rules) { rules.quota; }) {
+    if constexpr (policies_with_quota<Policies>) {
         using slot = typename bare<decltype((std::declval<Policies&>().quota))>::slot;
         calls.slots = &slot_calls_of<slot>;
-        calls.slot = [](void* self, bulk_use use, completion_port to) -> void* {
-            return new slot(of(self).quota, use, to);
+        calls.slot = [](void* self, bulk_use use, completion_port to) {
+            return erased_ptr(new slot(of(self).quota, use, to));
         };
     }
-    if constexpr (requires(Policies& rules) { rules.archive; }) add_archive(calls);
+    if constexpr (policies_with_archive<Policies>) add_archive(calls);
 }
 
 template <class Policies>
 constexpr void policy_table<Policies>::add_archive(policy_calls& calls) noexcept {
-    using into = bare<decltype((std::declval<Policies&>().archive.store))>;
-    using job = archive_job<into, file_snapshots>;
+    using archive_store = bare<decltype((std::declval<Policies&>().archive.store))>;
+    using job = archive_job<archive_store, file_snapshots>;
     calls.archive_work_new = [](void* self, file_snapshots& from,
                                 completion_port to) -> archive_work* {
         return new job(of(self).archive.store, from, to);
     };
-    calls.archive_work_delete = [](archive_work* made) noexcept { delete static_cast<job*>(made); };
+    calls.archive_work_delete = [](archive_work* work) noexcept { delete static_cast<job*>(work); };
     calls.archive_every = [](const void* self) noexcept { return of(self).archive.every; };
     calls.archive_piece_bytes = [](const void* self) noexcept {
         return of(self).archive.piece_bytes;
@@ -349,7 +340,7 @@ constexpr void policy_table<Policies>::add_archive(policy_calls& calls) noexcept
 }
 
 template <class Policies>
-inline constexpr policy_calls policy_calls_of = policy_table<Policies>::made();
+inline constexpr policy_calls policy_calls_of = policy_table<Policies>::make();
 
 }  // namespace detail
 

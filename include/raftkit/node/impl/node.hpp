@@ -28,14 +28,14 @@ public:
     result<bool> bootstrap_from(Reader& snapshot) {
         return driver_.bootstrap_from(snapshot);
     }
-    template <class Opens>
-    result<bool> bootstrap_if_new(Opens& opens) {
-        return driver_.bootstrap_if_new(opens);
+    template <class Open>
+    result<bool> bootstrap_if_new(Open& open_snapshot) {
+        return driver_.bootstrap_if_new(open_snapshot);
     }
     template <class Reader>
     void replace_state(Reader& snapshot, operation& request) noexcept {
         driver_.replace_state(snapshot, request);
-        called();
+        wake_if_requested();
     }
 
     result<void> open() { return driver_.open(); }
@@ -46,7 +46,7 @@ public:
     instant deadline() const noexcept { return driver_.deadline(); }
     void close(instant deadline) noexcept {
         driver_.close(deadline);
-        called();
+        wake_if_requested();
     }
     bool closed() const noexcept { return driver_.stopped(); }
 
@@ -54,7 +54,7 @@ public:
     void wake() noexcept { parts_.inbox.nudge(); }
     void propose(byte_span command, operation& request) noexcept {
         driver_.propose(command, request);
-        called();
+        wake_if_requested();
     }
     result<void> reconfigure(const node_options& next) noexcept {
         return driver_.reconfigure(next);
@@ -84,15 +84,15 @@ public:
     void watch_sleep() noexcept {
         if (parts_.clocks.slept == nullptr) parts_.clocks.slept = &suspension::so_far;
     }
-    void before_wait(void (*what)(void*) noexcept, void* with) noexcept {
-        driver_.before_wait(what, with);
+    void before_wait(void (*callback)(void*) noexcept, void* context) noexcept {
+        driver_.before_wait(callback, context);
     }
 
 private:
     using parts_type = node_parts<Storage, Transport, StateMachine, SnapshotStore, Policies>;
 
     // drive::loop polls after every call anyway, and never sets the flag.
-    void called() noexcept {
+    void wake_if_requested() noexcept {
         if (!wakes_on_calls_) [[likely]]
             return;
         wakes_on_calls_ = false;
@@ -110,8 +110,8 @@ template <class Storage, class Transport, class StateMachine, class SnapshotStor
 typed_node<Storage, Transport, StateMachine, SnapshotStore, Policies>::~typed_node() {
     driver_.shut_down();
     // What is still in the mailbox may hold bytes of storage or transport.
-    detail::lean_vector<event> unheard;
-    (void)parts_.inbox.drain(unheard);
+    detail::lean_vector<event> unhandled;
+    (void)parts_.inbox.drain(unhandled);
 }
 
 template <class Storage, class Transport, class SnapshotStore>
@@ -127,7 +127,7 @@ struct diagnose_typed_parts {
 template <class Storage, class Transport, class SnapshotStore>
 using diagnose_parts = diagnose_typed_parts<Storage, Transport, SnapshotStore>;
 template <class Storage, class Transport, class StateMachine, class SnapshotStore, class Policies>
-using node_made_of = typed_node<Storage, Transport, StateMachine, SnapshotStore, Policies>;
+using node_impl = typed_node<Storage, Transport, StateMachine, SnapshotStore, Policies>;
 #endif
 
 }  // namespace detail

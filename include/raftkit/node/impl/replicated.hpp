@@ -3,106 +3,111 @@
 
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/replicated.hpp>
+#include <raftkit/port/mailbox.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-RAFTKIT_INLINE async_command::async_command(finish_fn end, void* host, const host_calls& calls,
-                                            std::string_view text)
-    : proposal(end), host_(host), calls_(&calls), text_(text) {}
-RAFTKIT_INLINE async_command::async_command(async_command&& other) noexcept
-    : proposal(other.finish),
-      host_(other.host_),
-      calls_(other.calls_),
-      text_(std::move(other.text_)) {}
-
-RAFTKIT_INLINE void async_command::submit(duration patience) noexcept {
-    command = as_bytes(text_);
-    deadline = monotonic_now() + patience;
-    calls_->submit(host_, *this, kind::propose);
+RAFTKIT_INLINE void host_base::submit(operation& request, operation::kind kind) noexcept {
+    RAFTKIT_ASSERT(request.finish != nullptr);
+    const bool needs_request_id = deduplicates && kind == operation::kind::propose;
+    request.what = needs_request_id ? operation::kind::propose_once : kind;
+    inbox->submit(request);
+    calls->reject_if_stopped(*this);
 }
 
-RAFTKIT_INLINE error async_command::explained(error why) const noexcept {
-    return why.code == errc::not_leader ? explain_first_start(why, calls_->status(host_)) : why;
+RAFTKIT_INLINE async_command::async_command(finish_fn callback, host_base& host,
+                                            std::string_view text)
+    : proposal(callback), host_(&host), text_(text) {}
+RAFTKIT_INLINE async_command::async_command(async_command&& other) noexcept
+    : proposal(other.finish), host_(other.host_), text_(std::move(other.text_)) {}
+
+RAFTKIT_INLINE void async_command::submit(duration timeout) noexcept {
+    command = as_bytes(text_);
+    deadline = monotonic_now() + timeout;
+    host_->submit(*this, kind::propose);
+}
+
+RAFTKIT_INLINE error async_command::explain(error why) const noexcept {
+    return why.code == errc::not_leader ? explain_first_start(why, host_->status()) : why;
 }
 
 template <class Request>
-error node_handle::wait_for(waited<Request>& asked, operation::kind what) noexcept {
-    if (calls_->on_loop(host_))
+error node_handle::submit_and_wait(waited<Request>& request, operation::kind kind) noexcept {
+    if (host_->calls->on_loop(*host_))
         return {errc::invalid_option, 0, "open: a call that waits, on the loop's own thread"};
-    calls_->submit(host_, asked, what);
-    return asked.wait();
+    host_->submit(request, kind);
+    return request.wait();
+}
+
+template <class Request, class Callback>
+error node_handle::submit_and_wait(waited<Request>& request, operation::kind kind,
+                                   Callback on_finish) noexcept {
+    request.with = &on_finish;
+    request.at_end = [](waited<Request>& self, byte_span reply) noexcept {
+        (*static_cast<Callback*>(self.with))(reply);
+    };
+    return submit_and_wait(request, kind);
 }
 
 // The node holds requests while no leader is known. What it refuses as too early all the same, such
 // as a read whose leader stepped down meanwhile, is submitted again.
-template <class Once>
-error node_handle::try_until(instant deadline, Once once) {
-    for (error before;;) {
-        const error why = once();
-        const bool early =
+template <class Attempt>
+error node_handle::retry_until(instant deadline, Attempt attempt) {
+    for (error previous;;) {
+        const error why = attempt();
+        const bool retryable =
             why.code == errc::not_started || (why.code == errc::not_leader && why.detail == 0);
-        if (!early) return before && why.code == errc::timed_out ? before : why;
-        before = why;
+        if (!retryable) return previous && why.code == errc::timed_out ? previous : why;
+        previous = why;
         sleep_until(monotonic_now() + milliseconds(10));
         if (monotonic_now() >= deadline) return why;
     }
 }
 
 template <class Request, class Prepare>
-result<std::string> node_handle::call_as(operation::kind what, std::string_view command,
-                                         duration patience, Prepare prepare) {
-    const instant deadline = monotonic_now() + patience;
+result<std::string> node_handle::call_as(operation::kind kind, std::string_view command,
+                                         duration timeout, Prepare prepare) {
+    const instant deadline = monotonic_now() + timeout;
     std::string reply;
-    const error why = try_until(deadline, [&] {
-        waited<Request> asked;
-        prepare(asked);
-        asked.command = as_bytes(command);
-        asked.deadline = deadline;
-        asked.waits_for_leader = true;
-        asked.with = &reply;
-        asked.at_end = [](waited<Request>& self, byte_span bytes) noexcept {
-            *static_cast<std::string*>(self.with) = as_text(bytes);
-        };
-        return wait_for(asked, what);
+    const error why = retry_until(deadline, [&] {
+        waited<Request> request;
+        prepare(request);
+        request.command = as_bytes(command);
+        request.deadline = deadline;
+        request.waits_for_leader = true;
+        return submit_and_wait(request, kind, [&](byte_span bytes) { reply = as_text(bytes); });
     });
     if (why) return explain_first_start(why, status());
     return reply;
 }
 
-RAFTKIT_INLINE result<std::string> node_handle::call(std::string_view command, duration patience) {
-    return call_as<proposal>(operation::kind::propose, command, patience, [](proposal&) {});
+RAFTKIT_INLINE result<std::string> node_handle::call(std::string_view command, duration timeout) {
+    return call_as<proposal>(operation::kind::propose, command, timeout, [](proposal&) {});
 }
 
-RAFTKIT_INLINE result<std::string> node_handle::call_keyed(const any_member::request_key& key,
-                                                           std::string_view command,
-                                                           duration patience) {
-    return call_as<any_member::write>(operation::kind::propose_keyed, command, patience,
-                                      [&key](any_member::write& asked) { asked.key = key; });
+RAFTKIT_INLINE result<std::string> node_handle::call_with_key(const any_member::request_key& key,
+                                                              std::string_view command,
+                                                              duration timeout) {
+    return call_as<any_member::write>(operation::kind::propose_keyed, command, timeout,
+                                      [&key](any_member::write& request) { request.key = key; });
 }
 
 RAFTKIT_INLINE error node_handle::wait_until_serving(instant deadline, node_id& leader) noexcept {
-    struct question {
-        const node_handle* node;
-        node_id* leader;
-    } with{this, &leader};
-    waited<operation> asked;
-    asked.deadline = deadline;
-    asked.waits_for_leader = true;
-    asked.with = &with;
-    asked.at_end = [](waited<operation>& self, byte_span) noexcept {
-        const question& mine = *static_cast<question*>(self.with);
-        *mine.leader = mine.node->leader();
-        if (!self.how && !*mine.leader) self.how = {errc::not_leader, 0, "request"};
-    };
-    return wait_for(asked, operation::kind::serving);
+    waited<operation> request;
+    request.deadline = deadline;
+    request.waits_for_leader = true;
+    return submit_and_wait(request, operation::kind::serving, [&](byte_span) {
+        leader = this->leader();
+        if (!request.how && !leader) request.how = {errc::not_leader, 0, "request"};
+    });
 }
 
-RAFTKIT_INLINE result<node_id> node_handle::wait_for_leader(any_duration patience) {
-    const instant deadline = monotonic_now() + patience;
+RAFTKIT_INLINE result<node_id> node_handle::wait_for_leader(any_duration timeout) {
+    const instant deadline = monotonic_now() + timeout;
     node_id found;
-    error why = try_until(deadline, [&] { return wait_until_serving(deadline, found); });
+    error why = retry_until(deadline, [&] { return wait_until_serving(deadline, found); });
     if (!why) return found;
     const node_status now = status();
     // With little patience the node refuses the wait as late, whatever it knows.
@@ -113,20 +118,20 @@ RAFTKIT_INLINE result<node_id> node_handle::wait_for_leader(any_duration patienc
     return explain_first_start(why, now);
 }
 
-RAFTKIT_INLINE error node_handle::wait_for_read(duration staleness_max, duration patience,
+RAFTKIT_INLINE error node_handle::wait_for_read(duration staleness_max, duration timeout,
                                                 void (*at_end)(waited_read&, byte_span) noexcept,
-                                                void* with) {
-    const instant deadline = monotonic_now() + patience;
+                                                void* context) {
+    const instant deadline = monotonic_now() + timeout;
     const auto read = [&] {
-        waited_read asked;
-        asked.staleness_max = staleness_max;
-        asked.deadline = deadline;
-        asked.waits_for_leader = true;
-        asked.with = with;
-        asked.at_end = at_end;
-        return wait_for(asked, operation::kind::read_anywhere);
+        waited_read request;
+        request.staleness_max = staleness_max;
+        request.deadline = deadline;
+        request.waits_for_leader = true;
+        request.with = context;
+        request.at_end = at_end;
+        return submit_and_wait(request, operation::kind::read_anywhere);
     };
-    const error why = try_until(deadline, [&] {
+    const error why = retry_until(deadline, [&] {
         const error first = read();
         node_id unused;
         return first.code != errc::not_started || wait_until_serving(deadline, unused) ? first
@@ -135,67 +140,61 @@ RAFTKIT_INLINE error node_handle::wait_for_read(duration staleness_max, duration
     return why ? explain_first_start(why, status()) : why;
 }
 
-RAFTKIT_INLINE result<configuration> node_handle::members(duration patience) {
-    struct question {
-        const host_calls* calls;
-        void* host;
-        configuration said;
-    } with{calls_, host_, {}};
-    const instant deadline = monotonic_now() + patience;
-    const error why = try_until(deadline, [&] {
-        waited<operation> asked;
-        asked.with = &with;
-        asked.at_end = [](waited<operation>& self, byte_span) noexcept {
-            question& mine = *static_cast<question*>(self.with);
-            const configuration* now = self.how ? nullptr : mine.calls->members(mine.host);
-            if (now != nullptr) mine.said = *now;
-            if (now == nullptr && !self.how)
-                self.how = {errc::not_started, 0, "open: no members yet"};
-        };
-        return wait_for(asked, operation::kind::job);
+RAFTKIT_INLINE result<configuration> node_handle::members(duration timeout) {
+    configuration copy;
+    const error why = retry_until(monotonic_now() + timeout, [&] {
+        waited<operation> request;
+        return submit_and_wait(request, operation::kind::job, [&](byte_span) {
+            if (request.how) return;
+            if (const configuration* current = host_->calls->members(*host_)) {
+                copy = *current;
+            } else {
+                request.how = {errc::not_started, 0, "open: no members yet"};
+            }
+        });
     });
     if (why) return why;
-    return std::move(with.said);
+    return copy;
 }
 
-RAFTKIT_INLINE result<void> node_handle::change_members(configuration next, duration patience,
+RAFTKIT_INLINE result<void> node_handle::change_members(configuration next, duration timeout,
                                                         bool force) {
-    waited<membership_change> asked;
-    asked.force = force;
-    asked.deadline = monotonic_now() + patience;
-    asked.next = std::move(next);
-    return explain_first_start(wait_for(asked, operation::kind::change), status());
+    waited<membership_change> request;
+    request.force = force;
+    request.deadline = monotonic_now() + timeout;
+    request.next = std::move(next);
+    return explain_first_start(submit_and_wait(request, operation::kind::change), status());
 }
 
-RAFTKIT_INLINE result<void> node_handle::replace_member(node_id gone, node_id fresh,
+RAFTKIT_INLINE result<void> node_handle::replace_member(node_id old_id, node_id new_id,
                                                         std::string_view address,
-                                                        any_duration patience) {
-    waited<member_care::replacement> asked;
-    asked.deadline = monotonic_now() + patience;
-    asked.gone = gone;
-    asked.fresh = fresh;
-    asked.address = address;
-    return explain_first_start(wait_for(asked, operation::kind::replace_member), status());
+                                                        any_duration timeout) {
+    waited<member_care::replacement> request;
+    request.deadline = monotonic_now() + timeout;
+    request.gone = old_id;
+    request.fresh = new_id;
+    request.address = address;
+    return explain_first_start(submit_and_wait(request, operation::kind::replace_member), status());
 }
 
-RAFTKIT_INLINE result<void> node_handle::raise_level(any_duration patience) {
-    waited<operation> asked;
-    asked.deadline = monotonic_now() + patience;
-    return explain_first_start(wait_for(asked, operation::kind::raise_level), status());
+RAFTKIT_INLINE result<void> node_handle::raise_level(any_duration timeout) {
+    waited<operation> request;
+    request.deadline = monotonic_now() + timeout;
+    return explain_first_start(submit_and_wait(request, operation::kind::raise_level), status());
 }
 
-RAFTKIT_INLINE result<void> node_handle::transfer(node_id to, duration patience) {
-    waited<leadership_transfer> asked;
-    asked.deadline = monotonic_now() + patience;
-    asked.to = to;
-    return explain_first_start(wait_for(asked, operation::kind::transfer), status());
+RAFTKIT_INLINE result<void> node_handle::transfer(node_id to, duration timeout) {
+    waited<leadership_transfer> request;
+    request.deadline = monotonic_now() + timeout;
+    request.to = to;
+    return explain_first_start(submit_and_wait(request, operation::kind::transfer), status());
 }
 
-RAFTKIT_INLINE result<snapshot_id> node_handle::snapshot(duration patience) {
-    waited<snapshot_ticket> asked;
-    asked.deadline = monotonic_now() + patience;
-    if (const error why = wait_for(asked, operation::kind::snapshot)) return why;
-    return asked.id;
+RAFTKIT_INLINE result<snapshot_id> node_handle::snapshot(duration timeout) {
+    waited<snapshot_ticket> request;
+    request.deadline = monotonic_now() + timeout;
+    if (const error why = submit_and_wait(request, operation::kind::snapshot)) return why;
+    return request.id;
 }
 
 }  // namespace detail

@@ -121,7 +121,7 @@ auto make_process(member_state& of, const node_options& options, machine_checks<
     } else {
         const auto kept = std::make_shared<watched_machine<Machine>>(std::move(machine));
         const auto& calls = raftkit::detail::machine_calls_of<watched_machine<Machine>>;
-        return with(raftkit::detail::machine_stand_in(kept.get(), calls), kept);
+        return with(raftkit::detail::machine_proxy(kept.get(), calls), kept);
     }
 }
 

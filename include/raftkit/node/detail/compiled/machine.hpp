@@ -4,13 +4,13 @@
 // beyond the least is a null pointer where it can't.
 //
 //   your unit                                     the compiled part
-//   machine ◀── machine_calls_of<Machine> ◀────── machine_stand_in, in the node's applier
-//   its image, its restore writer ◀────────────── image_stand_in, writer_stand_in, in the jobs
+//   machine ◀── machine_calls_of<Machine> ◀────── machine_proxy, in the node's applier
+//   its image, its restore writer ◀────────────── image_proxy, writer_proxy, in the jobs
 
 #include <utility>
 
-#include <raftkit/base/detail/exchange.hpp>
 #include <raftkit/concepts/refinements.hpp>
+#include <raftkit/node/detail/compiled/erased_ptr.hpp>
 #include <raftkit/node/simple_machine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -18,95 +18,73 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 // Owns the image, and destroys it where it is destroyed.
-class image_stand_in : public stand_in {
+class image_proxy : public stand_in {
 public:
     struct calls {
         result<image_step> (*next)(void*, std::span<std::byte>);
         std::optional<section_meta> (*section)(const void*);
         std::optional<log_id> (*at)(const void*) noexcept;
-        void (*destroy)(void*) noexcept;
     };
 
-    image_stand_in(void* image, const calls& how) noexcept : image_(image), calls_(&how) {}
-    image_stand_in(image_stand_in&& other) noexcept
-        : image_(lean_exchange(other.image_, nullptr)), calls_(other.calls_) {}
-    image_stand_in& operator=(image_stand_in&& other) noexcept {
-        lean_swap(image_, other.image_);
-        lean_swap(calls_, other.calls_);
-        return *this;
-    }
-    ~image_stand_in() {
-        if (image_ != nullptr) calls_->destroy(image_);
-    }
+    image_proxy(erased_ptr image, const calls& table) noexcept
+        : image_(std::move(image)), calls_(&table) {}
 
     result<image_step> next(std::span<std::byte> chunk);
     std::optional<section_meta> section() const;
     std::optional<log_id> at() const noexcept;
 
 private:
-    void* image_;
+    erased_ptr image_;
     const calls* calls_;
 };
 
-class writer_stand_in : public stand_in {
+class writer_proxy : public stand_in {
 public:
     struct calls {
         result<void> (*write)(void*, const chunk&);
         void (*commit)(void*) noexcept;
-        void (*destroy)(void*) noexcept;
     };
 
-    writer_stand_in(void* writer, const calls& how) noexcept : writer_(writer), calls_(&how) {}
-    writer_stand_in(writer_stand_in&& other) noexcept
-        : writer_(lean_exchange(other.writer_, nullptr)), calls_(other.calls_) {}
-    writer_stand_in& operator=(writer_stand_in&& other) noexcept {
-        lean_swap(writer_, other.writer_);
-        lean_swap(calls_, other.calls_);
-        return *this;
-    }
-    ~writer_stand_in() {
-        if (writer_ != nullptr) calls_->destroy(writer_);
-    }
+    writer_proxy(erased_ptr writer, const calls& table) noexcept
+        : writer_(std::move(writer)), calls_(&table) {}
 
-    result<void> write(const chunk& piece) { return calls_->write(writer_, piece); }
-    void commit() noexcept { calls_->commit(writer_); }
+    result<void> write(const chunk& part) { return calls_->write(writer_.get(), part); }
+    void commit() noexcept { calls_->commit(writer_.get()); }
 
 private:
-    void* writer_;
+    erased_ptr writer_;
     const calls* calls_;
 };
 
 struct machine_calls {
     error (*apply)(void*, const run_view&, reply_sink&, machine_call* failed);
-    result<image_stand_in> (*capture)(void*);
-    result<writer_stand_in> (*restore)(void*, const snapshot_meta&);
+    result<image_proxy> (*capture)(void*);
+    result<writer_proxy> (*restore)(void*, const snapshot_meta&);
     readable_check readable;
     bool (*reads_schema)(u32 schema) noexcept;
-    u32 schema;
-    bool in_place, no_state, cuts_log;
-    // Null: the machine has no such member.
-    u64 (*digest)(const void*) noexcept;
-    log_id (*durable_index)(const void*) noexcept;
-    void (*on_membership)(void*, log_id, const configuration&);
-    bool needs_time = false;
-    u32 commands = 0;
+    u32 schema = 0, commands = 0;
+    bool in_place = false, no_state = false, cuts_log = false, needs_time = false;
+    // Each of these pointers is null if the state machine lacks the member function.
+    u64 (*digest)(const void*) noexcept = nullptr;
+    log_id (*durable_index)(const void*) noexcept = nullptr;
+    void (*on_membership)(void*, log_id, const configuration&) = nullptr;
     instant (*latest_until)(const void*) noexcept = nullptr;
     const reply_codec* (*reply_encoding)(const void*) noexcept = nullptr;
 };
 
 // The machine itself stays where it is.
-class machine_stand_in : public stand_in {
+class machine_proxy : public stand_in {
 public:
-    machine_stand_in(void* machine, const machine_calls& how) noexcept
-        : machine_(machine), calls_(&how) {}
+    machine_proxy(void* machine, const machine_calls& table) noexcept
+        : machine_(machine), calls_(&table) {}
 
     error apply(const run_view& commands, reply_sink& replies, machine_call* failed) {
         return calls_->apply(machine_, commands, replies, failed);
     }
     result<void> apply(const command_range& batch, reply_sink& replies);  // of the concept
-    result<image_stand_in> capture() { return calls_->capture(machine_); }
-    result<writer_stand_in> restore(const snapshot_meta& of) {
-        return calls_->restore(machine_, of);
+    result<image_proxy> capture() { return calls_->capture(machine_); }
+    result<writer_proxy> restore(const snapshot_meta& meta) {
+        return calls_->restore(machine_, meta);
     }
 
     bool can_digest() const noexcept { return calls_->digest != nullptr; }
@@ -136,41 +114,35 @@ private:
 };
 
 // Instead of the template for machines that the compiler sees.
-inline error apply_commands(machine_stand_in& machine, const run_view& commands,
-                            reply_sink& replies, machine_call* failed) {
+inline error apply_commands(machine_proxy& machine, const run_view& commands, reply_sink& replies,
+                            machine_call* failed) {
     return machine.apply(commands, replies, failed);
 }
 
 // ---- the tables, where the machine's type is known ----
 
-template <class T>
-void destroy(void* self) noexcept {
-    delete static_cast<T*>(self);
-}
-
 template <class Image>
-inline constexpr image_stand_in::calls image_calls_of{
+inline constexpr image_proxy::calls image_calls_of{
     [](void* self, std::span<std::byte> chunk) { return static_cast<Image*>(self)->next(chunk); },
     [](const void* self) { return section_of(*static_cast<const Image*>(self)); },
-    [](const void* self) noexcept { return position_of(*static_cast<const Image*>(self)); },
-    &destroy<Image>};
+    [](const void* self) noexcept { return position_of(*static_cast<const Image*>(self)); }};
 
 template <class Writer>
-inline constexpr writer_stand_in::calls writer_calls_of{
-    [](void* self, const chunk& piece) { return static_cast<Writer*>(self)->write(piece); },
-    [](void* self) noexcept { static_cast<Writer*>(self)->commit(); }, &destroy<Writer>};
+inline constexpr writer_proxy::calls writer_calls_of{
+    [](void* self, const chunk& part) { return static_cast<Writer*>(self)->write(part); },
+    [](void* self) noexcept { static_cast<Writer*>(self)->commit(); }};
 
 template <class Image>
-image_stand_in stand_in_of_image(Image image) {
-    return {new Image(std::move(image)), image_calls_of<Image>};
+image_proxy make_image_proxy(Image image) {
+    return {erased_ptr(new Image(std::move(image))), image_calls_of<Image>};
 }
 template <class Writer>
-writer_stand_in stand_in_of_writer(Writer writer) {
-    return {new Writer(std::move(writer)), writer_calls_of<Writer>};
+writer_proxy make_writer_proxy(Writer writer) {
+    return {erased_ptr(new Writer(std::move(writer))), writer_calls_of<Writer>};
 }
 // Those of simple machines are in the part.
-image_stand_in stand_in_of_image(simple_image&& image);
-writer_stand_in stand_in_of_writer(simple_restore_writer&& writer);
+image_proxy make_image_proxy(simple_image&& image);
+writer_proxy make_writer_proxy(simple_restore_writer&& writer);
 
 template <class Machine>
 struct machine_table {
@@ -182,33 +154,25 @@ struct machine_table {
                        machine_call* failed) {
         return raftkit::apply_commands(of(self), commands, replies, failed);
     }
-    static result<image_stand_in> capture(void* self) {
-        result<image_of<Machine>> made = of(self).capture();
-        if (!made) return made.why();
-        return stand_in_of_image(std::move(*made));
+    static result<image_proxy> capture(void* self) {
+        result<image_of<Machine>> object = of(self).capture();
+        if (!object) return object.why();
+        return make_image_proxy(std::move(*object));
     }
-    static result<writer_stand_in> restore(void* self, const snapshot_meta& of_what) {
-        result<restore_writer_of<Machine>> made = of(self).restore(of_what);
-        if (!made) return made.why();
-        return stand_in_of_writer(std::move(*made));
+    static result<writer_proxy> restore(void* self, const snapshot_meta& meta) {
+        result<restore_writer_of<Machine>> object = of(self).restore(meta);
+        if (!object) return object.why();
+        return make_writer_proxy(std::move(*object));
     }
     static bool reads(u32 schema) noexcept {
         if constexpr (versioned_machine<Machine>) return Machine::reads(schema);
         return schema == 0;
     }
-    static constexpr machine_calls made() noexcept {
-        machine_calls calls{&apply,
-                            &capture,
-                            &restore,
-                            &check_readable<Machine>,
-                            &reads,
-                            0,
-                            in_place_machine<Machine>,
-                            stateless_machine<Machine>,
-                            log_cutting_machine<Machine>,
-                            nullptr,
-                            nullptr,
-                            nullptr};
+    static constexpr machine_calls make() noexcept {
+        machine_calls calls{&apply, &capture, &restore, &check_readable<Machine>, &reads};
+        calls.in_place = in_place_machine<Machine>;
+        calls.no_state = stateless_machine<Machine>;
+        calls.cuts_log = log_cutting_machine<Machine>;
         calls.needs_time = timed_machine<Machine>;
         calls.commands = commands_of<Machine>;
         if constexpr (keyed_machine<Machine>) {
@@ -233,12 +197,12 @@ struct machine_table {
     }
 };
 template <class Machine>
-inline constexpr machine_calls machine_calls_of = machine_table<Machine>::made();
+inline constexpr machine_calls machine_calls_of = machine_table<Machine>::make();
 
 }  // namespace detail
 
 RAFTKIT_NAMESPACE_END
 
 #if RAFTKIT_BODIES
-#include <raftkit/node/compiled/impl/machine.hpp>
+#include <raftkit/node/detail/compiled/impl/machine.hpp>
 #endif

@@ -1,71 +1,53 @@
 #pragma once
-// A snapshot's reader as the compiled part sees it: what a store's open() gave, of whatever store.
+// A type-erased proxy for a snapshot reader of any store. In precompiled mode, it lets impl.cpp
+// read the snapshot that the user passes to bootstrap_from() or replace_state().
 
 #include <utility>
 
-#include <raftkit/base/detail/exchange.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
+#include <raftkit/node/detail/compiled/erased_ptr.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-class reader_stand_in : public stand_in {
+class reader_proxy : public stand_in {
 public:
     struct calls {
         const snapshot_manifest& (*manifest)(const void*) noexcept;
         result<chunk> (*read)(void*, u32 section, u64 offset, u32 bytes_max);
-        void (*destroy)(void*) noexcept;
     };
 
-    // The reader stays with the caller, or lives as long as this does.
-    reader_stand_in(void* reader, const calls& how, bool owns) noexcept
-        : reader_(reader), calls_(&how), owns_(owns) {}
-    reader_stand_in(reader_stand_in&& other) noexcept
-        : reader_(other.reader_), calls_(other.calls_), owns_(lean_exchange(other.owns_, false)) {}
-    reader_stand_in& operator=(reader_stand_in&& other) noexcept {
-        lean_swap(reader_, other.reader_);
-        lean_swap(calls_, other.calls_);
-        lean_swap(owns_, other.owns_);
-        return *this;
-    }
-    ~reader_stand_in() {
-        if (owns_) calls_->destroy(reader_);
-    }
+    // `owner` owns `reader`, or is empty if the caller keeps the reader alive.
+    reader_proxy(void* reader, const calls& table, erased_ptr owner = {}) noexcept
+        : reader_(reader), calls_(&table), owner_(std::move(owner)) {}
 
     const snapshot_manifest& manifest() const noexcept { return calls_->manifest(reader_); }
+    // Defined in impl/node.hpp, so that other translation units do not instantiate its result.
     result<chunk> read(u32 section, u64 offset, u32 bytes_max);
 
 private:
     void* reader_;
     const calls* calls_;
-    bool owns_;
+    erased_ptr owner_;
 };
 
 template <class Reader>
-inline constexpr reader_stand_in::calls reader_calls_of{
+inline constexpr reader_proxy::calls reader_calls_of{
     [](const void* self) noexcept -> const snapshot_manifest& {
         return static_cast<const Reader*>(self)->manifest();
     },
     [](void* self, u32 section, u64 offset, u32 bytes_max) {
         return static_cast<Reader*>(self)->read(section, offset, bytes_max);
-    },
-    [](void* self) noexcept { delete static_cast<Reader*>(self); }};
+    }};
 
 template <class Reader>
-reader_stand_in lend(Reader& reader) noexcept {
-    return {&reader, reader_calls_of<Reader>, false};
-}
-template <class Reader>
-reader_stand_in give(Reader reader) {
-    return {new Reader(std::move(reader)), reader_calls_of<Reader>, true};
+reader_proxy own_reader(Reader reader) {
+    auto* const object = new Reader(std::move(reader));
+    return {object, reader_calls_of<Reader>, erased_ptr(object)};
 }
 
 }  // namespace detail
 
 RAFTKIT_NAMESPACE_END
-
-#if RAFTKIT_BODIES
-#include <raftkit/node/compiled/impl/reader.hpp>
-#endif

@@ -1,7 +1,6 @@
 #pragma once
 // A reply's bytes as the type that the machine's `apply` returned: simple_adapter in reverse.
 
-#include <cstring>
 #include <string>
 
 #include <raftkit/node/simple_machine.hpp>
@@ -9,6 +8,10 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
+
+template <class Machine>
+using adapted_machine =
+    std::conditional_t<state_machine<Machine>, Machine, simple_adapter<Machine>>;
 
 // Text is returned as a std::string, because a view would point into the machine. So are the bytes
 // that a state_machine gives its reply_sink.
@@ -42,25 +45,6 @@ struct reply_object<Machine> : reply_object<typename Machine::machine_type> {};
 /// state machine, whose replies are bytes that the application has encoded itself.
 template <class Machine>
 using reply_object_of = typename reply_object<Machine>::type;
-
-template <class Reply>
-result<Reply> decode_reply(error how, byte_span bytes) {
-    if constexpr (std::is_void_v<Reply>) {
-        // The command was executed, and there was no reply to lose.
-        return how.code == errc::reply_lost ? error{} : how;
-    } else if constexpr (std::is_same_v<Reply, std::string>) {
-        if (how) return how;
-        return std::string(as_text(bytes));
-    } else {
-        if (how) return how;
-        // That of a request with a key may be of a leader whose program is another one.
-        if (bytes.size() != sizeof(Reply))
-            return error{errc::reply_lost, 0, "propose: a reply of another type"};
-        unsigned char copy[sizeof(Reply)];
-        std::memcpy(copy, bytes.data(), sizeof(Reply));
-        return __builtin_bit_cast(Reply, copy);
-    }
-}
 
 }  // namespace detail
 

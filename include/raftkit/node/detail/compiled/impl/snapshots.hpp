@@ -13,7 +13,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-class snapshots_part : public stand_in {
+class precompiled_snapshots : public stand_in {
     using witness_store = metadata_snapshots<file_snapshots>;
 
 public:
@@ -21,42 +21,42 @@ public:
 
     class writer {
     public:
-        explicit writer(file_snapshots::writer state) noexcept : state_(std::move(state)) {}
+        explicit writer(file_snapshots::writer full) noexcept : full_(std::move(full)) {}
         explicit writer(witness_store::writer witness) noexcept : witness_(std::move(witness)) {}
 
-        result<void> begin_section(const section_meta& of) {
-            return state_ ? state_->begin_section(of) : witness_->begin_section(of);
+        result<void> begin_section(const section_meta& section) {
+            return full_ ? full_->begin_section(section) : witness_->begin_section(section);
         }
-        result<void> write(const chunk& piece) {
-            return state_ ? state_->write(piece) : witness_->write(piece);
+        result<void> write(const chunk& part) {
+            return full_ ? full_->write(part) : witness_->write(part);
         }
         result<snapshot_manifest> publish() {
-            return state_ ? state_->publish() : witness_->publish();
+            return full_ ? full_->publish() : witness_->publish();
         }
-        void took(duration time) noexcept { state_ ? state_->took(time) : witness_->took(time); }
+        void took(duration time) noexcept { full_ ? full_->took(time) : witness_->took(time); }
         bool holds(u32 section, u64 offset, u64 bytes) const noexcept {
-            return witness_ || state_->holds(section, offset, bytes);
+            return witness_ || full_->holds(section, offset, bytes);
         }
-        result<u64> recheck() { return state_ ? state_->recheck() : result<u64>(0); }
+        result<u64> recheck() { return full_ ? full_->recheck() : result<u64>(0); }
         result<void> suspend() {
-            if (state_) return state_->suspend();
+            if (full_) return full_->suspend();
             return error{errc::not_found, 0, "snapshot: a witness stages nothing"};
         }
 
     private:
-        std::optional<file_snapshots::writer> state_;
+        std::optional<file_snapshots::writer> full_;
         std::optional<witness_store::writer> witness_;
     };
 
-    snapshots_part(file_snapshots files, bool metadata_only)
+    precompiled_snapshots(file_snapshots files, bool metadata_only)
         : files_(files), witness_(std::move(files)), metadata_only_(metadata_only) {}
 
     bool keeps_metadata_only() const noexcept { return metadata_only_; }
     file_snapshots& files() noexcept { return files_; }
 
-    result<writer> create(const snapshot_manifest& asked) {
-        if (!metadata_only_) return made(files_.create(asked));
-        return made(witness_.create(asked));
+    result<writer> create(const snapshot_manifest& manifest) {
+        if (!metadata_only_) return wrap(files_.create(manifest));
+        return wrap(witness_.create(manifest));
     }
     // The rest is the same for both.
     result<store_report> recover(const identity& who) { return files_.recover(who); }
@@ -68,12 +68,14 @@ public:
     result<reader> leftover(const snapshot_manifest& wanted) { return files_.leftover(wanted); }
     result<void> forget_staged() { return files_.forget_staged(); }
     result<u64> free_bytes() { return files_.free_bytes(); }
-    u64 stored_bytes(const snapshot_manifest& of) const noexcept { return files_.stored_bytes(of); }
+    u64 stored_bytes(const snapshot_manifest& manifest) const noexcept {
+        return files_.stored_bytes(manifest);
+    }
     std::string file_of(snapshot_id id, u32 section) const { return files_.file_of(id, section); }
 
 private:
     template <class Writer>
-    static result<writer> made(result<Writer> inner) {
+    static result<writer> wrap(result<Writer> inner) {
         if (!inner) return inner.why();
         return writer(std::move(*inner));
     }
@@ -85,7 +87,7 @@ private:
 
 // What a user of this node's snapshots has asked for is of the store that he knows.
 template <>
-struct asked_of<snapshots_part> {
+struct asked_of<precompiled_snapshots> {
     using store = file_snapshots;
 };
 

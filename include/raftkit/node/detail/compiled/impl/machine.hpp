@@ -1,0 +1,22 @@
+#pragma once
+// Calls of an image. Only the compiled part makes them, and so only it instantiates their results.
+
+#include <raftkit/node/detail/compiled/machine.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+RAFTKIT_INLINE result<image_step> image_proxy::next(std::span<std::byte> chunk) {
+    return calls_->next(image_.get(), chunk);
+}
+RAFTKIT_INLINE std::optional<section_meta> image_proxy::section() const {
+    return calls_->section(image_.get());
+}
+RAFTKIT_INLINE std::optional<log_id> image_proxy::at() const noexcept {
+    return calls_->at(image_.get());
+}
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END
