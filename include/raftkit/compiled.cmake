@@ -1,5 +1,5 @@
-# Defines raftkit::compiled: headers, and what a program compiles of them once (impl.cpp), with the flags
-# of the directory that includes this file. Nothing is compiled unless a target links it.
+# Defines the target raftkit::compiled for precompiled mode. It compiles impl.cpp with the flags of
+# the directory that includes this file, and only if another target links it.
 get_property(raftkit_languages GLOBAL PROPERTY ENABLED_LANGUAGES)
 if("CXX" IN_LIST raftkit_languages AND NOT TARGET raftkit_compiled)
     add_library(raftkit_compiled STATIC EXCLUDE_FROM_ALL "${CMAKE_CURRENT_LIST_DIR}/impl.cpp")

@@ -1,14 +1,15 @@
 #pragma once
-// `co_await node.async_execute(command, 5s)` gives what execute() returns, in any coroutine type
-// that takes plain awaiters. The command is copied at the call and submitted at the co_await.
+// `co_await node.async_execute(command, 5s)` yields the result of execute(), in any coroutine type
+// that accepts plain awaiters. The call copies the command, and `co_await` submits it.
 //
-// The coroutine goes on on the node's loop, or where it was if the answer came before it was
-// suspended. So it must not block, call what waits, or destroy the handle. To go on elsewhere pass
-// `&scheduler` as the third argument: the loop then calls `scheduler(std::coroutine_handle<>)`. A
-// suspended coroutine must not be destroyed; stop() ends all commands, and so resumes it.
+// The coroutine resumes on the node's event loop, or continues on its current thread if the result
+// arrived before it suspended. It therefore must not block, call a blocking function or destroy the
+// handle. To resume it elsewhere, pass `&scheduler` as the third argument. The event loop then
+// calls `scheduler(std::coroutine_handle<>)`. A suspended coroutine must not be destroyed. stop()
+// completes all commands, and so resumes all coroutines.
 //
-// g++ 12 destroys a temporary aggregate or capturing lambda twice if it stands in a co_await
-// expression. That is why the awaiter has constructors, and the scheduler is passed by its address.
+// g++ 12 destroys a temporary aggregate or capturing lambda twice if it appears in a `co_await`
+// expression. That is why the awaiter has constructors, and the scheduler is passed by address.
 
 #include <atomic>
 #include <coroutine>
@@ -29,14 +30,15 @@ public:
         : async_command(&awaited_command::complete, host, text),
           timeout_(timeout),
           scheduler_(scheduler) {}
-    // Requires: not awaited yet. Libraries move awaiters into wrappers of their own.
+    // Coroutine libraries move awaiters into their own wrappers. Requires: `other` has not been
+    // awaited.
     awaited_command(awaited_command&& other) noexcept
         : async_command(static_cast<async_command&&>(other)),
           timeout_(other.timeout_),
           scheduler_(other.scheduler_) {}
 
     bool await_ready() const noexcept { return false; }
-    // Requires: once.
+    // Requires: this object has not been awaited before.
     bool await_suspend(std::coroutine_handle<> waiter) noexcept {
         RAFTKIT_ASSERT(!waiter_);
         waiter_ = waiter;
@@ -47,8 +49,9 @@ public:
     result<Reply> await_resume() { return std::move(*reply_); }
 
 private:
-    // Of await_suspend() and end(), the later one continues the coroutine. A stopped node answers
-    // inside submit(): to resume there would deepen the stack with every command.
+    // await_suspend() and complete() both call this, and the one that arrives second continues the
+    // coroutine. A stopped node completes the command inside submit(), and resuming the coroutine
+    // there would deepen the stack with every command.
     bool arrives_first() noexcept { return !arrived_.exchange(true, std::memory_order_acq_rel); }
 
     static void complete(operation& self, error failure, byte_span bytes) noexcept {

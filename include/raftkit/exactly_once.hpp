@@ -1,6 +1,6 @@
 #pragma once
-// exactly_once<Machine>: a request with a key is executed at most once, however often and to
-// whichever member it is sent. The machine inside sees plain commands. docs/guides/exactly-once.md.
+// exactly_once<Machine> executes a request at most once, no matter how often and to which member it
+// is sent. The wrapped state machine sees plain commands. See docs/guides/exactly-once.md.
 //
 //   auto node = raftkit::open<raftkit::exactly_once<words>>(options);
 //   node->execute("add hello", 5s);
@@ -9,7 +9,8 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-// In this header alone: a program that says `using namespace raftkit` may have such names itself.
+// Only this header declares these names in `raftkit`, because they could conflict with the names of
+// an application that has `using namespace raftkit`.
 namespace once = any_member::once;
 using any_member::exactly_once;
 

@@ -1,5 +1,6 @@
-// The compiled part of raftkit: one unit of a program whose units all define RAFTKIT_COMPILED, with
-// the flags of the others. The CMake target raftkit::compiled brings it; by hand:
+// The source file of precompiled mode. Compile it once, with the same flags as the application's
+// other translation units, all of which must define RAFTKIT_COMPILED. The CMake target
+// raftkit::compiled does this. Without CMake:
 //
 //   g++ -std=c++20 -pthread -DRAFTKIT_COMPILED -Iinclude app.cpp include/raftkit/impl.cpp
 

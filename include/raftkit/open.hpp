@@ -1,9 +1,8 @@
 #pragma once
-// open<Machine>(options): a durable, replicated Machine in one call. WAL in `directory`, snapshots
-// in `directory`/snap, TCP between the nodes, the loop drive. What it takes is in
-// node/open_options.hpp, what it returns in node/replicated.hpp.
+// open<Machine>(options) starts a durable, replicated state machine with one call. The options are
+// declared in node/open_options.hpp, and the returned handle in node/replicated.hpp.
 //
-// Some of the standard headers are here only because programs found them here.
+// Some standard headers are included only because existing applications rely on finding them here.
 
 #include <algorithm>
 #include <charconv>
@@ -45,12 +44,24 @@ struct diagnose_open {
     static constexpr bool said = true;
 };
 
-// Takes all three.
+// Creates and starts a host, and moves from all three arguments. Defined in impl/host.hpp for
+// header-only mode, and in impl/open_compiled.hpp for precompiled mode.
 template <class Machine, class Policies>
 result<host_base*> open_host(open_options& options, Machine& machine, Policies& policies);
 
 }  // namespace detail
 
+/// Starts one node of a durable, replicated `Machine`, and returns its handle. The node keeps its
+/// log in `options.directory` and its snapshots in the subdirectory `snap`, talks to other nodes
+/// over TCP, and runs its event loop on a new thread. `machine` is the state before any command has
+/// been applied.
+///
+/// May be called on any thread, and blocks while it reads the log's files. When it returns, the
+/// node may still be loading its snapshot, and may not know a leader yet.
+///
+/// Fails with `invalid_option` for a bad option or address, with `busy` if another node uses the
+/// directory, with `foreign` if the directory belongs to another node or cluster, and with
+/// `corrupt`, `incompatible`, `not_found`, `io` or `no_space`. See docs/reference/open.md.
 template <class Machine, class Policies = default_policies>
 result<replicated<Machine>> open(open_options options, Machine machine = {},
                                  Policies policies = {}) {
@@ -59,7 +70,9 @@ result<replicated<Machine>> open(open_options options, Machine machine = {},
     return replicated<Machine>(**host);
 }
 
-// Takes what open_options::with() returns. The `int` keeps `&open<Machine, Policies>` unambiguous.
+/// Starts a node as the other overload does, with the options and policies that
+/// open_options::with() returned. The unnamed `int` parameter keeps the expression `&open<Machine,
+/// Policies>` unambiguous.
 template <class Machine, int = 0, class Policies>
 result<replicated<Machine>> open(detail::options_with<Policies> chosen, Machine machine = {}) {
     return raftkit::open<Machine, Policies>(std::move(chosen.options), std::move(machine),

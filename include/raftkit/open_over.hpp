@@ -1,9 +1,9 @@
 #pragma once
-// open() with a stream between the nodes and their sockets, such as TLS:
+// open() with a stream layer, such as TLS, between the node and its sockets:
 //
 //   auto node = tcp_streams::open<words>(options, tls::peers(keys, "node-{id}.orders"));
 //
-// Its node is compiled in the unit that calls this, also in a program with a compiled part.
+// The calling translation unit compiles the whole node, even in precompiled mode.
 
 #include <utility>
 
@@ -15,6 +15,11 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace tcp_streams {
 
+/// Starts a node as raftkit::open() does, but its connections to other nodes pass through the
+/// stream layer that `setup` configures. For TLS, `setup` is a tls::peers object.
+///
+/// May be called on any thread, and blocks while it reads the log's files. Fails as raftkit::open()
+/// does, or with `invalid_option` if `setup` is invalid.
 template <class Machine, class Policies = default_policies, class Setup>
 result<replicated<Machine>> open(open_options options, Setup setup, Machine machine = {},
                                  Policies policies = {}) {
@@ -25,7 +30,8 @@ result<replicated<Machine>> open(open_options options, Setup setup, Machine mach
     return replicated<Machine>(**host);
 }
 
-// Takes what open_options::with() returns.
+/// Starts a node over a stream layer, with the options and policies that open_options::with()
+/// returned.
 template <class Machine, class Policies, class Setup>
 result<replicated<Machine>> open(detail::options_with<Policies> chosen, Setup setup,
                                  Machine machine = {}) {

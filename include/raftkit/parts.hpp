@@ -1,7 +1,8 @@
 #pragma once
-// The one include for a node that has a Storage, a Transport or a SnapshotStore of the program's
-// own: the concepts, what such parts post and encode, the kit's parts beside them, node and
-// drives. The same with and without the compiled part. See docs/guides/custom-components.md.
+// The only header needed for a node with a custom Storage, Transport or SnapshotStore. It provides
+// the concepts, the events and encodings that such components use, the built-in components, the
+// node and the drives. It works in both header-only and precompiled mode. See
+// docs/guides/custom-components.md.
 
 #include <raftkit/concepts/diagnose.hpp>
 #include <raftkit/node/typed.hpp>

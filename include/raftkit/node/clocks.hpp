@@ -1,18 +1,23 @@
 #pragma once
-// The clocks that a node may be given.
+// The optional clocks of a node; see node::use_clocks().
 
 #include <raftkit/io/clock.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
+/// A function that reads a monotonic clock.
 using clock_fn = instant (*)() noexcept;
 
-// Clocks beside the `now` of poll(): for time slices, measuring and stamps. All null (a simulator's
-// choice): nothing is measured or stamped, and a run depends on its inputs alone.
+/// The clocks that a node uses in addition to the time that poll() receives. If all are null, as in
+/// a simulation, the node neither measures durations nor timestamps commands, and its behaviour
+/// depends only on its inputs.
 struct node_clocks {
+    /// Measures durations, and enforces the option `apply_slice`.
     clock_fn monotonic = nullptr;
+    /// Returns the wall-clock time with which commands are timestamped.
     i64 (*unix_ns)() noexcept = nullptr;
-    suspension::clock slept = nullptr;  // for leases: they end when the machine sleeps
+    /// Reports how long the host has been suspended, so that the node can invalidate leases.
+    suspension::clock slept = nullptr;
 };
 
 RAFTKIT_NAMESPACE_END

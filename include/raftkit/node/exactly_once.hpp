@@ -1,7 +1,8 @@
 #pragma once
-// The machine around yours that takes the frame off each command, and asks its table what to do.
+// The state machine wrapper behind exactly-once execution. It removes the frame that carries the
+// request id from each command, and looks the id up in the deduplication table.
 //
-//   entry ─▶ frame ─▶ table: new? ─▶ the machine inside ─▶ its reply, kept in the table
+//   entry ─▶ request id ─▶ new in the table? ─▶ wrapped state machine ─▶ stored reply
 
 #include <atomic>
 #include <optional>
@@ -18,7 +19,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Set in the apply context, read by any thread.
+// An instant that the apply thread writes and any thread may read.
 class shared_instant {
 public:
     explicit shared_instant(instant at) noexcept : ns_(at.ns) {}
@@ -36,6 +37,12 @@ private:
 
 namespace any_member {
 
+/// Wraps `Machine` so that a request is executed at most once, no matter how often and to which
+/// member it is sent. A repeated request receives the stored reply. The deduplication table is
+/// replicated and is part of every snapshot, and `Bounds` limits its size.
+///
+/// Unless noted otherwise, use the member functions only on the apply thread. See
+/// docs/guides/exactly-once.md.
 template <class Machine, once::bounds Bounds = once::bounds{}>
 class exactly_once : public detail::schema_of<Machine> {
     using inner = detail::adapted_machine<Machine>;
@@ -64,10 +71,11 @@ public:
     static constexpr u32 commands = detail::commands_of<inner>;
 
     exactly_once() = default;
-    // Not explicit: open() is given the machine itself.
+    /// Wraps `machine`. The conversion is implicit, so that open() accepts the plain state machine.
     exactly_once(Machine machine) : inner_(std::move(machine)) {}
 
-    // Any thread: the `until` of a request that begins now. A late member's is as safe.
+    /// Returns the expiry time to store in request_key::until for a new request. Thread-safe. The
+    /// value from a lagging member is earlier, but just as safe.
     instant latest_until() const noexcept { return until_.get(); }
     /// Returns the codec with which the node forwards replies, or null if they need no conversion.
     /// Thread-safe. Applications do not need to call it.
@@ -75,7 +83,7 @@ public:
         return converts_replies ? &conversions::codec : nullptr;
     }
 
-    // The rest: where apply runs.
+    /// Returns the wrapped state machine.
     const Machine& machine() const noexcept {
         if constexpr (state_machine<Machine>) {
             return inner_;
@@ -83,11 +91,18 @@ public:
             return inner_.machine();
         }
     }
+    /// Converts to the wrapped state machine, so that a read callback can take `const Machine&`.
     operator const Machine&() const noexcept { return machine(); }
+    /// Gives access to the members of the wrapped state machine.
     const Machine* operator->() const noexcept { return &machine(); }
+    /// Returns whether the cluster has enabled request ids, as far as this node has applied the
+    /// log.
     bool takes_keys_now() const noexcept { return framed_; }
+    /// Returns the deduplication table.
     const once::table& requests() const noexcept { return table_; }
 
+    /// Applies one command unless it is a duplicate or has expired. The node calls this function
+    /// and those below, which implement the state_machine concept.
     result<void> apply(const command& entry, reply_sink& replies)
         requires(!batch_machine<inner>)
     {
@@ -101,7 +116,8 @@ public:
         return framed_ ? apply_batch(batch.entries(), replies) : call_inner(batch, replies);
     }
     void on_membership(log_id at, const configuration& now) {
-        // It never ends: the list that comes with a replaced state may be an older one.
+        // The flag is never cleared, because the configuration that comes with a replaced state may
+        // be an older one.
         framed_ |= (now.traits & core::trait_keyed) != 0;
         if (!portable_ && (now.traits & core::trait_portable_replies) != 0) {
             portable_ = true;
@@ -119,7 +135,8 @@ public:
     }
     result<restore_writer> restore(const snapshot_meta& of);
 
-    // Before the cluster has agreed, members may be without a table.
+    /// Returns the digest of the wrapped state machine, combined with that of the table. The table
+    /// is left out until the cluster has enabled request ids, because some members may lack one.
     u64 digest() const noexcept
         requires digesting_machine<inner>
     {
@@ -143,7 +160,8 @@ private:
     error apply_batch(run_view rest, reply_sink& replies);
     void record_result(const once::request_key& key, index_t at, const reply_sink& replies) {
         if (replies.has_refused(at)) return table_.executed_without_reply(key);
-        // Until all members have agreed, the table must hold the same bytes as that of a 0.2 node.
+        // Until the cluster has enabled portable replies, the table must hold the same bytes as
+        // that of a 0.2 node.
         if (!converts_replies || !portable_) return table_.executed(key, replies.given_for(at));
         converted_ = as_text(replies.given_for(at));
         if (!conversions::to_portable(converted_)) return table_.executed_without_reply(key);
@@ -165,16 +183,17 @@ private:
 
     inner inner_;
     once::table table_{Bounds};
-    bool framed_ = false;
-    bool portable_ = false;  // the cluster has agreed on core::trait_portable_replies
-    std::string converted_;  // a buffer that is reused for each reply
+    bool framed_ = false;    // The cluster has enabled core::trait_keyed, so commands have a frame.
+    bool portable_ = false;  // The cluster has enabled core::trait_portable_replies.
+    std::string converted_;  // This buffer is reused for each reply.
     detail::shared_instant until_{table_.latest_until()};
 };
 
 template <class Machine, once::bounds Bounds>
 class exactly_once<Machine, Bounds>::restore_writer {
 public:
-    // What comes through the log brings the machine's state alone: its log time is not ours.
+    // A snapshot that arrives through the log, from replace_state(), replaces only the wrapped
+    // state. Its table is ignored, because its times belong to another cluster's log.
     restore_writer(exactly_once& into, const snapshot_meta& of, restore_writer_of<inner> own)
         : into_(&into),
           own_(std::move(own)),
@@ -193,7 +212,7 @@ public:
         if (split_.table()) return {};
         return error{errc::corrupt, 0, "once: the snapshot lacks its table of requests"};
     }
-    // The old table dies with this writer.
+    // The tables are swapped, so the old table is freed when this writer is destroyed.
     void commit() noexcept {
         own_.commit();
         if (foreign_) return;
@@ -217,13 +236,15 @@ auto exactly_once<Machine, Bounds>::restore(const snapshot_meta& of) -> result<r
     return restore_writer(*this, of, std::move(*own));
 }
 
-// execute(const command&) -> error; its reply is in `replies` afterwards.
+// Calls `execute(const command&)` if the request is new or has no id. `execute` returns an error,
+// and leaves the command's reply in `replies`.
 template <class Machine, once::bounds Bounds>
 template <class Execute>
 error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink& replies,
                                                Execute&& execute) {
     once::request_key key;
-    // To skip it would leave this member with another state than those who know it.
+    // An unknown frame is fatal. Skipping the command would make this member's state diverge from
+    // that of the members that understand the frame.
     if (!detail::read_command_frame(entry.body, key))
         return {errc::incompatible, 0, "once: a command in an unknown frame", entry.at.index.value};
     table_.pass_time(entry.unix_ns);
@@ -242,6 +263,7 @@ error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink&
     return {};
 }
 
+// Returns the longest prefix of `entries` that is certain to contain only commands to execute.
 template <class Machine, once::bounds Bounds>
 [[gnu::flatten]] run_view exactly_once<Machine, Bounds>::executable_prefix(
     const run_view& entries) const {
@@ -254,7 +276,8 @@ template <class Machine, once::bounds Bounds>
     return entries;
 }
 
-// Requires: surely_executed() gave them.
+// Stores the replies of an applied batch in the table. Requires: executable_prefix() returned
+// `executed`.
 template <class Machine, once::bounds Bounds>
 void exactly_once<Machine, Bounds>::record_results(const run_view& executed,
                                                    const reply_sink& replies) {
@@ -271,7 +294,8 @@ void exactly_once<Machine, Bounds>::record_results(const run_view& executed,
     until_.set(table_.latest_until());
 }
 
-// A batch is cut only where an entry may not be executed.
+// Passes the batch to the wrapped state machine, and splits it only at entries that may have to be
+// skipped.
 template <class Machine, once::bounds Bounds>
 error exactly_once<Machine, Bounds>::apply_batch(run_view rest, reply_sink& replies) {
     const auto apply_range = [&](run_view entries) {

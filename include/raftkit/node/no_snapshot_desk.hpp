@@ -1,4 +1,4 @@
 #pragma once
-// The former place of what snapshots.hpp has for a store that keeps nothing.
+// An earlier name of the header below, kept so that existing includes still compile.
 
 #include <raftkit/node/detail/snapshots.hpp>

@@ -1,8 +1,8 @@
 #pragma once
-// raftkit::node: one member of one Raft group, put together from the parts that the host chose. It
-// has no thread and no lock of its own: poll() does all work, a drive calls it. Operations may be
-// submitted by any thread; their `finish` comes in the apply context. The template is
-// unconstrained, so that diagnose speaks first.
+// raftkit::node, the public interface of one member of a Raft group. The class checks its template
+// arguments and forwards to node/impl/node.hpp, or in precompiled mode to
+// node/detail/compiled/node.hpp. The template has no constraints, so that the first compiler error
+// for a faulty component is a readable diagnostic.
 
 #include <utility>
 
@@ -20,6 +20,15 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+/// One member of a Raft group, assembled from the components that the application chooses.
+///
+/// A node has no thread of its own. poll() does all the work, and a drive such as drive::loop calls
+/// it. "The event loop" below means the thread that calls poll().
+///
+/// A submitted request must stay valid until the node calls its `finish`, which happens exactly
+/// once, on the apply thread, and reports any failure. A request that is submitted after the last
+/// poll() is completed by the drive; see drive::loop::refuse_late(). The error codes are listed in
+/// docs/reference/node.md.
 template <class Storage, class Transport, class StateMachine, class SnapshotStore, class Policies>
 class node {
     static_assert(detail::diagnose_parts<Storage, Transport, SnapshotStore>::said);
@@ -35,105 +44,167 @@ public:
     using store_type = SnapshotStore;
     using policies_type = Policies;
 
+    /// Takes ownership of the components, and does not open them.
     node(node_options options, Storage storage, Transport transport, StateMachine machine,
          SnapshotStore snapshots, Policies policies = {});
-    node(node&&) = delete;  // the port points into it
-    // Ends without finishing operations; a drive's stop() or close() and poll() end them.
+    /// A node cannot be moved, because its components hold pointers into it.
+    node(node&&) = delete;
+    /// Does not complete pending requests. First stop the drive, or call close() and poll until
+    /// closed() returns true.
     ~node() = default;
 
-    // Once, before open(): a new cluster begins with the state of another one, or of a backup.
-    // Every member of the bootstrap list does so, with the same snapshot; `snapshot` is what a
-    // store's open() gives, and is read to its end. The state keeps its index, the cluster gets an
-    // id of its own. False: the directory has begun before, as at every later start, and nothing
-    // happens.
+    /// Imports `snapshot`, from another cluster or a backup, as the initial state of a new cluster.
+    /// `snapshot` is a reader, as returned by a snapshot store's open(), and is read to its end.
+    /// Every member of the bootstrap configuration must import the same snapshot. The log continues
+    /// from the snapshot's index, and the cluster receives a new id.
+    ///
+    /// Call it once, on any thread, before open(). Returns false, and does nothing, if the node
+    /// already has a state. Fails with `invalid_option` if node_options::bootstrap is not set, or
+    /// with the error from reading or writing the snapshot.
     template <class Reader>
     result<bool> bootstrap_from(Reader& snapshot)
         requires keeping_store<SnapshotStore>
     {
         return impl_.bootstrap_from(snapshot);
     }
-    // The same for who names the snapshot at every start: `opens()` gives a result<Reader>, and is
-    // asked only where there is no state yet. So it may be gone by then.
+    /// Imports a snapshot as bootstrap_from() does, but calls `open_snapshot()` for a
+    /// result<Reader> only if the node has no state. The snapshot can therefore be deleted after
+    /// the first start.
     template <class Opens>
     result<bool> bootstrap_if_new(Opens&& open_snapshot)
         requires keeping_store<SnapshotStore>
     {
         return impl_.bootstrap_if_new(open_snapshot);
     }
-    // Locks, recovers, lists; restore and replay go on in poll(). On the thread of poll().
+    /// Validates the options, opens the components and recovers the log. Later calls of poll() load
+    /// the snapshot and replay the log.
+    ///
+    /// Call it on the event loop; it blocks. Fails as raftkit::open() does, or with the error of a
+    /// custom component.
     result<void> open();
-    // Drain -> core -> effects. Returns when to call it again at the latest.
+    /// Runs one event-loop iteration, which handles requests, messages, disk completions and
+    /// timers. Returns the latest time at which poll() must be called again, which may be `never`.
     instant poll(instant now) noexcept;
-    // Begins to close: hands leadership over, lets a last snapshot be made, then ends what waits;
-    // poll() until closed(). On the thread of poll().
+    /// Starts a shutdown. A leader tries to transfer leadership, and the trigger policy may save a
+    /// final snapshot. Those steps are abandoned at `deadline`, and all pending requests then fail.
+    ///
+    /// Call it on the event loop, and keep polling until closed() returns true.
     void close(instant deadline) noexcept;
+    /// Returns whether the shutdown is complete. Call it on the event loop.
     bool closed() const noexcept;
 
-    // Any thread. An operation finishes once, in the apply context. What comes when the last poll()
-    // is over is finished by who drives: see drive/loop.hpp, refuse_late().
+    /// Replicates a command. The callback receives the state machine's reply after this node has
+    /// applied the command.
+    ///
+    /// Thread-safe. Fails with `not_leader` on a follower, and with `outcome_unknown` if the
+    /// request is interrupted after the command has entered the log.
     void propose(proposal& request) noexcept { submit(request, operation::kind::propose); }
-    // For an exactly_once machine, at any member (docs/guides/exactly-once.md). The node gives the
-    // command a key, and asks whoever leads until it is decided, or the deadline has come.
+    /// Executes a command at most once, under a request id that the node generates. Works on any
+    /// member: the node forwards the command to the leader, and retries until the outcome is known
+    /// or the deadline passes.
+    ///
+    /// Thread-safe. Exists only for an exactly_once state machine; see docs/guides/exactly-once.md.
     void propose_once(proposal& request) noexcept
         requires detail::keyed_machine<StateMachine>
     {
         submit(request, operation::kind::propose_once);
     }
+    /// Executes a command at most once, on any member, under the request id `request.key`, which
+    /// the client supplies. Thread-safe. Exists only for an exactly_once state machine.
     void propose_once(any_member::write& request) noexcept
         requires detail::keyed_machine<StateMachine>
     {
         submit(request, operation::kind::propose_keyed);
     }
+    /// Starts a linearizable read. On success, the callback may read machine().
+    ///
+    /// Thread-safe. Fails with `not_leader` on a follower.
     void read(operation& request) noexcept { submit(request, operation::kind::read); }
+    /// Starts a read that does not contact other members. The callback may read machine(), and sees
+    /// whatever this node has applied. Thread-safe.
     void read_stale(operation& request) noexcept { submit(request, operation::kind::read_stale); }
-    // As read(), on followers and learners too: they ask their leader how far they have to apply.
+    /// Starts a read on any member. A follower or learner sends ReadIndex to the leader, and waits
+    /// until it has applied that index. The read is linearizable unless `request.staleness_max` is
+    /// set. On success, the callback may read machine(). Thread-safe.
     void read_anywhere(any_member::read& request) noexcept {
         submit(request, operation::kind::read_anywhere);
     }
+    /// Changes the membership by joint consensus. The request completes when this node has applied
+    /// the final configuration.
+    ///
+    /// Thread-safe. Fails as replicated::change_members() does.
     void change_members(membership_change& request) noexcept {
         submit(request, operation::kind::change);
     }
-    // Leader only: `fresh` is added as a learner, catches up, and takes the place of `gone` in one
-    // change. Asked again, it goes on where it stood.
+    /// Adds `request.fresh` as a learner and, once it has caught up, gives it the role of
+    /// `request.gone` in a single change. Repeating an interrupted request resumes the replacement.
+    ///
+    /// Thread-safe. Fails with `not_leader` on a follower.
     void replace_member(member_care::replacement& request) noexcept {
         submit(request, operation::kind::replace_member);
     }
-    // Leader only: the cluster agrees now on the level and commands that all its programs know.
-    // After it programs that know less can't come back.
+    /// Raises the cluster's feature level and command version to the highest values that all
+    /// members support. Afterwards, software that does not support those values cannot rejoin.
+    ///
+    /// Thread-safe. Fails with `not_leader` on a follower.
     void raise_level(operation& request) noexcept { submit(request, operation::kind::raise_level); }
+    /// Transfers leadership to `request.to`, or to the most up-to-date voter if that is 0.
+    ///
+    /// Thread-safe. Fails as replicated::transfer() does.
     void transfer(leadership_transfer& request) noexcept {
         submit(request, operation::kind::transfer);
     }
+    /// Saves a snapshot of this node's state. The request completes when the snapshot `request.id`
+    /// is durable.
+    ///
+    /// Thread-safe. Fails as replicated::snapshot() does.
     void snapshot_now(snapshot_ticket& request) noexcept
         requires keeping_store<SnapshotStore>
     {
         submit(request, operation::kind::snapshot);
     }
+    /// Saves a snapshot of this node's state, and opens it in `request.reader`, for example to back
+    /// it up. Thread-safe.
     void snapshot_now(opened_snapshot<SnapshotStore>& request) noexcept
         requires keeping_store<SnapshotStore>
     {
         request.reader.reset();
         submit(request, operation::kind::open_snapshot);
     }
+    /// Completes `request` when this node has applied the log up to `request.at`. Thread-safe.
     void wait_applied(applied_wait& request) noexcept {
         submit(request, operation::kind::wait_applied);
     }
+    /// Completes `request` when this node has loaded its snapshot and replayed its log.
+    /// Thread-safe.
     void when_serving(operation& request) noexcept { submit(request, operation::kind::serving); }
-    void run(operation& job) noexcept {
-        submit(job, operation::kind::job);
-    }                                          // its finish, on the thread of poll()
-    void cancel(operation& request) noexcept;  // a request: it ends soon, if it has not ended
+    /// Calls the callback of `job` on the event loop, during a later poll(). Thread-safe.
+    void run(operation& job) noexcept { submit(job, operation::kind::job); }
+    /// Asks the node to complete a pending request early. The callback is still called exactly
+    /// once, possibly with the normal result. Thread-safe.
+    void cancel(operation& request) noexcept;
+    /// Replaces the node's options from its next event-loop iteration on.
+    ///
+    /// Thread-safe. Fails with `invalid_option` if an option is out of range or cannot be changed.
     result<void> reconfigure(const node_options& next) noexcept;
+    /// Returns the node's status. Thread-safe. The status is exact on the event loop. Other threads
+    /// receive a copy, which a busy node refreshes every millisecond.
     node_status status() const noexcept;
 
-    // The thread of poll() only: no lock, no hand-off.
-    instant deadline() const noexcept { return impl_.deadline(); }  // as poll() returned it, now
+    /// Returns the time of the next required poll(), including work that was added since the last
+    /// one. Call it on the event loop.
+    instant deadline() const noexcept { return impl_.deadline(); }
+    /// Replicates `command`, which is copied into the log during the call. This overload avoids the
+    /// queue between threads, and ignores `waits_for_leader`. Call it on the event loop.
     void propose(byte_span command, operation& request) noexcept;
-    // The state of the whole running cluster becomes that of a snapshot that was made elsewhere, as
-    // a store's open() gives it. Leader only. `snapshot` stays with the caller until `asked` has
-    // finished; then the leader's machine has the new state, or no machine ever will, or the
-    // outcome is unknown, as of a proposal. Every member's log needs room for all of it, and until
-    // it is decided nobody saves: set a deadline. Another thread says it by run().
+    /// Replaces the state of the whole running cluster with a snapshot that was made elsewhere.
+    /// `snapshot` is a reader from a snapshot store, and must stay valid until `request` completes.
+    /// Every member needs log space for the whole snapshot. No member saves snapshots during the
+    /// replacement, so always set a deadline.
+    ///
+    /// Call it on the leader's event loop; other threads can use run(). On success, the leader's
+    /// state machine holds the new state. After `outcome_unknown`, the replacement may still take
+    /// effect. After any other error, no member will apply it.
     template <class Reader>
     void replace_state(Reader& snapshot, operation& request) noexcept {
         static_assert(snapshot_reader<Reader>,
@@ -142,30 +213,45 @@ public:
         static_assert(detail::diagnose_replacement<StateMachine>::said);
         impl_.replace_state(snapshot, request);
     }
-    const StateMachine& machine() const noexcept { return impl_.machine(); }  // where apply runs
+    /// Returns the state machine. Use it only on the apply thread.
+    const StateMachine& machine() const noexcept { return impl_.machine(); }
+    /// Returns the state machine. Use it only on the apply thread.
     StateMachine& machine() noexcept { return impl_.machine(); }
+    /// Returns the policies. Use them only on the event loop.
     Policies& policies() noexcept { return impl_.policies(); }
+    /// Returns the storage. Use it only on the event loop.
     Storage& storage() noexcept { return impl_.storage(); }
+    /// Returns the transport. Use it only on the event loop.
     Transport& transport() noexcept { return impl_.transport(); }
+    /// For drives: returns the queue through which other threads submit requests and wake the event
+    /// loop.
     mailbox& inbox() noexcept { return impl_.inbox(); }
+    /// Returns the current options. Call it on the event loop.
     const node_options& options() const noexcept { return impl_.options(); }
-    const configuration* members() const noexcept;  // newest; null before it is recovered
-    const damage* found() const noexcept { return impl_.found(); }  // why open() refused
-    // Before open().
+    /// Returns the newest configuration, or null before the node has recovered it. Call it on the
+    /// event loop.
+    const configuration* members() const noexcept;
+    /// Returns the corruption that prevented the node from starting, or null. Call it on the event
+    /// loop.
+    const damage* found() const noexcept { return impl_.found(); }
+    /// Gives the node clocks in addition to the time that poll() receives. Call it before open().
     void use_clocks(node_clocks clocks) noexcept { impl_.use_clocks(clocks); }
-    // For a drive: leases end when the machine sleeps. Who gave a clock for that keeps his.
+    /// For drives: installs the system's clock for node_clocks::slept, unless a clock is already
+    /// set. With that clock, leases expire when the host is suspended.
     void watch_sleep() noexcept { impl_.watch_sleep(); }
-    // For a drive: what is done for clients before poll() waits for the disk in its own thread.
+    /// For drives: registers a callback that runs before poll() blocks on the disk, so that replies
+    /// to clients can be sent first.
     void before_wait(void (*callback)(void*) noexcept, void* context) noexcept {
         impl_.before_wait(callback, context);
     }
-    // Before a drive sleeps: makes status() exact for the other threads.
+    /// For drives: refreshes the status that other threads see. Call it before the event loop
+    /// sleeps.
     void publish_status() noexcept { impl_.publish_status(); }
-    // For a drive whose host runs between polls: until the next poll(), a call that leaves work for
-    // it wakes the drive as a submission does.
+    /// For drives whose application runs between polls: until the next poll(), a call that creates
+    /// work for the node, such as close(), wakes the drive as a submitted request does.
     void wake_on_calls() noexcept { impl_.wake_on_calls(); }
-    // After a poll() if another thread may make the next one: status() on this thread then reads
-    // the published copy, too.
+    /// For drives: call it after poll() if another thread may make the next poll(). status() on the
+    /// calling thread then reads the published copy.
     void release_thread() noexcept { impl_.release_thread(); }
 
 private:
@@ -175,6 +261,8 @@ private:
     impl_type impl_;
 };
 
+// These members are defined outside the class so that RAFTKIT_EXTERN_NODE (node/instantiate.hpp)
+// can prevent their instantiation.
 #define RAFTKIT_NODE_MEMBER                                                            \
     template <class Storage, class Transport, class StateMachine, class SnapshotStore, \
               class Policies>

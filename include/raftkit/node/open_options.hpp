@@ -1,5 +1,6 @@
 #pragma once
-// What open() is told: who this node is, where its data and the members are, and its policies.
+// The options of open(): the node's id, its data directory, the members' addresses and the
+// policies.
 //
 //   auto options = open_options().self(1).data_in("data-1");
 //   options.member(1, "db1:7001").member(2, "db2:7001").member(3, "db3:7001");
@@ -19,51 +20,70 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+/// The options of open(), which validates them. This is a plain value, so one object must not be
+/// modified by several threads at once.
 struct open_options {
-    // Without a bootstrap list `addresses` are one, all voters; unless `who.cluster` is named: then
-    // this node joins that cluster when a member of it adds it.
+    /// The node's identity, timeouts and limits. On an empty data directory, the node bootstraps a
+    /// cluster with `node.bootstrap`, or by default with every entry of `addresses` as a voter. If
+    /// `node.who.cluster` is set and `node.bootstrap` is not, the node instead waits until the
+    /// leader of that cluster adds it.
     node_options node;
+    /// `directory` is the data directory, which is created if its parent exists. `listen` is the
+    /// "host:port" to listen on, and defaults to this node's entry in `addresses`.
     std::string directory, listen;
+    /// The id and "host:port" of each member, including this node. Adding an entry does not add a
+    /// member to an existing cluster.
     std::vector<std::pair<node_id, std::string>> addresses;
-    // A snapshot's directory, for the first start: the cluster begins with that state. Every member
-    // names the same one. Where a state is there already it is not looked at, and may be gone:
-    // replicated::begin_with_ignored() says so.
+    /// The directory of a snapshot that becomes the initial state of a new cluster. Every member
+    /// must name the same snapshot. A node that already has a state ignores this option, so the
+    /// snapshot can be deleted after the first start; see replicated::begin_with_ignored().
     std::string begin_with;
-    damage* found = nullptr;  // filled if open() fails for a damaged file: which, and where
-    // Problems, and the first start, on the standard error output. Policies of one's own have the
-    // observer that they name instead; a presets::log_lines there is told of the first start, too.
+    /// If not null, receives the file and the location of the corruption that made open() fail.
+    damage* found = nullptr;
+    /// Whether the node logs problems and the progress of its first start to standard error. This
+    /// option has no effect if you supply an observer or a custom policy struct. A
+    /// presets::log_lines in that observer then receives the lines about the first start.
     bool log = true;
-    // Numbers of the log's files and of the connections between nodes; null: the defaults. Read
-    // while open() runs. Directory, addresses and the limits of messages are those from above.
+    /// The options of the log, or null for the defaults. They are read while open() runs, and
+    /// `directory` above overrides their directory.
     const wal_options* storage = nullptr;
+    /// The options of the connections, or null for the defaults. They are read while open() runs.
+    /// `listen`, `addresses` and the size limits in `node` override their counterparts.
     const tcp_options* transport = nullptr;
 
+    /// Sets the id of this node, which must not be 0.
     open_options& self(u64 id) noexcept;
-    // Once for each member, this one included: where the others reach it, as "host:port".
+    /// Appends a member and the "host:port" at which other nodes reach it to `addresses`. Call it
+    /// once for each member, including this node.
     open_options& member(u64 id, std::string_view address);
-    open_options& data_in(std::string_view path);  // sets `directory`
-    // For open(): these options, and policies in the place of the defaults (policy/with.hpp). The
-    // log stays unless an observer is among them.
+    /// Sets `directory`.
+    open_options& data_in(std::string_view path);
+    /// Returns a value for open() that combines a copy of these options with the given policies.
+    /// Each argument replaces the default policy of its kind (policy/with.hpp). The node keeps its
+    /// log unless one argument is an observer.
     template <class... Policy>
     [[nodiscard]] auto with(Policy... each) const;
 };
 
 namespace detail {
 
-// Members are the addresses, all voters, unless something else was said.
+// Sets the bootstrap configuration to all `addresses` as voters, unless the options already have a
+// bootstrap configuration or name a cluster to join.
 void list_members(open_options& options);
 
 struct logged_policies : default_policies {
     presets::log_lines observer{};
 };
-// Takes `rules`.
+// Moves from `policies`, and adds the observer that logs to standard error.
 logged_policies add_log(node_id self, bool log, default_policies& policies);
 
-// A tee is known by its shape: to declare it here would make the C library's tee() ambiguous.
+// Holds if `Observer` is a tee with more than `At` observers. A tee is detected by its members,
+// because declaring `tee` here would make calls of the C library's tee() ambiguous.
 template <class Observer, std::size_t At>
 concept tee_reaches = (std::tuple_size<decltype(Observer::observers)>::value > At);
 
-// The log that an observer is, or the first one in its tee from `At` on; null: there is none.
+// Returns `observer` if it is a log, or the first log from position `At` on if it is a tee. Returns
+// null if there is no log.
 template <std::size_t At = 0, class Observer>
 presets::log_lines* log_in(Observer& observer) noexcept {
     if constexpr (std::is_convertible_v<Observer*, presets::log_lines*>) {
@@ -79,13 +99,14 @@ presets::log_lines* log_in(Observer& observer) noexcept {
 template <class Policies>
 concept policies_with_observer =
     requires(Policies& policies) { detail::log_in(policies.observer); };
-// Where the lines of the first start go: to the log that open() added, or to the program's own.
+// Returns the log that receives the lines about the first start: the one that open() added, or the
+// first one in the application's observer. Returns null if there is none.
 template <class Policies>
 presets::log_lines* added_log(Policies& policies) noexcept {
     if constexpr (policies_with_observer<Policies>) {
         return detail::log_in(policies.observer);
     } else {
-        return nullptr;  // no second error after the sentence about such policies
+        return nullptr;  // diagnose_policies reports the missing observer; avoid a second error.
     }
 }
 

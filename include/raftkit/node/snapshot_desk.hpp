@@ -1,4 +1,4 @@
 #pragma once
-// The former name of snapshots.hpp.
+// An earlier name of the header below, kept so that existing includes still compile.
 
 #include <raftkit/node/detail/snapshots.hpp>

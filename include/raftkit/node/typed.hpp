@@ -1,7 +1,7 @@
 #pragma once
-// For programs with a compiled part (RAFTKIT_COMPILED) in which a node has a Storage, a Transport
-// or a SnapshotStore of the program's own: the templates' bodies, which are compiled in the unit
-// that includes this. Headers alone have them anyway.
+// Include this header in precompiled mode (RAFTKIT_COMPILED) if a node has a custom Storage,
+// Transport or SnapshotStore. It provides the definitions of the node's templates, so the including
+// translation unit compiles the whole node. Header-only mode does not need it.
 
 #include <raftkit/node/drive/impl/loop.hpp>
 #include <raftkit/node/drive/impl/manual.hpp>

@@ -1,6 +1,6 @@
 #pragma once
-// The drives of a node with a compiled part: handles of those that are compiled with it. The calls
-// are those of drive/impl/loop.hpp and drive/impl/manual.hpp, and mean the same.
+// The drives in precompiled mode. Each one points to an ordinary drive that impl.cpp compiles. The
+// member functions are the same as in drive/impl/loop.hpp and drive/impl/manual.hpp.
 
 #include <raftkit/fwd.hpp>
 #include <raftkit/io/watcher.hpp>
@@ -66,6 +66,8 @@ concept has_erased_node = requires(Node& node) {
 
 namespace drive {
 
+/// Runs a precompiled node on an event loop that this object owns. The node must outlive it. See
+/// node/drive/loop.hpp.
 template <class Node>
     requires detail::has_erased_node<Node>
 class loop<Node> : public detail::erased_loop {
@@ -75,6 +77,8 @@ public:
     explicit loop(Node& driven) : erased_loop(detail::node_access::impl(driven)) {}
 };
 
+/// Runs a precompiled node inside the application's event loop. The node must outlive this object.
+/// See node/drive/manual.hpp.
 template <class Node>
     requires detail::has_erased_node<Node>
 class manual<Node> : public detail::erased_manual {

@@ -1,6 +1,6 @@
 #pragma once
-// Policies as the compiled part sees them: one table of functions for each type, made where the
-// type is known. What a policy can do beyond the least is a null pointer where it can't.
+// Type-erased proxies for the policies. In precompiled mode, the user's translation unit builds one
+// function table for its struct of policies, and impl.cpp calls through that table.
 
 #include <type_traits>
 #include <utility>
@@ -26,7 +26,7 @@ concept policies_with_quota = requires(Policies& policies) { policies.quota; };
 template <class Policies>
 concept policies_with_archive = requires(Policies& policies) { policies.archive; };
 
-// ---- events of observers, by their place in the list ----
+// ---- Observer events, which the table identifies by their index in `observed_events` ----
 
 template <class Event, class... Events>
 constexpr u32 index_in(event_list<Events...>) noexcept {
@@ -37,11 +37,13 @@ constexpr u32 index_in(event_list<Events...>) noexcept {
 template <class Event>
 inline constexpr u32 event_index = index_in<Event>(observed_events{});
 
+// Returns a mask with one bit for each event that `Observer` handles.
 template <class Observer, class... Events>
 constexpr u32 event_mask(event_list<Events...>) noexcept {
     return ((hears<Observer, Events> ? u32{1} << event_index<Events> : 0) | ...);
 }
 
+// Passes `event`, whose type has the given index, to the observer.
 template <class Observer, class... Events>
 void dispatch_event(event_list<Events...>, Observer& observer, u32 index,
                     const void* event) noexcept {
@@ -53,7 +55,7 @@ void dispatch_event(event_list<Events...>, Observer& observer, u32 index,
     (dispatch_if(static_cast<const Events*>(event)), ...);
 }
 
-// ---- the table ----
+// ---- The layout of the function table ----
 
 struct slot_calls {
     bool (*take)(void*, instant now, instant until) noexcept;
@@ -74,8 +76,8 @@ struct policy_calls {
     void (*apply_on)(void*, operation&) noexcept;
     void (*work_on)(void*, operation&) noexcept;
     bool applies_in_poll, keeps_for_ever;
-    u32 event_mask;  // a bit for each event
-    // Null: there is no such member.
+    u32 event_mask;  // One bit for each event that the observer handles.
+    // Each of the following pointers is null if the policies lack that optional member.
     void (*notify)(void*, u32 index, const void* event) noexcept;
     instant (*trigger_wakes)(const void*, const growth&) noexcept;
     instant (*compaction_wakes)(const void*, const log_shape&) noexcept;
@@ -88,7 +90,7 @@ struct policy_calls {
     u64 (*archive_piece_bytes)(const void*) noexcept;
 };
 
-// ---- the node's side ----
+// ---- The proxies, which the node uses in place of the policies ----
 
 struct policy_proxy : stand_in {
     void* policies;
@@ -96,7 +98,8 @@ struct policy_proxy : stand_in {
 };
 
 struct trigger_proxy : policy_proxy {
-    result<void> validate() const noexcept { return calls->validate(policies); }  // of them all
+    // Validates all policies, not only the trigger.
+    result<void> validate() const noexcept { return calls->validate(policies); }
     trigger_verdict due(const growth& since, instant now) noexcept {
         return calls->due(policies, since, now);
     }
@@ -137,7 +140,8 @@ struct corruption_proxy : policy_proxy {
     }
 };
 struct apply_on_proxy : policy_proxy {
-    void bind(completion_port to) noexcept { calls->bind(policies, to); }  // the other one, too
+    // Binds both executors, `apply_on` and `work_on`.
+    void bind(completion_port to) noexcept { calls->bind(policies, to); }
     void run(operation& job) noexcept { calls->apply_on(policies, job); }
     bool runs_in_poll() const noexcept { return calls->applies_in_poll; }
 };
@@ -156,7 +160,7 @@ struct observer_proxy : policy_proxy {
 };
 
 struct quota_proxy : policy_proxy {
-    // Without a quota there is always one.
+    // If the policies have no quota, take() always succeeds.
     class slot {
     public:
         slot(const quota_proxy& from, bulk_use use, completion_port to)
@@ -180,7 +184,7 @@ struct quota_proxy : policy_proxy {
 };
 
 struct archive_proxy : policy_proxy {
-    // With a null pointer, if there is no archive.
+    // Returns an owner of the archive job, which holds null if the policies have no archive.
     template <class Owner>
     Owner make_work(file_snapshots& from, completion_port to) {
         if (calls->archive_work_new == nullptr) return {nullptr, nullptr};
@@ -219,7 +223,7 @@ struct policies_proxy {
     archive_proxy archive;
 };
 
-// ---- the table of one type, where it is known ----
+// ---- The function table, which the user's translation unit instantiates ----
 
 template <class Slot>
 inline constexpr slot_calls slot_calls_of{

@@ -1,12 +1,12 @@
 #pragma once
-// The default drive: one poller thread for consensus, transport, apply and the host's own sockets;
-// the work executor's thread beside it. Threads cost more than disks, so everything fast shares
-// one.
+// drive::loop, the default drive. One thread runs consensus, the transport, `apply` and the
+// application's own sockets, because handing such short work to other threads costs more than it
+// saves. Slow work runs on the thread of the `work_on` executor. Each iteration has these steps:
 //
-//   a turn: wait -> ready watchers (peers', host's) -> node.poll(now) -> finishes -> on_turn_end
+//   wait -> handle ready sockets -> node.poll(now) -> complete requests -> on_turn_end callback
 //
-// watch, change and unwatch: on the loop thread, or before start(). run(), stop() and join(): any
-// thread.
+// Call watch(), change() and unwatch() on the event loop, or before start(). run(), stop() and
+// join() are thread-safe.
 
 #include <raftkit/node/node.hpp>
 #if RAFTKIT_BODIES

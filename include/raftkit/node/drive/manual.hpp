@@ -1,20 +1,24 @@
 #pragma once
-// The manual drive: a node inside somebody else's loop, or a simulation. It has no thread of its
-// own; the host calls poll(now). adapters/asio_drive.hpp does all of the following for Asio.
+// drive::manual runs a node inside the application's event loop or in a simulation. It starts no
+// thread, so the application calls poll(now). adapters/asio_drive.hpp implements the following
+// rules for Asio.
 //
-// After open_with_descriptor(), call poll(monotonic_now())
+// After open_with_descriptor(), call poll(monotonic_now()):
 // - once at the start;
-// - when the instant that the last poll() returned has come, which may be at once, or `never`;
-// - when fd() is readable. Every request makes it so, also propose(command, operation),
-//   replace_state() and close() between two polls. Never read or close it. It may still be readable
-//   after a poll(), so an edge-triggered loop must arm it again each time.
+// - at the time that the last poll() returned, which may be immediately or `never`;
+// - whenever fd() is readable.
+// Every request makes fd() readable, including calls of propose(command, operation),
+// replace_state() and close() between two polls. Never read from the descriptor or close it. It may
+// still be readable after poll(), so an edge-triggered loop must re-arm it each time.
 //
-// After open() there is no descriptor, and the host's instants are the only time. Poll at the
-// start, at the returned instant, after every request, and whenever a part has something new.
+// After open(), there is no descriptor, and the node knows only the times passed to poll(). Call
+// poll() at the start, at the returned time, after every request, and whenever a component has new
+// input.
 //
-// Polls must not overlap or nest, so a callback does not poll. If they move between threads, call
-// node.release_thread() after each. To stop, call node.close(deadline) and poll until
-// node.closed(); a later poll() refuses what was submitted since. Destroy the drive first.
+// Calls of poll() must not overlap or nest, so a callback must not poll. If the calls move between
+// threads, call node.release_thread() after each one. To stop, call node.close(deadline) and poll
+// until node.closed(). A later poll() fails the requests that were submitted in the meantime.
+// Destroy the drive before the node.
 
 #include <raftkit/node/node.hpp>
 #if RAFTKIT_BODIES

@@ -1,6 +1,6 @@
 #pragma once
-// What a node is made of where the compiler sees the types of all its parts: the parts themselves,
-// the driver that moves them, and the policies. node/node.hpp says what each call does.
+// The implementation of raftkit::node when the types of all components are known. It owns the
+// components, the policies and the driver. node/node.hpp documents the member functions.
 
 #include <utility>
 #include <vector>
@@ -91,7 +91,8 @@ public:
 private:
     using parts_type = node_parts<Storage, Transport, StateMachine, SnapshotStore, Policies>;
 
-    // drive::loop polls after every call anyway, and never sets the flag.
+    // Wakes the drive if it has called wake_on_calls(). drive::loop never does, because it polls
+    // after every call anyway.
     void wake_if_requested() noexcept {
         if (!wakes_on_calls_) [[likely]]
             return;
@@ -100,7 +101,8 @@ private:
     }
 
     bool wakes_on_calls_ = false;
-    // Destroyed last to first: executors join before what their jobs use is gone.
+    // The policies come last and are therefore destroyed first, so that the executors join their
+    // threads while the objects that their jobs use still exist.
     parts_type parts_;
     driver<parts_type> driver_;
     [[no_unique_address]] Policies policies_;
@@ -109,7 +111,8 @@ private:
 template <class Storage, class Transport, class StateMachine, class SnapshotStore, class Policies>
 typed_node<Storage, Transport, StateMachine, SnapshotStore, Policies>::~typed_node() {
     driver_.shut_down();
-    // What is still in the mailbox may hold bytes of storage or transport.
+    // Events that are still in the mailbox may hold buffers of the storage or the transport, so
+    // they must be destroyed before those components.
     detail::lean_vector<event> unhandled;
     (void)parts_.inbox.drain(unhandled);
 }

@@ -1,5 +1,6 @@
 #pragma once
-// What a handle of open() does for every machine.
+// The functions of the handle that do not depend on the type of the state machine. A blocking
+// function puts a request into the node's mailbox, and waits until the event loop completes it.
 
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/replicated.hpp>
@@ -51,8 +52,9 @@ error node_handle::submit_and_wait(waited<Request>& request, operation::kind kin
     return submit_and_wait(request, kind);
 }
 
-// The node holds requests while no leader is known. What it refuses as too early all the same, such
-// as a read whose leader stepped down meanwhile, is submitted again.
+// Repeats `attempt` until `deadline` while it fails because the node is still recovering or knows
+// no leader. The node holds most such requests itself, but not all: for example, it rejects a read
+// whose leader has stepped down in the meantime.
 template <class Attempt>
 error node_handle::retry_until(instant deadline, Attempt attempt) {
     for (error previous;;) {
@@ -110,7 +112,8 @@ RAFTKIT_INLINE result<node_id> node_handle::wait_for_leader(any_duration timeout
     error why = retry_until(deadline, [&] { return wait_until_serving(deadline, found); });
     if (!why) return found;
     const node_status now = status();
-    // With little patience the node refuses the wait as late, whatever it knows.
+    // With a very short timeout, the node rejects the request as expired even if it knows a leader,
+    // so the status decides.
     if (why.code == errc::timed_out) {
         if (now.leader && now.phase == node_phase::serving) return now.leader;
         why = {now.leader ? errc::not_started : errc::not_leader, 0, "request"};

@@ -1,5 +1,6 @@
 #pragma once
-// How copies of a simple machine's state become bytes, and bytes copies.
+// The snapshot image and the restore writer of simple state machines. They convert between a copy
+// of the state and the chunks of a snapshot.
 
 #include <algorithm>
 #include <cstring>

@@ -1,11 +1,11 @@
 #pragma once
-// A state machine as the compiled part sees it: one table of functions for each type, made where
-// the type is known. One call is a range of entries, never one command. What a machine can do
-// beyond the least is a null pointer where it can't.
+// Type-erased proxies for a state machine, its snapshot images and its restore writers. In
+// precompiled mode, the user's translation unit builds one function table for each type, and
+// impl.cpp calls through those tables. One indirect call applies a whole range of entries.
 //
-//   your unit                                     the compiled part
-//   machine ◀── machine_calls_of<Machine> ◀────── machine_proxy, in the node's applier
-//   its image, its restore writer ◀────────────── image_proxy, writer_proxy, in the jobs
+//   user's translation unit                         impl.cpp
+//   state machine ◀── machine_calls_of<Machine> ◀── machine_proxy, in the applier
+//   image, restore writer ◀──────────────────────── image_proxy, writer_proxy, in snapshot jobs
 
 #include <utility>
 
@@ -17,7 +17,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Owns the image, and destroys it where it is destroyed.
+// Owns a snapshot image, which is therefore destroyed on the thread that destroys the proxy.
 class image_proxy : public stand_in {
 public:
     struct calls {
@@ -38,6 +38,7 @@ private:
     const calls* calls_;
 };
 
+// Owns a restore writer.
 class writer_proxy : public stand_in {
 public:
     struct calls {
@@ -72,7 +73,8 @@ struct machine_calls {
     const reply_codec* (*reply_encoding)(const void*) noexcept = nullptr;
 };
 
-// The machine itself stays where it is.
+// Refers to a state machine, and does not own it. concepts/refinements.hpp calls the functions that
+// report the state machine's optional features.
 class machine_proxy : public stand_in {
 public:
     machine_proxy(void* machine, const machine_calls& table) noexcept
@@ -81,7 +83,8 @@ public:
     error apply(const run_view& commands, reply_sink& replies, machine_call* failed) {
         return calls_->apply(machine_, commands, replies, failed);
     }
-    result<void> apply(const command_range& batch, reply_sink& replies);  // of the concept
+    // This overload is declared only to satisfy the state_machine concept, and is never called.
+    result<void> apply(const command_range& batch, reply_sink& replies);
     result<image_proxy> capture() { return calls_->capture(machine_); }
     result<writer_proxy> restore(const snapshot_meta& meta) {
         return calls_->restore(machine_, meta);
@@ -113,13 +116,13 @@ private:
     const machine_calls* calls_;
 };
 
-// Instead of the template for machines that the compiler sees.
+// For a proxy, this overload replaces the apply_commands() template.
 inline error apply_commands(machine_proxy& machine, const run_view& commands, reply_sink& replies,
                             machine_call* failed) {
     return machine.apply(commands, replies, failed);
 }
 
-// ---- the tables, where the machine's type is known ----
+// ---- The function tables, which the user's translation unit instantiates ----
 
 template <class Image>
 inline constexpr image_proxy::calls image_calls_of{
@@ -140,7 +143,8 @@ template <class Writer>
 writer_proxy make_writer_proxy(Writer writer) {
     return {erased_ptr(new Writer(std::move(writer))), writer_calls_of<Writer>};
 }
-// Those of simple machines are in the part.
+// All simple state machines share one image type and one writer type, so impl.cpp compiles the
+// tables for those.
 image_proxy make_image_proxy(simple_image&& image);
 writer_proxy make_writer_proxy(simple_restore_writer&& writer);
 

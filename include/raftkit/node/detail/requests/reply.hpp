@@ -1,5 +1,6 @@
 #pragma once
-// A reply's bytes as the type that the machine's `apply` returned: simple_adapter in reverse.
+// Type traits that derive, from the state machine that the user names, the state machine that the
+// node runs and the type of its replies.
 
 #include <string>
 
@@ -9,12 +10,14 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
+// The state machine that the node runs: `Machine` itself, or its adapter if it is a simple one.
 template <class Machine>
 using adapted_machine =
     std::conditional_t<state_machine<Machine>, Machine, simple_adapter<Machine>>;
 
-// Text is returned as a std::string, because a view would point into the machine. So are the bytes
-// that a state_machine gives its reply_sink.
+// The type that execute() returns. Text becomes a std::string, because a view would point into the
+// state machine. The bytes that a full state machine writes to its reply_sink also become a
+// std::string.
 template <class Machine>
 struct reply_type {
     using type = std::string;

@@ -1,5 +1,5 @@
 #pragma once
-// The drives that are compiled once, for erased_node.
+// The definitions of erased_loop and erased_manual, which only impl.cpp compiles.
 
 #include <raftkit/node/compiled/drives.hpp>
 #include <raftkit/node/detail/compiled/impl/node.hpp>

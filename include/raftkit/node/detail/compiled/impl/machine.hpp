@@ -1,5 +1,6 @@
 #pragma once
-// Calls of an image. Only the compiled part makes them, and so only it instantiates their results.
+// The member functions of image_proxy. They are defined here so that, in precompiled mode, only
+// impl.cpp instantiates their return types.
 
 #include <raftkit/node/detail/compiled/machine.hpp>
 

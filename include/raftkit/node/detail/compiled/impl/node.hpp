@@ -1,5 +1,6 @@
 #pragma once
-// The node that is compiled once: all its types are known but the machine's and the policies'.
+// The definition of erased_node, which only impl.cpp compiles. It is a typed_node with the built-in
+// components, and with type-erased proxies for the state machine and the policies.
 
 #include <utility>
 
@@ -14,7 +15,7 @@ namespace detail {
 struct erased_node::impl
     : typed_node<wal, tcp_transport, machine_proxy, precompiled_snapshots, policies_proxy> {
     using typed_node::typed_node;
-    // For the drives.
+    // The drives need the following members of raftkit::node.
     using transport_type = tcp_transport;
     using policies_type = policies_proxy;
     void run(operation& job) noexcept {

@@ -1,6 +1,7 @@
 #pragma once
-// The snapshot store of the compiled part: file_snapshots as they are, or, for a witness, what
-// metadata_snapshots makes of them. Which of the two it is turns out when the program runs.
+// The snapshot store of precompiled mode. It behaves as file_snapshots, or for a witness as
+// metadata_snapshots<file_snapshots>. The choice is made at run time, so that impl.cpp needs only
+// one type of node.
 
 #include <utility>
 
@@ -58,7 +59,7 @@ public:
         if (!metadata_only_) return wrap(files_.create(manifest));
         return wrap(witness_.create(manifest));
     }
-    // The rest is the same for both.
+    // Only create() differs between a witness and a full member.
     result<store_report> recover(const identity& who) { return files_.recover(who); }
     result<reader> open(snapshot_id id) { return files_.open(id); }
     result<std::vector<snapshot_manifest>> list() { return files_.list(); }
@@ -80,12 +81,12 @@ private:
         return writer(std::move(*inner));
     }
 
-    file_snapshots files_;  // copies are one store
+    file_snapshots files_;  // Copies of a file_snapshots object refer to the same store.
     witness_store witness_;
     bool metadata_only_;
 };
 
-// What a user of this node's snapshots has asked for is of the store that he knows.
+// The user's requests, such as opened_snapshot<Store>, name file_snapshots as their store.
 template <>
 struct asked_of<precompiled_snapshots> {
     using store = file_snapshots;
