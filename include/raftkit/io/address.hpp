@@ -1,5 +1,6 @@
 #pragma once
-// Addresses as people write them, and what the system makes of names.
+// Parses, resolves and formats socket addresses of the form "host:port". All functions are
+// thread-safe.
 
 #include <arpa/inet.h>
 #include <netdb.h>
@@ -18,6 +19,7 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+/// An IPv4 or IPv6 address with a port, in the form that the socket calls take.
 struct socket_address {
     sockaddr_storage storage{};
     socklen_t size = 0;
@@ -25,11 +27,14 @@ struct socket_address {
     const sockaddr* get() const noexcept { return reinterpret_cast<const sockaddr*>(&storage); }
 };
 
-// "127.0.0.1:7101", "[::1]:7101", "localhost:7101", ":7101" (every address of this machine). Asks
-// nobody.
+/// Parses "127.0.0.1:7101", "[::1]:7101", "localhost:7101", or ":7101" (all local IPv4 addresses).
+/// Never calls a resolver. Fails with `invalid_option` if the text is not "host:port", or with
+/// `not_found` if the host is not a numeric address.
 result<socket_address> parse_address(std::string_view text) noexcept;
-// The same, and other names through the system's resolver, which may block for seconds.
+/// Parses `text` like parse_address(), and looks up other host names with the system's resolver,
+/// which may block for seconds. Returns the preferred address, or fails with `not_found`.
 result<socket_address> resolve_address(std::string_view text) noexcept;
+/// Formats an address as "host:port", with an IPv6 host in brackets.
 std::string text_of(const socket_address& address);
 
 namespace detail {
@@ -51,7 +56,7 @@ inline result<host_and_port> split_address(std::string_view text) noexcept {
         if (host.back() != ']') return bad();
         host = host.substr(1, host.size() - 2);
     } else if (host.find(':') != std::string_view::npos) {
-        return bad();  // "::1:7101" could be read in two ways
+        return bad();  // "::1:7101" is ambiguous without brackets
     }
     u16 port = 0;
     const auto read = std::from_chars(digits.data(), digits.data() + digits.size(), port);
@@ -81,7 +86,8 @@ inline socket_address address_v6(in6_addr host, u16 port) noexcept {
     return made;
 }
 
-// An IPv4 address in an IPv6 one, which is how a socket for both families shows it.
+// Converts an IPv4-mapped IPv6 address, as a dual-stack socket reports it, to IPv4. Other addresses
+// are returned unchanged.
 inline socket_address without_mapping(const socket_address& of) noexcept {
     if (of.storage.ss_family != AF_INET6) return of;
     sockaddr_in6 v6{};
@@ -108,8 +114,8 @@ inline result<socket_address> parse_address(std::string_view text) noexcept {
 
 namespace detail {
 
-// What could be a name: letters, digits, '-', '_' and dots. One that ends in a number is an address
-// with a mistake in it.
+// Returns whether `host` is a syntactically valid host name of letters, digits, '-', '_' and dots.
+// A name whose last label is a number is rejected, because it is a mistyped IP address.
 inline bool is_host_name(std::string_view host) noexcept {
     const auto is_digit = [](char each) { return each >= '0' && each <= '9'; };
     std::size_t label = 0;
@@ -126,15 +132,15 @@ inline bool is_host_name(std::string_view host) noexcept {
     return !host.empty() && host.size() <= 253 && host.front() != '-' && !number;
 }
 
-// A numeric address, or a name that may turn out to have one.
+// Returns whether `text` has a port and either a numeric address or a valid host name.
 inline bool may_be_address(std::string_view text) noexcept {
     const auto numeric = parse_address(text);
     if (numeric || numeric.why().code != errc::not_found) return bool(numeric);
     return is_host_name(split_address(text)->host);
 }
 
-// Every address of "name:port", the preferred one first. Blocks, unless the host is numeric.
-// `hosts`: what is asked in the place of the system's resolver.
+// Returns all addresses of "host:port", the preferred one first. Blocks unless the host is numeric.
+// If `hosts` is not null, it replaces the system's resolver.
 [[gnu::cold]] inline result<std::vector<socket_address>> addresses_of(
     const std::string& text, std::vector<std::string> (*hosts)(const std::string&) = nullptr) {
     const auto numeric = parse_address(text);

@@ -1,14 +1,7 @@
 #pragma once
-// One thread that runs jobs in the order in which they came: where snapshots are written, read and
-// taken apart while the loop goes on. The thread starts with the first job, so that a node that
-// never saves never has one. The handle can be moved; whoever holds it last ends the thread.
+// An executor with one worker thread.
 //
 //   any thread: run(job) -> queue -> the worker: job.finish(job, {}, {})
-//
-// A job that can't be run is finished with the reason, inside run(): `busy` if the thread could not
-// be started (the caller backs off as after any failed save, and the next job tries again),
-// `stopped` if it still waited when the executor was destroyed. So every job is finished exactly
-// once.
 
 #include <utility>
 
@@ -19,10 +12,16 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-class worker;  // the part that does not move: its thread has its address
+class worker;  // on the heap, so that its address survives a move of the executor
 
 }  // namespace detail
 
+/// Runs jobs in FIFO order on one thread, so that snapshots are written, read and parsed outside
+/// the event loop. The thread starts with the first job, so a node that never takes a snapshot has
+/// none. Moving the executor transfers ownership of the thread.
+///
+/// Every job is finished exactly once. If the thread cannot be started, run() finishes the job with
+/// `busy`. The caller then backs off as after any failed save, and the next job tries again.
 class thread_executor {
 public:
     thread_executor() noexcept = default;
@@ -32,10 +31,10 @@ public:
         detail::lean_swap(worker_, other.worker_);
         return *this;
     }
-    // Waits for the job that runs; those behind it end `stopped`.
+    /// Waits for the running job, and finishes the queued jobs with `stopped`.
     ~thread_executor();
 
-    // Requires: calls come from one thread at a time, or after the first one has returned.
+    /// Queues `job`. Thread-safe once the first call has returned.
     void run(operation& job) noexcept;
 
 private:

@@ -1,10 +1,10 @@
 #pragma once
-// Policies without a struct of one's own. Each argument replaces the default of its kind, in any
-// order; there is no member name to misspell:
+// Builds a set of policies without declaring a struct, so no member name can be misspelled. Each
+// argument replaces the default policy of its kind, and their order does not matter:
 //
 //   auto mine = presets::with(trigger::entries{10'000}, retention::newest{3});
 //
-// An executor becomes `work_on`. For open() the same is open_options::with().
+// An executor becomes `work_on`. With open(), use open_options::with() instead.
 
 #include <utility>
 
@@ -15,7 +15,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// `Base`, with one member declared again.
+// Derives from `Base`, and hides the member for the policy kind `Kind` with one of type `Policy`.
 template <unsigned Kind, class Base, class Policy>
 struct overriding;
 #define RAFTKIT_OVERRIDING(name)                                \
@@ -54,7 +54,7 @@ auto override_policies(Base base, Policy policy, More... more) {
                   "raftkit: with() was given two policies of the same kind; combine them into one, "
                   "for example with trigger::any_of or tee");
     if constexpr (kind == 0 || ambiguous) {
-        return base;  // no second error after the sentence
+        return base;  // avoids follow-up errors after the static_assert
     } else {
         return detail::override_policies<Given | kind>(
             overriding<kind, Base, Policy>{std::move(base), std::move(policy)}, std::move(more)...);
@@ -65,6 +65,8 @@ auto override_policies(Base base, Policy policy, More... more) {
 
 namespace presets {
 
+/// Returns `Base` with the given policies in place of its own. Compilation fails unless each
+/// argument satisfies exactly one policy concept, and all arguments are of different kinds.
 template <class Base = default_policies, class... Policy>
 auto with(Policy... each) {
     return raftkit::detail::override_policies(Base{}, std::move(each)...);

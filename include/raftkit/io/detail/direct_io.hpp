@@ -1,5 +1,5 @@
 #pragma once
-// What writes past the page cache (O_DIRECT) need of the system: memory that they may come from.
+// Memory helpers for writes that bypass the page cache (O_DIRECT).
 
 #include <sys/mman.h>
 
@@ -12,8 +12,9 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Page-aligned memory that no fork() makes copy-on-write: open(2) warns of direct I/O from such
-// memory while another thread forks, as fork_image does. What was never used takes no memory.
+// A page-aligned buffer that fork() does not make copy-on-write. open(2) warns against direct I/O
+// from copy-on-write memory while another thread forks, as fork_image does. Pages that are never
+// touched use no memory.
 class direct_buffer {
 public:
     static constexpr std::size_t huge_page_bytes = 2u << 20;
@@ -24,12 +25,13 @@ public:
         if (!mapped_.empty()) ::munmap(mapped_.data(), mapped_.size());
     }
 
-    // One of the two, once. False: the system has no such memory.
+    // Call either allocate() or allocate_huge(), once. Both return false if the allocation fails.
     bool allocate(std::size_t size) noexcept {
         if (map(size, MAP_SHARED)) bytes_ = mapped_;
         return !bytes_.empty();
     }
-    // A huge page where the system grants one: the device then gets one piece and not one a page.
+    // Allocates one huge page, so that the device gets one contiguous range instead of one per
+    // page.
     bool allocate_huge() noexcept {
 #if defined(MADV_HUGEPAGE) && defined(MADV_WIPEONFORK)
         if (!map(2 * huge_page_bytes, MAP_PRIVATE)) return false;
@@ -53,8 +55,8 @@ private:
     mutable_byte_span mapped_, bytes_;
 };
 
-// Copies what only the device will read. Large amounts bypass the processor's cache, which halves
-// the time: lines that the device has read need not be fetched back to be overwritten.
+// Copies data that only the device will read. Large copies use non-temporal stores, which halves
+// the time, because cache lines that the device has read need not be fetched to be overwritten.
 inline void copy_for_device(std::byte* to, byte_span from) noexcept {
 #if defined(__x86_64__)
     using lane = long long __attribute__((vector_size(16)));

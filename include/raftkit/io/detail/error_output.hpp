@@ -1,6 +1,6 @@
 #pragma once
-// The standard error output, as a log of a program that must go on: a line that nobody reads now,
-// behind a full pipe or on a stopped terminal, is not written.
+// Writes log lines to stderr without stalling the application. A line is dropped if stderr is not
+// ready, for example because a pipe is full or a terminal is stopped.
 
 #include <poll.h>
 #include <unistd.h>
@@ -16,8 +16,9 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// False: it was left out. In one call, so that lines of several processes don't mix. A pipe without
-// a reader would end the program by a signal.
+// Returns false if the line was dropped. It uses a single write(), so that lines from several
+// processes do not interleave. The poll also detects a pipe without a reader, which would raise
+// SIGPIPE.
 inline bool write_error_output(std::string_view line) noexcept {
     pollfd log{STDERR_FILENO, POLLOUT, 0};
     if (::poll(&log, 1, 0) <= 0 || (log.revents & (POLLERR | POLLHUP | POLLNVAL)) != 0)
@@ -25,7 +26,7 @@ inline bool write_error_output(std::string_view line) noexcept {
     return ::write(STDERR_FILENO, line.data(), line.size()) >= 0;
 }
 
-// UTC, as ISO 8601 writes it: 2026-01-31T12:00:00.000Z.
+// Formats a Unix time as ISO 8601 in UTC: 2026-01-31T12:00:00.000Z.
 inline std::array<char, 32> utc_text(i64 unix_ms) noexcept {
     const std::time_t seconds = static_cast<std::time_t>(unix_ms / 1000);
     std::tm at{};

@@ -1,5 +1,5 @@
 #pragma once
-// What a failed call of a disk is, and of which file.
+// Converts the errno of a failed file operation into an `error` that names the file.
 
 #include <errno.h>
 #include <stdio.h>
@@ -27,7 +27,7 @@ namespace detail {
                                                      const std::string& path) noexcept {
     return about(file_error(where, os), path);
 }
-// The name of an open file is the system's to say, where it has such a call.
+// Returns the error for an operation on `fd`. On Linux, the file's path is looked up in /proc.
 [[gnu::cold, gnu::noinline]] inline error handle_error(const char* where, int os, int fd,
                                                        u64 offset = 0) noexcept {
     const error why = file_error(where, os, offset);

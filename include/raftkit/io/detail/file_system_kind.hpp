@@ -1,6 +1,6 @@
 #pragma once
-// What the kind of a file system means for a log. Another system than Linux, and a server behind a
-// network, says nothing of it.
+// Detects the file system properties that matter for the write-ahead log. Network file systems, and
+// all file systems on operating systems other than Linux, are classified as `other`.
 
 #if defined(__linux__)
 #include <linux/magic.h>
@@ -17,7 +17,7 @@ enum class file_system_kind : unsigned char { other, overwrites_in_place, copies
 
 inline file_system_kind file_system_at(const char* path) noexcept {
 #if defined(__linux__)
-    constexpr unsigned zfs_magic = 0x2fc12fc1;  // of OpenZFS: not in the kernel's own list
+    constexpr unsigned zfs_magic = 0x2fc12fc1;  // OpenZFS is not in the kernel's headers
     struct statfs seen {};
     if (::statfs(path, &seen) != 0) return file_system_kind::other;
     const auto magic = static_cast<unsigned>(seen.f_type);
@@ -31,14 +31,15 @@ inline file_system_kind file_system_at(const char* path) noexcept {
     return file_system_kind::other;
 }
 
-// What a file has is written again into new blocks: a file that was filled ahead holds no room then
-// (btrfs, OpenZFS and NILFS; their documents say so of fallocate, too).
+// Returns whether overwriting a file allocates new blocks, as on btrfs, OpenZFS and NILFS. Filling
+// a file in advance reserves no space there, and according to their documentation neither does
+// fallocate.
 inline bool copies_on_write(const char* path) noexcept {
     return file_system_at(path) == file_system_kind::copies_on_write;
 }
 
-// ext4 and XFS overwrite a file's blocks in place, straight from the caller's memory. The others
-// copy on write, keep the file in memory anyway, or leave the matter to a server.
+// Returns true for ext4 and XFS, which overwrite blocks in place directly from the caller's memory.
+// Other file systems copy on write, cache the file anyway, or leave the decision to a server.
 inline bool suits_direct_writes(const char* path) noexcept {
     return file_system_at(path) == file_system_kind::overwrites_in_place;
 }

@@ -1,7 +1,7 @@
 #pragma once
-// Descriptors that a process keeps back for the files of its nodes. Once it has no other left, each
-// file that is opened takes one of these, and the next one that is closed takes its place: a log
-// gets its next segment however many clients hold a socket.
+// A process-wide reserve of file descriptors for the nodes' files. When the process has run out of
+// descriptors, opening a file releases one from the reserve, and closing a file refills it. The log
+// can thus open its next segment no matter how many clients are connected.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,15 +18,15 @@ namespace detail {
 
 class kept_descriptors {
 public:
-    // Of files that a node opens at the same time: a segment, a directory, some of a snapshot.
+    // Enough for the files that a node has open at once: a segment, a directory and snapshot files.
     static constexpr std::size_t count = 8;
 
-    // From now on.
+    // Enables and fills the reserve.
     void keep() noexcept {
         keeps_.store(true, std::memory_order_relaxed);
         refill();
     }
-    // As many as are missing and the system has.
+    // Replaces missing descriptors, as far as the system allows. Does nothing before keep().
     void refill() noexcept {
         if (!keeps_.load(std::memory_order_relaxed)) return;
         for (std::atomic<int>& each : places_) {
@@ -37,7 +37,8 @@ public:
             if (!each.compare_exchange_strong(before, made + 1)) ::close(made);
         }
     }
-    // One that was kept is free now, for whoever is first. False: there was none.
+    // Closes one reserved descriptor, and returns false if there is none. Another thread may take
+    // the freed descriptor first.
     bool give() noexcept {
         for (std::atomic<int>& each : places_) {
             const int kept = each.exchange(empty);
@@ -47,7 +48,8 @@ public:
         }
         return false;
     }
-    // What `open` returns: tried until there is a descriptor for it, or none is kept any more.
+    // Returns `open()`. While that fails for lack of descriptors, releases a reserved one and
+    // retries.
     template <class Open>
     int open_with(Open open) noexcept {
         int made = open();
@@ -56,7 +58,8 @@ public:
     }
 
 private:
-    static constexpr int empty = 0;  // else the descriptor and one, so that nothing has to be begun
+    // A slot holds its descriptor plus one, so that a zero-initialized reserve is empty.
+    static constexpr int empty = 0;
 
     std::array<std::atomic<int>, count> places_{};
     std::atomic<bool> keeps_{false};

@@ -1,6 +1,7 @@
 #pragma once
-// A small file that a program reads at its start and again when it may have changed: certificates,
-// keys, users. One that is a pipe (/dev/fd/3) says what it has once, and that stays.
+// The contents of a small file that an application reads at startup and reloads later, such as
+// certificates, keys or user lists. A pipe (such as /dev/fd/3) is read only once, and later reloads
+// keep its contents.
 
 #include <string>
 
@@ -14,7 +15,8 @@ namespace detail {
 
 class kept_file {
 public:
-    // Blocks. Why not, in words that name `path`; empty: it was read.
+    // Reads the file, and blocks while doing so. Returns an error message that names `path`, or an
+    // empty string on success.
     [[nodiscard]] std::string read(const std::string& path, readers who, std::size_t bytes_max) {
         if (once_) return {};
         secret all = secret::with_room(bytes_max + 1);

@@ -1,5 +1,5 @@
 #pragma once
-// How far a write of many pieces has come: the kernel takes as many bytes as it likes.
+// Tracks the progress of a vectored write, of which the kernel may accept any prefix.
 
 #include <sys/uio.h>
 
@@ -12,7 +12,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// A span of pieces as iovecs, consumed from the front as the kernel takes bytes.
+// Presents a span of buffers as iovecs, and consumes them from the front as bytes are written.
 class piece_cursor {
 public:
     explicit piece_cursor(std::span<const byte_span> pieces) noexcept : pieces_(pieces) {
@@ -20,15 +20,16 @@ public:
     }
 
     bool at_end() const noexcept { return at_ == pieces_.size(); }
-    // Ensures: at least one non-empty vector unless at_end().
+    // Fills `vectors` with the unwritten bytes, and returns the number of iovecs used. Unless
+    // at_end() is true, that is at least one, and none is empty.
     template <std::size_t Count>
     int fill(std::array<iovec, Count>& vectors) const noexcept {
         std::size_t used = 0;
         u64 taken = taken_;
         for (std::size_t i = at_; i < pieces_.size() && used < Count; ++i, taken = 0) {
             if (pieces_[i].empty()) continue;
-            auto* from =
-                const_cast<std::byte*>(pieces_[i].data()) + taken;  // writev does not write to it
+            // The cast is safe, because writev() only reads the buffers.
+            auto* from = const_cast<std::byte*>(pieces_[i].data()) + taken;
             vectors[used++] = {from, pieces_[i].size() - static_cast<std::size_t>(taken)};
         }
         return static_cast<int>(used);
@@ -54,7 +55,7 @@ private:
 
     std::span<const byte_span> pieces_;
     std::size_t at_ = 0;
-    u64 taken_ = 0;  // of pieces_[at_]
+    u64 taken_ = 0;  // the bytes of pieces_[at_] that are already written
 };
 
 }  // namespace detail

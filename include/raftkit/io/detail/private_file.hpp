@@ -1,7 +1,7 @@
 #pragma once
-// Reads a file of secrets, which nobody else may be able to read. The rule is PostgreSQL's: mode
-// 0600, or 0640 if root owns it, as it does what Kubernetes and systemd hand to a service. It is
-// asked of the open file, so that no other one can take its name in between.
+// Reads a file of secrets, and rejects it if other users can read it. Like PostgreSQL, it allows
+// mode 0600, or 0640 if root owns the file, which is how Kubernetes and systemd provide secrets.
+// The mode is checked on the open descriptor, so the file cannot be swapped after the check.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,7 +20,7 @@ namespace detail {
 
 struct private_contents {
     std::size_t bytes = 0;
-    bool repeatable = false;  // not a pipe: those are empty the second time, or wait for ever
+    bool repeatable = false;  // false for a pipe, where a second read is empty or blocks forever
 };
 
 enum class readers : u8 { owner, anybody };
@@ -29,7 +29,8 @@ constexpr bool is_private(u32 mode, u32 owner) noexcept {
     return (mode & (owner == 0 ? 037u : 077u)) == 0;
 }
 
-// Blocks. Straight into `into`, so that no buffer keeps a copy. A file that fills it may be longer.
+// Reads the file directly into `into`, so that no other buffer keeps a copy. Blocks. If the result
+// fills `into`, the file may be longer. `readers::anybody` skips the check of the mode.
 inline result<private_contents> read_private_file(const std::string& path, mutable_byte_span into,
                                                   readers who = readers::owner) {
     const posix_file file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY));
@@ -39,7 +40,8 @@ inline result<private_contents> read_private_file(const std::string& path, mutab
     if (S_ISDIR(facts.st_mode))
         return about({errc::invalid_option, 0, "io/private_file: a directory"}, path);
     private_contents made{0, S_ISREG(facts.st_mode)};
-    // Nothing rests in a pipe, and a file without a name (memfd_create) is reached by no path.
+    // The mode does not matter for a pipe, which stores nothing, or for a file without a name
+    // (memfd_create), which no path reaches.
     const bool guarded = who == readers::owner && made.repeatable && facts.st_nlink != 0;
     if (guarded && !is_private(facts.st_mode, facts.st_uid)) {
         std::array<char, 16> mode{};

@@ -1,9 +1,9 @@
 #pragma once
-// Names become addresses without anybody waiting: the system's resolver may take many seconds, and
-// can't be interrupted. So each question has a thread of its own, which nobody joins; what it finds
-// out after its asker has gone is thrown away.
+// Resolves host names without blocking the caller. The system's resolver may take many seconds and
+// cannot be interrupted, so each lookup runs on its own detached thread. A result that arrives
+// after the resolver has been destroyed is discarded.
 //
-//   ask(key, "db2:7001") ─▶ thread: getaddrinfo ─▶ answers, wake ─▶ fd() is readable ─▶ take()
+//   ask(key, "db2:7001") ─▶ thread: getaddrinfo ─▶ queue, wake ─▶ fd() is readable ─▶ take()
 
 #include <pthread.h>
 #include <signal.h>
@@ -24,40 +24,41 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Numeric hosts of a name, the preferred one first. Called on other threads.
+// Returns the IP addresses of `name` as text, the preferred one first. It runs on a lookup thread.
 using host_lookup = std::vector<std::string> (*)(const std::string& name);
 
 class resolver {
 public:
     struct answer {
         u64 key = 0;
-        std::string address;                // as it was given, with the name
-        std::vector<socket_address> found;  // none: why
+        std::string address;                // the "host:port" that was passed to ask()
+        std::vector<socket_address> found;  // empty if the lookup failed; see `why`
         error why;
         answer* next = nullptr;
     };
 
-    // `hosts`: null: the system's resolver.
+    // If `hosts` is null, the system's resolver is used.
     explicit resolver(host_lookup hosts = nullptr) noexcept : hosts_(hosts) {}
     resolver(resolver&&) = delete;
     ~resolver() { leave(shared_); }
 
-    // Readable when there are answers; -1 before the first question.
+    // Returns a descriptor that is readable when results are ready, or -1 before the first ask().
     int fd() const noexcept { return shared_ == nullptr ? -1 : shared_->wakes.fd(); }
 
-    // `busy`: too many questions are open, or the system has no thread for it.
+    // Starts a lookup whose result will carry `key`. Fails with `busy` if too many lookups are
+    // pending or no thread can be started.
     result<void> ask(u64 key, const std::string& address) noexcept;
-    // The answers since the last call.
+    // Returns the results that have arrived since the last call.
     lean_vector<owned<answer>> take() noexcept;
 
 private:
     static constexpr u32 questions_max = 16;
 
-    // Outlives its owner for as long as a question is open.
+    // This state is reference-counted, because pending lookups may outlive the resolver.
     struct shared_state {
         waker wakes;
         std::atomic<answer*> answers{nullptr};
-        std::atomic<u32> users{1};  // the owner, and each question
+        std::atomic<u32> users{1};  // one for the resolver, plus one per pending lookup
     };
     struct question {
         shared_state* to;
@@ -89,7 +90,8 @@ inline result<void> resolver::ask(u64 key, const std::string& address) noexcept 
     ::pthread_attr_setdetachstate(&alone, PTHREAD_CREATE_DETACHED);
     sigset_t all, before;
     ::sigfillset(&all);
-    ::pthread_sigmask(SIG_SETMASK, &all, &before);  // signals are for the host's own threads
+    // Block all signals in the new thread, so that they reach the application's own threads.
+    ::pthread_sigmask(SIG_SETMASK, &all, &before);
     pthread_t id{};
     const int failure = ::pthread_create(&id, &alone, &resolver::run, lookup.get());
     ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
@@ -98,7 +100,7 @@ inline result<void> resolver::ask(u64 key, const std::string& address) noexcept 
         leave(shared_);
         return error{errc::busy, failure, "io/thread.start"};
     }
-    (void)lookup.release();  // the thread's
+    (void)lookup.release();  // the thread owns it now
     return {};
 }
 
@@ -116,7 +118,7 @@ inline void* resolver::run(void* with) noexcept {
     while (!to.answers.compare_exchange_weak(made.next, &made, std::memory_order_release,
                                              std::memory_order_relaxed)) {
     }
-    (void)lookup->into.release();  // in the list
+    (void)lookup->into.release();  // the list owns it now
     to.wakes.wake();
     leave(&to);
     return nullptr;

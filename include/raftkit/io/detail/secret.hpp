@@ -1,6 +1,7 @@
 #pragma once
-// A password or a key in memory. It is no text: to print it, or to add it to a string, does not
-// compile. Its bytes never move, and are overwritten when it ends.
+// Holds a password or key in memory. It does not convert to a string, so code that prints or
+// concatenates it by accident does not compile. Its bytes are never reallocated, and the destructor
+// overwrites them.
 
 #include <string.h>
 
@@ -19,7 +20,7 @@ inline void wipe(void* bytes, std::size_t size) noexcept {
     if (size != 0) ::explicit_bzero(bytes, size);
 }
 
-// In a time that does not tell where they differ.
+// Compares in constant time, so that the duration does not reveal where the strings differ.
 inline bool same_in_even_time(std::string_view a, std::string_view b) noexcept {
     volatile unsigned char differs = a.size() != b.size() ? 1 : 0;
     for (std::size_t at = 0; at < std::min(a.size(), b.size()); ++at)
@@ -46,16 +47,17 @@ public:
         made.bytes_.resize(bytes + 1);
         return made;
     }
-    // What has no room is left out.
+    // Appends `text`, truncated to the remaining capacity.
     void add(std::string_view text) noexcept { size_ += text.copy(end(), room().size()); }
     mutable_byte_span room() noexcept {
         return {reinterpret_cast<std::byte*>(end()),
                 bytes_.empty() ? 0 : bytes_.size() - 1 - size_};
     }
-    void grew(std::size_t bytes) noexcept { size_ += bytes; }  // in room()
+    // Adds `bytes` to the size, after the caller has written that many into room().
+    void grew(std::size_t bytes) noexcept { size_ += bytes; }
 
     bool empty() const noexcept { return size_ == 0; }
-    // A zero follows it.
+    // Returns the contents, which are followed by a NUL.
     std::string_view reveal() const noexcept {
         return {bytes_.empty() ? "" : bytes_.data(), size_};
     }

@@ -1,13 +1,14 @@
 #pragma once
-// The text of a file of keys for codec::sealed. A line is ID:HEX, a number that snapshots remember
-// and the 64 hex digits of a key; the last line's is for new snapshots.
+// Parses a key file for codec::sealed. Each line is ID:HEX, where ID is a number that snapshots
+// record and HEX is a key of 64 hex digits. New snapshots use the key on the last line.
 //
 //   # since January
 //   1:6f1c...9a
 //   2:d03b...47
 //
-// What editors add means nothing: byte order marks, any line ends, blanks, empty lines, comments
-// from `#` on. No byte of the text is copied, or comes into an error: any may be one of a key.
+// The parser accepts any line ending, and ignores byte order marks, surrounding blanks, empty lines
+// and comments that start with `#`. It never copies the text or quotes it in an error, because any
+// byte could be part of a key.
 
 #include <charconv>
 #include <string>
@@ -22,17 +23,19 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace codec {
 
+/// One key of a key file.
 struct key_line {
     u64 id = 0;
-    std::string_view digits;  // in the text
-    u32 line = 0;             // from 1
+    std::string_view digits;  ///< The key in hex. It points into the parsed text.
+    u32 line = 0;             ///< The line number, starting at 1.
 };
 
 class key_file {
 public:
     static constexpr std::size_t bytes_max = 64u << 10, key_digits = 64, id_digits_max = 18;
 
-    // At least one, each id once. `invalid_option` names `path` and the line.
+    /// Returns the keys in file order. Fails with `invalid_option` if the text is malformed, has no
+    /// key, or repeats an id. The error names `path` and the offending line. Thread-safe.
     static result<std::vector<key_line>> parse(std::string_view text, const std::string& path);
 
 private:
@@ -44,7 +47,7 @@ inline result<std::vector<key_line>> key_file::parse(std::string_view text,
                                                      const std::string& path) {
     using raftkit::detail::about;
     if (text.size() > bytes_max) return about(wrong("key_file: too large"), path);
-    if (text.find('\0') != text.npos)  // as half of the bytes of UTF-16 are
+    if (text.find('\0') != text.npos)  // probably UTF-16, where every other byte is NUL
         return about(wrong("key_file: no text"), path);
     std::vector<key_line> keys;
     for (u32 number = 1; !text.empty(); ++number) {
@@ -72,7 +75,7 @@ inline result<key_line> key_file::key_in(std::string_view line, u32 number) noex
     if (id.empty() || id.size() > id_digits_max || id.find_first_not_of("0123456789") != id.npos)
         return wrong("key_file: the id");
     std::from_chars(id.data(), id.data() + id.size(), made.id);
-    // What `>>` makes of a file whose last line has no end.
+    // A second colon results from appending with `>>` to a file that lacks a final newline.
     if (made.digits.find(':') != line.npos) return wrong("key_file: two colons");
     if (made.digits.find_first_not_of("0123456789abcdefABCDEF") != line.npos)
         return wrong("key_file: no hex");

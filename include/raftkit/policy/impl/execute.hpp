@@ -1,5 +1,5 @@
 #pragma once
-// How a job of the loop gets into the node's own submission list.
+// The implementation of on_loop, which submits a job to the node's mailbox.
 
 #include <raftkit/policy/execute.hpp>
 #include <raftkit/port/mailbox.hpp>

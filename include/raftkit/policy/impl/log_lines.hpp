@@ -1,5 +1,5 @@
 #pragma once
-// The lines of a node's log.
+// The implementation of presets::log_lines, including the text of each log line.
 
 #include <algorithm>
 #include <cstdarg>
@@ -22,15 +22,16 @@ namespace log_text {
 constexpr unsigned long long n(u64 value) noexcept { return value; }
 constexpr double in_seconds(duration took) noexcept { return static_cast<double>(took.ns) / 1e9; }
 
-// Which lines are the same one again: those of one event, of one peer, for one reason.
+// Returns the key under which lines count as repeats: the same event, peer and error location.
 inline u64 key_of(char event, u64 peer = 0, const char* where = "") noexcept {
     return reinterpret_cast<std::uintptr_t>(where) ^ (peer * 256 + u64(event)) << 40;
 }
 
 inline constexpr duration pause_min = seconds(1), pause_max = minutes(10);
 
-// The pause after a line that is written `quiet` after its `last` pause ended; 0: it had none. It
-// also grows if nothing was held back, or a line that comes every two seconds would fill the log.
+// Returns how long to suppress repeats after writing a line. `last` is the previous pause, or 0 if
+// there was none, and `quiet` is the time since it ended. The pause grows even if nothing was
+// suppressed, because a line that recurs every two seconds would otherwise fill the log.
 constexpr duration next_pause(duration last, duration quiet) noexcept {
     return quiet >= pause_max ? pause_min : std::clamp(last + last, pause_min, pause_max);
 }
@@ -107,7 +108,7 @@ RAFTKIT_INLINE void log_lines::on(const compacted& now) noexcept {
     say(level::all, 0, "log compacted first=%llu", log_text::n(now.first.value));
 }
 RAFTKIT_INLINE void log_lines::on(const rejected& now) noexcept {
-    // Late messages, as they come with every change of members.
+    // Late messages from a former member are normal after a membership change.
     const bool usual = !now.peer && now.why.code == errc::unauthentic;
     say(usual ? level::all : level::problems, log_text::key_of('r', now.peer.value, now.why.where),
         "rejected peer=%llu count=%llu why=%s: %s", log_text::n(now.peer.value),
@@ -133,7 +134,7 @@ RAFTKIT_INLINE void log_lines::on(const log_archived& now) noexcept {
 }
 RAFTKIT_INLINE void log_lines::on(const damage_found& now) noexcept {
     if (first_damage != nullptr && first_damage->file.empty()) *first_damage = now.what;
-    char offset[32] = "";  // 0 is also what damage without an offset has
+    char offset[32] = "";  // an offset of 0 means that it is unknown
     if (now.what.offset != 0)
         std::snprintf(offset, sizeof offset, " offset=%llu", log_text::n(now.what.offset));
     say(level::problems, 0, "corruption found file=%s%s: %s%s", now.what.file.c_str(), offset,
@@ -237,7 +238,7 @@ RAFTKIT_INLINE void log_lines::say(level least, u64 key, const char* format, ...
 
     auto found = std::find_if(before_.begin(), before_.end(),
                               [key](const repeated& each) { return each.key == key; });
-    if (found == before_.end()) {  // in the place of the one that is quiet for longest
+    if (found == before_.end()) {  // evict the entry whose pause ends earliest
         found = std::min_element(
             before_.begin(), before_.end(),
             [](const repeated& a, const repeated& b) { return a.until < b.until; });

@@ -1,11 +1,11 @@
 #pragma once
-// An observer that writes what happens as lines on the standard error output, each with its time.
-// It never waits for who reads them, and a line that comes again and again is held back, then says
-// how often.
+// An observer that logs a node's events to stderr as timestamped lines. It drops a line rather than
+// wait for stderr. Repeats of a line are suppressed for a while, and then reported with a count.
 //
 //   struct rules : default_policies { presets::log_lines observer{}; };
 //
-// raftkit::open has it unless the program brings policies of its own: it writes problems alone.
+// raftkit::open installs this observer at level::problems, unless the application supplies custom
+// policies.
 
 #include <array>
 #include <string_view>
@@ -16,18 +16,27 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace presets {
 
+/// Logs the events of one node. It is not thread-safe.
 class log_lines {
 public:
     enum class level : u8 { nothing, problems, all };
 
+    /// Selects the lines that are written to stderr.
     level shows = level::all;
+    /// The application name in the prefix of each line.
     const char* program = "raftkit";
+    /// The node id in the prefix of each line.
     node_id id{};
-    damage* first_damage = nullptr;    // filled in, for the last line of a node that refuses
-    const char* turned_off = nullptr;  // how: told behind the first line
-    // Also gets every line of a problem, and those of line(), whatever `shows` says; without
-    // their end. For programs that show the last ones elsewhere.
+    /// If not null, receives the first corruption that is found, so that the application can report
+    /// it when the node fails to start.
+    damage* first_damage = nullptr;
+    /// If not null, a hint on how to turn off this log. It is appended to the first line only.
+    const char* turned_off = nullptr;
+    /// If not null, receives every line about a problem and every line from line(), without the
+    /// newline and regardless of `shows`. An application can use it to show recent problems
+    /// elsewhere.
     void (*keep)(void* with, std::string_view line) noexcept = nullptr;
+    /// The first argument of `keep`.
     void* keep_with = nullptr;
 
     void on(const role_changed& now) noexcept;
@@ -49,24 +58,26 @@ public:
     void on(const peer_changed& now) noexcept;
     void on(const phase_changed& now) noexcept;
     void on(const log_archived& now) noexcept;
-    void on(const disk_measured&) noexcept;  // once a minute: what was held back is written
+    /// Uses this event, which occurs once a minute, to write suppressed lines that are due.
+    void on(const disk_measured&) noexcept;
     void on(const damage_found& now) noexcept;
     void on(const divergence_found& now) noexcept;
     void on(const core::level_changed& now) noexcept;
     void on(const core::member_cared& now) noexcept;
     void on(const stopped& now) noexcept;
 
-    // For what is no event of the node; as printf().
+    /// Logs a message of the application, formatted as by printf().
     [[gnu::format(printf, 2, 3)]] void line(const char* format, ...) noexcept;
 
 private:
-    // What others feel: elections begin after about as long.
+    // Delays of this length affect other nodes, because election timeouts are about as long.
     static constexpr duration slow = seconds(1);
     static constexpr duration long_snapshot = seconds(10);
     static constexpr std::size_t text_max = 900;
 
-    // A line that came before. The newest one is written when `pause` is over, which doubles with
-    // each one that is written, until none has come for ten minutes.
+    // The suppression state of a recurring line. Its latest occurrence is written when `pause`
+    // ends. The pause doubles each time the line is written, and resets after ten minutes without
+    // the line.
     struct repeated {
         u64 key = 0, held_back = 0;
         instant until{};
@@ -77,14 +88,15 @@ private:
 
     void slow_disk(const log_persisted& now) noexcept;
     void slow_apply(const apply_batch& now) noexcept;
-    // `key`: what makes it the same line, whatever numbers are in it; 0: each is written.
+    // Logs a line at level `least`. Lines with the same `key` count as repeats even if their text
+    // differs. A line with key 0 is never suppressed.
     [[gnu::format(printf, 4, 5)]] void say(level least, u64 key, const char* format, ...) noexcept;
     void write_late(instant now) noexcept;
     void write(const char* text, u64 times, bool problem) noexcept;
 
     std::array<repeated, 8> before_{};
-    u64 held_back_ = 0;  // lines that are still to be written
-    u64 left_out_ = 0;   // that nobody would have read
+    u64 held_back_ = 0;  // suppressed lines that have not been reported yet
+    u64 left_out_ = 0;   // lines dropped because stderr was not ready
 };
 
 }  // namespace presets
