@@ -1,6 +1,7 @@
 #pragma once
-// wal_engine, the part between groups: the mark after the last frame, the background's work,
-// another attempt at what found no descriptor or no block, and the end.
+// The work that wal_engine does between group commits: writing the mark after the last frame,
+// background tasks, retrying operations that lacked a file descriptor or disk space, and closing.
+// README.md defines the terms.
 
 #include <raftkit/storage/wal/engine.hpp>
 
@@ -15,7 +16,7 @@ instant wal_engine<Files, Clock>::idle_step(instant now) noexcept {
         const duration left = frame_at_ + direct_mark_after - clock_.now();
         if (left > duration{}) return now + left;
     }
-    // Not in commit_group(): peers and the raft context hear of the group first.
+    // The mark is written here, not in commit_group(), so that it does not delay acknowledgements.
     if (!failed_ && mark_due_ && !waiting()) {
         mark_due_ = false;
         mark_unsynced_ = true;
@@ -27,7 +28,7 @@ instant wal_engine<Files, Clock>::idle_step(instant now) noexcept {
             const result<void> done = enter_successor();
             check(done, writer_.spoilt());
         }
-        mark_unsynced_ = waits_;  // then all of it is tried again
+        mark_unsynced_ = waits_;  // if the step must wait, repeat all of it later
     }
     if (failed_) {
         publish();
@@ -37,7 +38,8 @@ instant wal_engine<Files, Clock>::idle_step(instant now) noexcept {
     return mark_unsynced_ ? written_at_ + idle_before_mark : never;
 }
 
-// A log at rest has no placeholder, so that it is of disk format 1.
+// Completes a rotation whose next segment was named in advance. An idle or closed log then contains
+// no placeholder, and is in disk format 1.
 template <files Files, class Clock>
 result<void> wal_engine<Files, Clock>::enter_successor() noexcept {
     const result<bool> named = successor_.settle();
@@ -50,7 +52,8 @@ result<void> wal_engine<Files, Clock>::enter_successor() noexcept {
     return writer_.sync();
 }
 
-// Names first: a commit may have to wait for them, and never does for a spare.
+// Renames take priority over filling spares, because a commit may have to wait for a rename, but
+// never waits for a spare.
 template <files Files, class Clock>
 instant wal_engine<Files, Clock>::prepare_step(instant now) noexcept {
     if (!is_open_ || background_failed_.load()) return never;
@@ -64,7 +67,7 @@ instant wal_engine<Files, Clock>::prepare_step(instant now) noexcept {
     return now;
 }
 
-// A change of names that has failed ends the log, whoever made it.
+// Fails the log if a rename or directory sync has failed in the background.
 template <files Files, class Clock>
 void wal_engine<Files, Clock>::check_background() noexcept {
     if (!background_failed_.load() || failed_) return;
@@ -73,6 +76,7 @@ void wal_engine<Files, Clock>::check_background() noexcept {
     failed_ = background_failure_;
 }
 
+// Retries the loads that lacked a file descriptor.
 template <files Files, class Clock>
 void wal_engine<Files, Clock>::read_again() noexcept {
     unread_.erase_if([this](const load_request& asked) {
@@ -83,7 +87,8 @@ void wal_engine<Files, Clock>::read_again() noexcept {
     });
 }
 
-// The newest one that cuts what is written already. False: nothing may go before these jobs.
+// Stores in cut_ the newest queued compaction whose base is already written. Returns false if a job
+// resets the log or has a fence, because a compaction must not overtake such a job.
 template <files Files, class Clock>
 bool wal_engine<Files, Clock>::find_cut(const job_list& among, std::size_t from) noexcept {
     for (std::size_t i = from; i < among.jobs.size(); ++i) {
@@ -98,8 +103,9 @@ bool wal_engine<Files, Clock>::find_cut(const job_list& among, std::size_t from)
     return true;
 }
 
-// What waits for room may stand before the compaction that would make some. A fence or a reset on
-// its way is different: a cut says of both what holds when it is written.
+// Writes a queued compaction ahead of the jobs that are waiting for the disk space it would free.
+// It must not overtake a fence or a reset, because a compaction's frame records the fence and the
+// base that are valid when it is written.
 template <files Files, class Clock>
 void wal_engine<Files, Clock>::cut_first() noexcept {
     cut_.clear();
@@ -118,9 +124,10 @@ void wal_engine<Files, Clock>::cut_first() noexcept {
     if (check(done, writer_.spoilt())) retire_segments();
 }
 
+// Retries the writes and loads that had to wait. Returns the time of the next call.
 template <files Files, class Clock>
 instant wal_engine<Files, Clock>::repeat(instant now) noexcept {
-    // Who calls may count time from elsewhere: then its clock would repeat at once, or never.
+    // `now` may have a different epoch than clock_, so convert the deadline through a duration.
     const auto next = [&] { return now + std::max(again_at_ - clock_.now(), duration{}); };
     if (clock_.now() < again_at_) return next();
     read_again();
@@ -130,9 +137,10 @@ instant wal_engine<Files, Clock>::repeat(instant now) noexcept {
         commit_group();
         if (waits_) return next();
     }
-    again_at_ = clock_.now() + repeat_every;  // if there is anything to read yet
+    again_at_ = clock_.now() + repeat_every;  // for the loads that are still waiting
     if (!waited) return next();
-    port_.post(watermark());  // whoever runs this may look at it only after a commit of its own
+    // Post the result, because the runner may check the watermark only after its own commits.
+    port_.post(watermark());
     return now;
 }
 
@@ -144,11 +152,11 @@ void wal_engine<Files, Clock>::close() noexcept {
         commit_group();
     } while (!waits_ && waiting());
     is_open_ = false;
-    if (halted()) return;  // what still waits was never acknowledged
-    // Also when the mark is old news: without a wait for the disk (none_unsafe) it says too little.
+    if (halted()) return;  // the jobs that still wait were never acknowledged
+    // Write a mark even if there is one. With none_unsafe, the old one proves too little durable.
     if (!check(writer_.sync(), true)) return;
     if (!check(writer_.write_mark(hard_, last_), true) || !check(writer_.sync(), true)) return;
-    // Last, because they need descriptors.
+    // These steps come last, because they may fail for lack of file descriptors.
     const result<void> entered = enter_successor();
     if (check(entered, writer_.spoilt())) check(retirer_.run(), true);
 }

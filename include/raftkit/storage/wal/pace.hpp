@@ -1,7 +1,7 @@
 #pragma once
-// How fast the log is written. A busy log rotates and retires segments so often that its slowest
-// commits would be those that wait for it; it leaves that work to the background. Others do it on
-// the spot, in the plainer order.
+// Measures how fast the log is written. A busy log rotates and retires segments so often that
+// waiting for this work would dominate its tail latency, so it does the work in the background.
+// Other logs do it synchronously, with a simpler order of writes.
 
 #include <algorithm>
 
@@ -26,14 +26,16 @@ public:
         busy_until_ = took <= window ? now + window : now;
         bytes_ = 0;
     }
-    // An eighth of a segment was written within a second, less than a second ago.
+    // Returns whether an eighth of a segment was written within a second, less than a second ago.
     bool busy(instant now) const noexcept { return now < busy_until_; }
-    // So many bytes before a segment's end its successor is asked for. Requires: busy.
+    // Returns how many bytes before the end of a segment its successor should be requested. The
+    // value is meaningful only while the log is busy.
     u64 lead_bytes() const noexcept { return lead_; }
 
 private:
     static constexpr duration window = seconds(1);
-    // Enough for three syncs beside the commits. More would leave a placeholder after more crashes.
+    // This allows for three syncs concurrent with the commits. With a longer lead, more crashes
+    // would leave a placeholder on disk.
     static constexpr duration lead_time = milliseconds(100);
 
     u64 segment_bytes_, bytes_ = 0, lead_ = 0;

@@ -1,10 +1,10 @@
 #pragma once
-// How bytes reach a segment's file: through the page cache, or past it. Either way the disk gets
-// whole pages, and the front of the first one with the bytes that it had. A file is written in one
-// way at a time; where the way changes, nothing is left in the cache that is not on the disk.
+// Writes to a segment file, either through the page cache or with direct I/O. In both modes the
+// disk receives whole pages, and the start of the first page keeps its existing bytes. A file uses
+// one mode at a time, and has no unsynced data in the page cache when its mode changes.
 //
-//   page cache   pieces from where they lie, and zeros to the end of a page that is not cached
-//   direct       | front of the page, kept from the last frame | pieces, copied | zeros |
+//   buffered   the caller's buffers in place, plus zeros up to the end of an uncached page
+//   direct     | start of the page, saved from the last frame | the buffers, copied | zeros |
 
 #include <errno.h>
 
@@ -27,7 +27,7 @@ RAFTKIT_DECLARE_MARK(wal_direct_refused);
 namespace wal_disk {
 
 inline constexpr u64 fill_piece_bytes = 64u << 10;
-// Never written to; page-aligned for files that bypass the page cache.
+// This array is never modified. It is page-aligned so that direct writes can use it.
 alignas(page_bytes) inline std::array<std::byte, fill_piece_bytes> zero_bytes{};
 
 // A segment that is open for writing.
@@ -36,7 +36,7 @@ struct segment_file {
     typename Files::handle handle;
     file_name name;
     bool direct = false;
-    u64 cached = 0;  // of one that is not direct: pages below this are in the page cache
+    u64 cached = 0;  // for a buffered file: the pages below this offset are in the page cache
 };
 
 template <files Files>
@@ -46,26 +46,29 @@ public:
 
     page_writer(Files files, const wal_options& options) : files_(files), options_(&options) {}
 
-    // Once, when the directory is there.
+    // Chooses direct or buffered writes. Call it once, after the directory has been created.
     void choose_mode() noexcept;
-    // Requires: no holes, because a direct write into one waits for the file system's journal.
+    // Opens a segment in the chosen mode. The file must have no holes, because a direct write into
+    // a hole waits for the file system's journal.
     result<file> open_filled(file_name name) noexcept;
-    // Goes on at `end` of a file that is open through the page cache, and synced.
+    // Prepares to append at `end` of a synced file that is open in buffered mode. If the file is
+    // `filled` (has no holes), it may be reopened for direct writes.
     result<void> resume(file& of, u64 end, bool filled) noexcept;
 
-    // A frame of `bytes`; the next one follows at the sector boundary. The last piece is ours.
+    // Writes a frame of `bytes` bytes. The next frame must start at the following sector boundary.
+    // The last element of `pieces` is reserved for the padding, and is overwritten.
     result<void> append(file& to, u64 offset, std::span<byte_span> pieces, u64 bytes) noexcept;
-    // A mark or a seal, where the next frame would be.
+    // Writes a mark or a seal at the position of the next frame.
     result<void> note(file& to, u64 offset, byte_span header) noexcept {
         std::array<byte_span, 2> pieces{header, {}};
         return write(to, offset, pieces, header.size());
     }
-    // Anywhere in the file.
+    // Writes one whole page at any page-aligned offset.
     result<void> put_page(file& to, u64 offset, byte_span page) noexcept;
 
 private:
     static constexpr std::size_t direct_bytes_max = 1u << 20;  // larger frames take several writes
-    // Logs that write less at a time are spared the memory of a huge page.
+    // Only writes of at least this size use the huge page, so other logs never pay for its memory.
     static constexpr u64 huge_from_bytes = 32u << 10;
 
     result<void> write(file& to, u64 offset, std::span<byte_span> pieces, u64 bytes) noexcept;
@@ -78,9 +81,9 @@ private:
 
     Files files_;
     const wal_options* options_;
-    bool direct_ = false;  // for files that are opened from now on
+    bool direct_ = false;  // the mode for files that are opened from now on
     detail::direct_buffer buffer_, huge_buffer_;
-    const std::byte* last_page_ = nullptr;       // of the last direct write, in one of them
+    const std::byte* last_page_ = nullptr;       // the last page of the latest direct write
     std::array<std::byte, page_bytes> front_{};  // the page in which the last frame ends
     std::string path_;
 };
@@ -151,7 +154,7 @@ result<void> page_writer<Files>::write(file& to, u64 offset, std::span<byte_span
         if (done) return done;
         if (auto buffered = fall_back(to, done.why()); !buffered) return buffered;
     }
-    // Changing a part of a page that is not in the cache would read it from the disk first.
+    // Pad to the end of the page, or the kernel would first read the uncached page from disk.
     if (const u64 end = offset + bytes; end > to.cached) {
         to.cached = round_up(end, page_bytes);
         pieces.back() = byte_span(zero_bytes).first(static_cast<std::size_t>(to.cached - end));
@@ -190,8 +193,9 @@ result<void> page_writer<Files>::write_direct(file& to, u64 offset,
     return files_.write_at(to.handle, offset, std::span(&pages, 1));
 }
 
-// A file system may take the flag and refuse the writes, as one with blocks larger than a page
-// does. What went before is the file's, whichever descriptor syncs it.
+// Switches to buffered writes after EINVAL. A file system may accept O_DIRECT but reject the
+// writes, for example if its blocks are larger than a page. Earlier writes are safe, because a sync
+// on the new descriptor covers the whole file.
 template <files Files>
 result<void> page_writer<Files>::fall_back(file& of, const error& why) noexcept {
     if (why.os != EINVAL) return why;

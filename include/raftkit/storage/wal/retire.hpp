@@ -1,6 +1,6 @@
 #pragma once
-// Segments that the log needs no more become spares. They lose their names lowest first, and the
-// directory is synced before one is used again: after a crash the run of segments has no gap.
+// Turns obsolete segments into spares. They are renamed in ascending order, and the directory is
+// synced before any is reused, so the remaining segments are still consecutive after a crash.
 
 #include <mutex>
 
@@ -11,7 +11,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace wal_disk {
 
-// run() may be called from two threads, beside add().
+// Thread-safe: two threads may call run(), concurrently with add().
 template <files Files>
 class segment_retirer {
 public:
@@ -22,14 +22,16 @@ public:
     }
     segment_retirer(segment_retirer&&) = delete;
 
-    // `becomes`: a spare, or an unfinished one that is removed. Requires: rising numbers.
+    // Queues segment `seq`, which must be higher than those queued before. `becomes` selects
+    // whether the file turns into a spare, or into an unfinished spare that will be deleted.
     void add(u64 seq, file_kind becomes) {
         const std::lock_guard hold(guard_);
         queued_.push_back({becomes, seq});
         wanting_ = true;
     }
     bool wanting() const noexcept { return wanting_.load(); }
-    // All that was added. If it lacked a descriptor it may be called again; any other error stays.
+    // Retires all queued segments. After a lack of file descriptors it may be retried, but any
+    // other error is permanent.
     result<void> run() noexcept;
 
 private:
@@ -38,10 +40,10 @@ private:
     Files files_;
     const wal_options* options_;
     segment_preparer<Files>* spares_;
-    std::mutex guard_;                       // of queued_; never held while the disk is waited for
-    detail::lean_vector<file_name> queued_;  // what each becomes, and its number as a segment
+    std::mutex guard_;                       // protects queued_; never held during I/O
+    detail::lean_vector<file_name> queued_;  // each segment's future kind and current number
     std::atomic<bool> wanting_{false};
-    std::mutex working_;  // held through run(); of what follows
+    std::mutex working_;  // held throughout run(); protects the members below
     detail::lean_vector<file_name> renamed_;
     error failed_;
     std::string from_, to_;

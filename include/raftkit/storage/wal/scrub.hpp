@@ -1,12 +1,13 @@
 #pragma once
-// Reads again what the log does not write any more, before a start or a peer needs it: what rots on
-// a disk is found by who looks at it. It knows the files and nothing of the engine, so it
-// may run in a context of its own, beside everything else, and costs the log nothing.
+// Rereads the closed segments of the log, to find latent disk corruption before a restart or a peer
+// needs the data. A scrub uses only the files and not the engine, so it can run on another thread
+// without blocking the log.
 //
-//   wal-1 ──▶ wal-2 ──▶ ... ──▶ the newest: only its header, which says where wal-(n-1) ended
+//   wal-1 ──▶ wal-2 ──▶ ... ──▶ wal-n: only its header, which records where wal-(n-1) ends
 //
-// A segment is whole if its frames lead from where its header says that it begins to where the next
-// one says (row 3 of the recovery table). What is retired meanwhile is no damage.
+// A segment is intact if its frames lead from the start that its own header records to the end that
+// the next header records (row 3 of the recovery table in README.md). A segment that is retired
+// during the scrub is not reported as corrupt.
 
 #include <string>
 
@@ -22,7 +23,7 @@ template <class Files>
 class scrub_cycle;
 }
 
-// One cycle over the segments that are there when it begins.
+/// One verification pass over the segments that exist when it starts. It is not thread-safe.
 template <class Files>
 class log_scrub {
 public:
@@ -31,8 +32,8 @@ public:
     log_scrub& operator=(log_scrub&&) noexcept;
     ~log_scrub();
 
-    // Reads on, for about a MiB, at least a frame. Damage costs the rest of its segment, an error
-    // (the disk failed) the rest of the cycle.
+    /// Verifies about 1 MiB more, but at least one frame, and blocks on the disk. After corruption,
+    /// the rest of that segment is skipped. An I/O error ends the pass.
     result<log_scrubbed> step() noexcept;
 
 private:

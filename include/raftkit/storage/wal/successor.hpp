@@ -1,11 +1,11 @@
 #pragma once
-// The next segment of a busy log gets its name ahead of need, beside the commits. What its header
-// will say is not known yet, so it has a placeholder; recovery takes such a file for no part of the
-// log (row 7).
+// Gives the next segment of a busy log its name in advance, concurrently with the commits. The
+// contents of its header are not known yet, so the file gets a placeholder. Recovery does not treat
+// such a file as part of the log (row 7 of the recovery table in README.md).
 //
-//   none ─want()─▶ wanted ─placeholder, sync─▶ headed ─rename─▶ renamed ─directory─▶ named
+//   none ─want()─▶ wanted ─placeholder, sync─▶ headed ─rename─▶ renamed ─sync dir──▶ named
 //     ▲                                                            │                   │
-//     └───────────── claim(): before the rename it is given up ◀───┴───────────────────┘
+//     └───────────── claim(); before the rename, it cancels ◀──────┴───────────────────┘
 
 #include <array>
 #include <atomic>
@@ -17,7 +17,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace wal_disk {
 
-// step() may run on another thread than the rest.
+// step() may run on a background thread, concurrently with the other member functions.
 template <files Files>
 class segment_successor {
 public:
@@ -25,14 +25,16 @@ public:
         : files_(files), options_(&options), spares_(&spares) {}
     segment_successor(segment_successor&&) = delete;
 
-    // False: it was asked for this segment before, and does nothing.
+    // Requests a successor for `current`. Returns false and does nothing if it was requested
+    // before.
     bool want(const segment_header& current) noexcept;
-    // The name is durable: a seal may say that the file is there.
+    // Returns whether the successor's name is durable, so that a seal may state that it exists.
     bool named() const noexcept { return stage_.load() == stage::named; }
     bool holds_spare() const noexcept { return stage_.load() >= stage::headed; }
-    // Waits for a step that is under way. True: the file has its name. Otherwise it gets none.
+    // Waits for a running step. Returns true if the file has been renamed. Otherwise cancels the
+    // request and returns false.
     result<bool> settle() noexcept;
-    // The same, and the file is the caller's.
+    // Calls settle(), and hands the file over to the caller if it has been renamed.
     result<bool> claim() noexcept {
         const result<bool> there = settle();
         if (there && *there) stage_ = stage::none;
@@ -43,7 +45,8 @@ public:
         const stage now = stage_.load();
         return now == stage::wanted || now == stage::headed;
     }
-    // One sync. An error that is no lack of descriptors: nobody knows which names there are.
+    // Performs the next step, which costs one sync. After any error other than a lack of file
+    // descriptors, the names in the directory are unknown.
     result<void> step() noexcept;
 
 private:
@@ -57,7 +60,7 @@ private:
     segment_preparer<Files>* spares_;
     std::atomic<stage> stage_{stage::none};
     segment_header placeholder_;  // changes only while the stage is none
-    std::mutex working_;          // held through a step; of what follows
+    std::mutex working_;          // held throughout a step; protects the members below
     u64 spare_ = 0;
     error failed_;
     std::string from_, to_;
@@ -90,10 +93,10 @@ result<void> segment_successor<Files>::step() noexcept {
     return {};
 }
 
-// Nothing depends on it yet: after a failure the rotation is done on the spot.
+// Nothing depends on the placeholder yet, so a failure only makes the rotation synchronous.
 template <files Files>
 void segment_successor<Files>::write_placeholder() noexcept {
-    spare_ = spares_->ready() > 1 ? spares_->take() : 0;  // the last one is the reserve
+    spare_ = spares_->ready() > 1 ? spares_->take() : 0;  // the last spare is reserved
     if (spare_ == 0) return stage_.store(stage::none);
     name_file(from_, options_->directory, {file_kind::spare, spare_});
     store_segment_header(bytes_, placeholder_);
@@ -110,7 +113,8 @@ void segment_successor<Files>::write_placeholder() noexcept {
     stage_ = stage::none;
 }
 
-// Without a descriptor for the directory the rotation syncs it.
+// Renames the spare and syncs the directory. If no file descriptor is available for the sync, the
+// rotation syncs the directory later.
 template <files Files>
 result<void> segment_successor<Files>::give_name() noexcept {
     name_file(to_, options_->directory, {file_kind::segment, placeholder_.seq});

@@ -1,12 +1,12 @@
 #pragma once
-// Defaults and ranges of the WAL's options.
+// The defaults and the validation of wal_options.
 
 #include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/storage/wal/options.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
-// Not an initializer list of durations: g++ 12 warns of it where it is inlined.
+// This uses a loop, because g++ 12 warns about an initializer list of durations when it is inlined.
 RAFTKIT_INLINE std::vector<duration> default_prepare_delays() {
     std::vector<duration> delays;
     for (const i64 ms : {100, 1'000, 3'000, 5'000, 10'000, 20'000})

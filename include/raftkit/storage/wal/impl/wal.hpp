@@ -1,5 +1,5 @@
 #pragma once
-// The bodies of basic_wal.
+// The member functions of basic_wal.
 
 #include <memory>
 #include <utility>
@@ -15,7 +15,8 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-// What stays in place when a log is moved before it is open: the engine points to the options.
+// The state is on the heap, so that a basic_wal can be moved although the engine points to the
+// options.
 template <class Files, class Runner>
 struct basic_wal<Files, Runner>::parts {
     static_assert(files<Files>);
@@ -28,7 +29,7 @@ struct basic_wal<Files, Runner>::parts {
     wal_options options;
     Files files;
     Runner runner;
-    detail::owned<log_engine> engine;  // while it is open
+    detail::owned<log_engine> engine;  // null while the log is closed
 };
 
 template <class Files, class Runner>
@@ -47,7 +48,7 @@ basic_wal<Files, Runner>::~basic_wal() {
     close();
 }
 
-// ---- opening and closing -----------------------------------------------------------------------
+// ---- Opening and closing
 
 template <class Files, class Runner>
 result<recovered_log> basic_wal<Files, Runner>::open(const identity& who,
@@ -101,7 +102,7 @@ persisted basic_wal<Files, Runner>::stopped() noexcept {
     return {{}, {errc::stopped, 0, "wal: not open"}, 0, {}, {}};
 }
 
-// ---- a turn ------------------------------------------------------------------------------------
+// ---- Requests from the event loop
 
 template <class Files, class Runner>
 persisted basic_wal<Files, Runner>::persist(const persist_batch& batch) noexcept {
@@ -124,7 +125,7 @@ void basic_wal<Files, Runner>::compact(const log_base& upto) noexcept {
     end_turn();
 }
 
-// Without a flush() to come, a failure is told by the next persist().
+// Starts the queued work if the caller does not use flush(). The next persist() reports a failure.
 template <class Files, class Runner>
 void basic_wal<Files, Runner>::end_turn() noexcept {
     if (!turns_end_by_flush_) parts_->runner.flush();
@@ -146,7 +147,7 @@ instant basic_wal<Files, Runner>::tick(instant now) noexcept {
     return is_open() ? parts_->runner.tick(now) : never;
 }
 
-// ---- what is asked beside it -------------------------------------------------------------------
+// ---- Queries and settings
 
 template <class Files, class Runner>
 void basic_wal<Files, Runner>::locate(damage& found) const {
