@@ -1,5 +1,5 @@
 #pragma once
-// What the requirements of all concepts are made of.
+// Helpers that the requirements of all component concepts share.
 
 #include <concepts>
 #include <type_traits>
@@ -10,8 +10,10 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace need {
 
+/// Requires an expression to return `result<R>`.
 template <class T, class R>
 concept gives = std::same_as<T, result<R>>;
+/// Requires an expression to return `void`.
 template <class T>
 concept gives_nothing = std::same_as<T, void>;
 

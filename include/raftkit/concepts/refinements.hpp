@@ -1,7 +1,7 @@
 #pragma once
-// What a part can do beyond the least that its concept asks for, as a question to the object. For
-// almost all types the compiler knows the answer. A type that stands for one that is not seen here
-// (`stand_in`, for the compiled part) answers by itself, when the program runs.
+// Functions that query the optional capabilities of a component. For most types the answer is a
+// compile-time constant. The type-erased proxies of precompiled mode derive from `stand_in`, and
+// answer at run time for the type that they wrap.
 
 #include <optional>
 
@@ -12,7 +12,8 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-// Whether a snapshot is something that the machine understands; asked before it touches anything.
+/// Returns `incompatible` if `Machine` cannot restore the snapshot `of`, and no error otherwise.
+/// The node calls this before it changes any state. Thread-safe.
 template <class Machine>
 error check_readable(const snapshot_manifest& of) noexcept {
     if constexpr (stateless_machine<Machine>) return {};
@@ -34,9 +35,10 @@ struct stand_in {};
 template <class T>
 concept stands_for_another = std::is_base_of_v<stand_in, T>;
 
-// ---- machines ----
+// ---- State machines ----
 
-// Its commands carry the leader's time, whatever node_options::stamp_time says.
+// A state machine whose commands need the leader's timestamp, regardless of
+// node_options::stamp_time.
 template <class Machine>
 concept timed_machine = requires { requires Machine::needs_time; };
 template <class Machine>
@@ -47,7 +49,7 @@ constexpr bool needs_time(const Machine& machine) noexcept {
         return timed_machine<Machine>;
     }
 }
-// The newest set of commands that its apply() knows; members agree on the least of theirs.
+// The newest command version that apply() supports. The members agree on the lowest such version.
 template <class Machine>
 inline constexpr u32 commands_of = 0;
 template <class Machine>
@@ -63,7 +65,8 @@ constexpr u32 commands_known_to(const Machine& machine) noexcept {
         return commands_of<Machine>;
     }
 }
-// It understands framed commands, and tells log time on any thread: exactly_once.
+// A state machine, such as exactly_once, that accepts commands with request ids and can report log
+// time on any thread.
 template <class Machine>
 concept keyed_machine = requires { requires Machine::takes_request_keys; };
 template <class Machine>
@@ -125,14 +128,14 @@ constexpr bool cuts_log(const Machine& machine) noexcept {
         return log_cutting_machine<Machine>;
     }
 }
-// What it applied by itself. Requires: is_durable().
+// Returns the last entry that the state machine has made durable itself. Requires is_durable().
 template <class Machine>
 log_id durable_index_of(const Machine& machine) noexcept {
     if constexpr (stands_for_another<Machine> || durable_machine<Machine>)
         return machine.durable_index();
     return {};
 }
-// Of the images that it makes.
+// Returns the schema version of the snapshots that the state machine writes.
 template <class Machine>
 u32 schema_written_by(const Machine& machine) noexcept {
     if constexpr (stands_for_another<Machine>) {
@@ -153,7 +156,7 @@ bool reads_schema(const Machine& machine, u32 schema) noexcept {
         return schema == 0;
     }
 }
-// check_readable() of this machine, for who does not know it.
+// A pointer to check_readable<Machine>, for code that does not know the state machine's type.
 using readable_check = error (*)(const snapshot_manifest&) noexcept;
 template <class Machine>
 readable_check readable_check_of(const Machine& machine) noexcept {
@@ -164,9 +167,10 @@ readable_check readable_check_of(const Machine& machine) noexcept {
     }
 }
 
-// ---- images ----
+// ---- Images ----
 
-// What they return is a parameter, so that it is instantiated only where they are called.
+// The result types are template parameters, so that each std::optional is instantiated only where
+// these functions are called.
 template <class Image, class Section = section_meta>
 std::optional<Section> section_of(const Image& image) {
     if constexpr (stands_for_another<Image> || sectioned_image<Image>) return image.section();
@@ -178,7 +182,7 @@ std::optional<Position> position_of(const Image& image) noexcept {
     return std::nullopt;
 }
 
-// ---- stores ----
+// ---- Stores ----
 
 template <class Store>
 constexpr bool keeps_metadata_only(const Store& store) noexcept {
@@ -189,9 +193,9 @@ constexpr bool keeps_metadata_only(const Store& store) noexcept {
     }
 }
 
-// ---- policies ----
+// ---- Policies ----
 
-// Whether bulk work goes by what the log takes, and not by a number.
+// Returns whether the throttle adapts to the log's sync latency instead of using a fixed rate.
 template <class Throttle>
 constexpr bool spares_log(const Throttle& throttle) noexcept {
     if constexpr (stands_for_another<Throttle>) {
@@ -209,7 +213,7 @@ constexpr bool is_heard(const Observer& observer) noexcept {
     }
 }
 
-// Without a quota there is always a slot, and nothing that says so.
+// The default quota: a slot is always available, and it needs no state.
 struct no_quota {
     struct slot {
         constexpr slot(const no_quota&, bulk_use, completion_port) noexcept {}

@@ -1,5 +1,5 @@
 #pragma once
-// Which members of a node's Policies a type could be, judged by the concepts that it satisfies.
+// Determines which members of Policies a type could serve as, from the concepts that it satisfies.
 
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/concepts/policies.hpp>
@@ -8,7 +8,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-namespace policy_kind {  // bits, named after the members
+namespace policy_kind {  // one bit for each member of Policies
 enum : unsigned {
     trigger = 1u << 0,
     compaction = 1u << 1,

@@ -1,8 +1,7 @@
 #pragma once
-// Optional members that a node would ignore: the name is right and the signature is not, or the
-// name is a likely misspelling. Such a function may be a helper of a part that works, so the
-// compiler warns and goes on, even under -Werror. The conformance suites report from the same
-// lists.
+// Warns about optional members that a node would ignore, because the signature is wrong or the name
+// is a likely misspelling. The function might be an unrelated helper of a working component, so
+// this remains a warning even under -Werror. The conformance suites use the same lists of members.
 
 #include <type_traits>
 
@@ -11,7 +10,8 @@
 #define RAFTKIT_HAS_FUNCTION(name) \
     requires { requires ::raftkit::detail::is_authors_function<decltype(&Part::name)>; }
 
-// Describes one member as a type of its name. `fits` is its concept; `a`, `b`, `c` misspell it.
+// Defines a struct `name` that describes one optional member of the component `who`. `fits` is the
+// member's concept, and `a`, `b` and `c` are likely misspellings of its name.
 #define RAFTKIT_OPTIONAL(who, name, fits, declaration, a, b, c)                                    \
     struct name {                                                                                  \
         static constexpr const char* signature = declaration;                                      \
@@ -30,7 +30,8 @@
         ignored() noexcept {}                                                                      \
     }
 
-// For a member that a node calls, but whose result it can't use.
+// Reports a compile error for an optional member that the node would call, but whose result it
+// cannot use.
 #define RAFTKIT_SAY_OPTIONAL(fact, who, name, declaration)                                         \
     static_assert(fact, "raftkit: " who "'s optional `" name "` must be declared as `" declaration \
                         "`; see docs/reference/concepts.md")
@@ -39,7 +40,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// What a part inherits from the kit is no mistake of its author's: such bases say so.
+// Whether a member pointer refers to a function of the component's author. raftkit's own base
+// classes specialize this to false, so that inherited functions cause no warning.
 template <class Pointer>
 inline constexpr bool is_authors_function = std::is_member_function_pointer_v<Pointer>;
 

@@ -1,14 +1,14 @@
 #pragma once
-// How a sentence about a part is said; see concepts/diagnose.hpp. A `lax` concept is a need without
-// noexcept and const, so that "lacks it" and "is not noexcept" are different sentences. Nothing but
-// a diagnosis asks it.
+// The macros that report a component's mistakes at compile time (concepts/diagnose.hpp). A concept
+// in `lax` is the one in `need` without noexcept and const, so that a missing member and a missing
+// qualifier get different messages. Only the diagnostics use the `lax` concepts.
 
 #include <concepts>
 
 #include <raftkit/config.hpp>
 
-// Two sentences about one member: it is missing (or returns something else), or only its qualifiers
-// are.
+// RAFTKIT_SAY fails with a message unless `fact` holds. RAFTKIT_SAY_BOTH has two messages for one
+// member: one if it is missing or has the wrong return type, and one if it only lacks `qualifiers`.
 #define RAFTKIT_SAY(fact, sentence) \
     static_assert(fact, "raftkit: " sentence "; see docs/reference/concepts.md")
 #define RAFTKIT_SAY_BOTH(lax_fact, fact, who, signature, qualifiers)    \

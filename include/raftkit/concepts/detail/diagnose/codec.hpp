@@ -1,5 +1,5 @@
 #pragma once
-// What is amiss with codecs and ciphers, sentence by sentence: see concepts/diagnose.hpp.
+// Compile-time messages for a type that is not a valid codec or cipher (concepts/diagnose.hpp).
 
 #include <raftkit/concepts/codec.hpp>
 #include <raftkit/concepts/diagnose/say.hpp>

@@ -1,10 +1,11 @@
 #pragma once
-// Policies override by declaring a member again, so a misspelt one would compile and never
-// be asked. C++20 can't list the names of members, but aggregate initialization shows their types:
-// a struct that has a trigger and does not declare `trigger` has misspelt it.
+// Detects misspelled members in a Policies struct. A policy is overridden by redeclaring its
+// member, so a misspelled name would compile and be ignored. C++20 cannot list member names, but
+// aggregate initialization reveals member types. A struct that contains a trigger without declaring
+// `trigger` has misspelled the name.
 //
-// A program may keep an executor there for jobs of its own, so the type proves nothing of those. An
-// executor under a likely misspelling of `apply_on` or `work_on` is a warning.
+// The type proves nothing for executors, because an application may keep one there for its own
+// jobs. An executor whose name is a likely misspelling of `apply_on` or `work_on` causes a warning.
 
 #include <type_traits>
 #include <utility>
@@ -20,11 +21,12 @@ namespace detail {
 template <class Member, class Owner>
 Owner* owner_of(Member Owner::*);
 
-// The members that `Level`, a base of `Policies` or itself, declares, or a class derived from it.
-// There is no pointer to a member that is a reference or static: those count as declared.
+// Returns the policy_kind bits of the members that are declared in `Level` or in a class derived
+// from it. `Level` is `Policies` or one of its bases. Reference and static members always count as
+// declared, because there is no pointer to member that would reveal their class.
 template <class Policies, class Level>
 constexpr unsigned kinds_declared() noexcept {
-    unsigned kinds = policy_kind::work_on;  // executors are judged by their names
+    unsigned kinds = policy_kind::work_on;  // executors are checked by name instead
 #define RAFTKIT_DECLARED(name)                                                                    \
     if constexpr (                                                                                \
         requires(Policies& all) { all.name; } &&                                                  \
@@ -48,7 +50,7 @@ constexpr unsigned kinds_declared() noexcept {
 template <class Policies, class Level = Policies>
 constexpr bool has_misspelt_policy() noexcept;
 
-// `Element` is a base or a member of `Level`.
+// Returns whether `Element`, a base or member of `Level`, is or contains a misspelled policy.
 template <class Policies, class Level, class Element>
 constexpr bool is_misspelt() noexcept {
     if constexpr (!std::is_class_v<Element> || std::is_same_v<Element, Level>) {
@@ -61,7 +63,9 @@ constexpr bool is_misspelt() noexcept {
     }
 }
 
-// Never called. Without bodies clang warns where Policies has internal linkage.
+// Probes for aggregate initialization: any_element converts to every type, and used_element only to
+// types that are not misspelled policies. The conversions are never called, but without bodies
+// clang warns if Policies has internal linkage.
 struct any_element {
     template <class Element>
     operator Element() const {
@@ -76,7 +80,7 @@ struct used_element {
     }
 
 private:
-    // Were it deleted, clang would go on to initialize the element's own members.
+    // This is private, not deleted. Otherwise clang would initialize the element's own members.
     template <class Element>
         requires(is_misspelt<Policies, Level, std::remove_cv_t<Element>>())
     operator Element() const;
@@ -87,7 +91,8 @@ constexpr bool initializes(std::index_sequence<Each...>) noexcept {
     return requires { Level{(void(Each), Element{})...}; };
 }
 
-// With as many elements as `Level` takes, of the first `Count`.
+// Finds the largest number of initializers, up to `Count`, that `Level` accepts, and returns
+// whether one of those elements is a misspelled policy.
 template <class Policies, class Level, std::size_t Count>
 constexpr bool refuses_an_element() noexcept {
     constexpr std::make_index_sequence<Count> each{};
@@ -110,7 +115,7 @@ constexpr bool has_misspelt_policy() noexcept {
     }
 }
 
-// In the form of an optional member, for warn_of_near_miss().
+// Has the same interface as a RAFTKIT_OPTIONAL description, so that warn_of_near_miss() accepts it.
 struct misspelt_executor {
     template <class Policies>
     static constexpr bool found = false;

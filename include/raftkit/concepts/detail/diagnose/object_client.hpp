@@ -1,5 +1,5 @@
 #pragma once
-// What is amiss with object clients, sentence by sentence: see concepts/diagnose.hpp.
+// Compile-time messages for a type that is not a valid object client (concepts/diagnose.hpp).
 
 #include <raftkit/concepts/diagnose/say.hpp>
 #include <raftkit/concepts/object_client.hpp>

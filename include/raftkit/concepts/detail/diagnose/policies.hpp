@@ -1,5 +1,5 @@
 #pragma once
-// What is amiss with policies and observers, sentence by sentence: see concepts/diagnose.hpp.
+// Compile-time messages for a type that is not a valid policy or observer (concepts/diagnose.hpp).
 
 #include <raftkit/concepts/detail/diagnose/misspelt_policy.hpp>
 #include <raftkit/concepts/diagnose/say.hpp>
@@ -127,7 +127,7 @@ struct diagnose_observer {
     static constexpr bool said = true;
 };
 
-// Asks about one member of the policies, if it is there at all.
+// Checks that Policies has the member `name`, and if so applies `diagnose` to its type.
 #define RAFTKIT_SAY_MEMBER(name, diagnose)                                    \
     RAFTKIT_SAY(                                                              \
         requires(P& p) { p.name; }, "Policies lacks the member `" #name "`"); \

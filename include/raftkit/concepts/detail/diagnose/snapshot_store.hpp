@@ -1,6 +1,6 @@
 #pragma once
-// What is amiss with SnapshotStore, its writers and its readers, sentence by sentence: see
-// concepts/diagnose.hpp.
+// Compile-time messages for a type that is not a valid SnapshotStore, or has an invalid writer or
+// reader (concepts/diagnose.hpp).
 
 #include <raftkit/concepts/diagnose/optional.hpp>
 #include <raftkit/concepts/diagnose/say.hpp>
@@ -129,7 +129,7 @@ struct diagnose_snapshot_store {
     static_assert(said_of_near_misses<S>(optional_in_store::all{}));
     static constexpr bool said = true;
 };
-// Apart from the rest, because a store that is only lent need not move.
+// This check is separate, because a borrowed store need not be movable.
 template <class S>
 struct diagnose_owned_store {
     RAFTKIT_SAY(std::is_move_constructible_v<S>,

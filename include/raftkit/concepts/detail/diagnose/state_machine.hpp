@@ -1,6 +1,6 @@
 #pragma once
-// What is amiss with StateMachine, its images and its restore writers, sentence by sentence: see
-// concepts/diagnose.hpp.
+// Compile-time messages for a type that is not a valid StateMachine, or has an invalid image or
+// restore writer (concepts/diagnose.hpp).
 
 #include <raftkit/concepts/diagnose/say.hpp>
 #include <raftkit/concepts/state_machine.hpp>
@@ -70,7 +70,7 @@ constexpr bool said_of_restore_writer() noexcept {
     }
     return true;
 }
-// What machines on plain values may have, too.
+// Checks the optional members that simple state machines may have as well.
 template <class M>
 struct diagnose_machine_extras {
     RAFTKIT_SAY(

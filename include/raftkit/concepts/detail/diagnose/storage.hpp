@@ -1,5 +1,5 @@
 #pragma once
-// What is amiss with Storage, sentence by sentence: see concepts/diagnose.hpp.
+// Compile-time messages for a type that is not a valid Storage (concepts/diagnose.hpp).
 
 #include <raftkit/concepts/diagnose/optional.hpp>
 #include <raftkit/concepts/diagnose/say.hpp>

@@ -1,5 +1,5 @@
 #pragma once
-// What is amiss with Transport, sentence by sentence: see concepts/diagnose.hpp.
+// Compile-time messages for a type that is not a valid Transport (concepts/diagnose.hpp).
 
 #include <raftkit/concepts/diagnose/optional.hpp>
 #include <raftkit/concepts/diagnose/say.hpp>
@@ -68,7 +68,8 @@ struct diagnose_drain {
                          "result<void> attach(poller&)");
     static constexpr bool said = true;
 };
-// A node that can't call drain() would wait for posts, and never hear anything.
+// Checks drain() if the transport appears to be pollable. A node that cannot call drain() would
+// wait for posted messages, and never receive any.
 template <class T>
 constexpr bool said_of_drain() noexcept {
     if constexpr (need::transport_attach<T> || lax::drain<T>) return diagnose_drain<T>::said;
