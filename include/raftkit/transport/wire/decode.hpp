@@ -119,16 +119,22 @@ private:
 template <class Frame, class Body, class... Address>
 result<wire_frame> decode_body(const frame_head& head, const std::byte* at, block& owner,
                                Address... address) noexcept {
-    Body body;
+    // The fields are read in place, because copying a message just after writing it stalls the CPU.
+    result<wire_frame> decoded = wire_frame(Frame{address..., Body{}});
+    Frame& frame = *std::get_if<Frame>(&*decoded);
     frame_reader reader(head, at, &owner);
-    for_each_field(body, reader);
-    if (head.tail_crc != reader.expected_tail_crc())
-        return bad_frame("transport/wire.tail_checksum");
-    if (!reader.complete()) {
-        if constexpr (std::is_same_v<Frame, Body>) return bad_frame("transport/wire.control");
-        return bad_frame("transport/wire.message");
+    if constexpr (std::is_same_v<Frame, Body>) {
+        for_each_field(frame, reader);
+    } else {
+        for_each_field(*std::get_if<Body>(&frame.body), reader);
     }
-    return wire_frame(Frame{address..., body});
+    if (head.tail_crc != reader.expected_tail_crc()) {
+        decoded = bad_frame("transport/wire.tail_checksum");
+    } else if (!reader.complete()) {
+        decoded = std::is_same_v<Frame, Body> ? bad_frame("transport/wire.control")
+                                              : bad_frame("transport/wire.message");
+    }
+    return decoded;
 }
 
 /// Checks the part of a header that all protocol versions share.
