@@ -16,7 +16,7 @@ bool has(const std::string& text, std::string_view part) { return text.find(part
 
 }  // namespace
 
-// Programs that were written before the kit had such a function have their own.
+// An application that predates the library's to_string(error) may define its own.
 namespace own {
 struct plain {
     static std::string of(const error& why);
@@ -33,7 +33,7 @@ std::string to_string(const T&) {
 std::string of(const error& why) { return to_string(why); }
 }  // namespace own_template
 
-TEST_CASE("to_string: a program's own one is preferred, be it a template or not") {
+TEST_CASE("to_string: an application's own overload is preferred, even if it is a template") {
     const error why{errc::busy};
     CHECK(own::plain::of(why) == "mine");
     CHECK(own_template::of(why) == "mine for all");
@@ -42,7 +42,7 @@ TEST_CASE("to_string: a program's own one is preferred, be it a template or not"
     CHECK(to_string(7) == "7");
 }
 
-TEST_CASE("to_string: every code says something of its own, without the name of a code") {
+TEST_CASE("to_string: every code has a distinct message that contains no identifier") {
     std::string all = "\n";
     for (int number = 0; number <= static_cast<int>(errc::unauthentic); ++number) {
         const std::string text = to_string(error{static_cast<errc>(number)});
@@ -55,7 +55,7 @@ TEST_CASE("to_string: every code says something of its own, without the name of 
     CHECK(to_string(error{static_cast<errc>(999)}) == "an unknown error");
 }
 
-TEST_CASE("to_string: which file, why, and what to do") {
+TEST_CASE("to_string: a message names the file, the cause and the remedy") {
     const error why = detail::about({errc::io, EACCES, "io/files.open"}, "/srv/node-1/wal-1.log");
     CHECK(to_string(why) ==
           "can't open /srv/node-1/wal-1.log: Permission denied. Grant access to the user that "
@@ -105,7 +105,7 @@ TEST_CASE("to_string: a definition applies to its whole `where`, which may end w
     CHECK_FALSE(has(text_of(where + "es"), "than the snapshot"));
 }
 
-TEST_CASE("a name is that of the error's own file, or none") {
+TEST_CASE("an error finds its own subject or none, but never that of another error") {
     const error open{errc::not_found, ENOENT, "io/files.open"};
     const error first = detail::about(open, "first"), second = detail::about(open, "second");
     CHECK(detail::number_in(first) == 0);
@@ -113,10 +113,10 @@ TEST_CASE("a name is that of the error's own file, or none") {
     CHECK(detail::subject_of(second) == "second");
     CHECK(detail::subject_of(open) == "");
     CHECK(to_string(open) == "can't open a file: No such file or directory. Check the path");
-    // The same once more is the same.
+    // A repeated failure reuses its entry.
     CHECK(detail::about(open, "first").detail == first.detail);
 
-    // An offset stays one; it may be that of several files.
+    // An offset stays in `detail`. If two files fail at the same offset, the subject is unknown.
     const error read{errc::io, EIO, "io/files.read_at", 4096};
     CHECK(detail::about_numbered(read, "left").detail == 4096);
     CHECK(detail::subject_of(read) == "left");
@@ -128,7 +128,7 @@ TEST_CASE("a name is that of the error's own file, or none") {
     CHECK(detail::subject_of(detail::about(open, longer)) ==
           longer.substr(longer.size() - detail::subject_bytes_max));
 
-    // Newer ones take its place, and never give it theirs.
+    // Newer subjects evict the first one, whose error then has no subject.
     for (std::size_t k = 0; k < detail::subjects_kept; ++k)
         (void)detail::about(open, std::to_string(k));
     CHECK(detail::subject_of(first) == "");

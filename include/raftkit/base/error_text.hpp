@@ -1,5 +1,5 @@
 #pragma once
-// An error in plain sentences: what failed, of which file, address or node, why, and what to do.
+// Turns an error into a message that says what failed, why, and what to do about it.
 //
 //   if (!node) std::cerr << to_string(node.why()) << '\n';
 
@@ -13,15 +13,21 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 std::string text_of_error(const error& why);
-// What the `where` of something damaged says of it, without the part of the kit that found it.
+// Describes the corruption that `where` reports, without naming the component that detected it.
 std::string damage_words(const char* where);
-// The same text for as long as the program lives, for a `where` that is made at run time. Empty if
-// there are 64 others.
+// Returns a copy of `text` that lives until the process exits, for a `where` that is built at run
+// time. The copy has at most 399 bytes. Returns "" if 64 other strings are already kept, or if the
+// table stays locked.
 const char* kept_text(std::string_view text) noexcept;
 }  // namespace detail
 
-// Found by its argument. A program's own to_string(error) is always preferred, be it a template or
-// not: hence the constraint, and the arguments that nobody passes.
+/// Returns a message for people that describes `why` and, where possible, a remedy.
+///
+/// Thread-safe. Call it soon after the failure, because the process keeps the file names, addresses
+/// and option values of only its 64 most recent errors. The wording can change between releases.
+///
+/// Argument-dependent lookup finds this function. The constraint and the empty parameter pack make
+/// overload resolution prefer an application's own to_string(error), even if that is a template.
 template <std::same_as<error> Error, class... None>
     requires(sizeof...(None) == 0)
 std::string to_string(const Error& why, const None&...) {

@@ -1,6 +1,7 @@
 #pragma once
-// How a CRC32C changes when 1,024 zero bytes follow: what joins the three streams of a large input.
-// Plain numbers, as in checksum_tables.hpp.
+// A table that gives the change of a CRC32C when 1,024 zero bytes are appended to its input.
+// crc32c() uses it to combine the three streams of a large input. The table is precomputed to save
+// compile time, and tests/base/checksum_tables_test.cpp verifies it.
 
 #include <raftkit/base/ordinal.hpp>
 
@@ -10,7 +11,7 @@ namespace detail {
 
 // clang-format off
 
-// [k][b]: what a sum whose byte k is b, and whose other bytes are 0, becomes by 1,024 zero bytes.
+// Entry [k][b] is the result of appending 1,024 zero bytes to an input whose CRC is b << (8 * k).
 inline constexpr u32 crc_stream_shift[4][256] = {
     {
     0x00000000, 0xfe314258, 0xf98ef241, 0x07bfb019, 0xf6f19273, 0x08c0d02b, 0x0f7f6032, 0xf14e226a,

@@ -1,6 +1,6 @@
 #pragma once
-// The tables of CRC32C as plain numbers: made by constexpr functions they cost every unit that
-// includes them a quarter of a second. tests/base/checksum_tables_test.cpp computes them anew.
+// The precomputed lookup tables of CRC32C. Computing them with constexpr functions would add 0.25 s
+// to every translation unit. tests/base/checksum_tables_test.cpp verifies them.
 
 #include <raftkit/base/ordinal.hpp>
 
@@ -10,7 +10,7 @@ namespace detail {
 
 // clang-format off
 
-// [k][b]: the sum of byte b, followed by k zero bytes.
+// Entry [k][b] is the CRC of the byte b followed by k zero bytes.
 inline constexpr u32 crc_bytes_table[8][256] = {
     {
     0x00000000, 0xf26b8303, 0xe13b70f7, 0x1350f3f4, 0xc79a971f, 0x35f1141c, 0x26a1e7e8, 0xd4ca64eb,

@@ -1,6 +1,7 @@
 #pragma once
-// Which file or address a failed call was about. An error has no room for a name: the newest names
-// are kept here, for the whole process, and an error finds its own by its `detail`.
+// The subject of an error is the file, the address or the option values that the error is about.
+// An `error` has no space for text, so a process-wide table keeps the most recent subjects, and the
+// error's `detail` identifies its entry. All functions in this header are thread-safe.
 
 #include <string>
 #include <string_view>
@@ -11,23 +12,22 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// The number of a kept name stands where an error has no other number. No offset in a file is that
-// large.
+// The upper half of a `detail` that holds the id of a subject. No file offset is this large.
 inline constexpr u64 subject_mark = u64{0xfa11'ed00} << 32;
 constexpr bool is_subject(u64 number) noexcept { return number >> 32 == subject_mark >> 32; }
-// The offset, index or id in `why`; 0 if there is none.
+// Returns the offset, index or node id in `why.detail`, or 0 if that field refers to a subject.
 constexpr u64 number_in(const error& why) noexcept {
     return is_subject(why.detail) ? 0 : why.detail;
 }
 
 inline constexpr std::size_t subjects_kept = 64;
-inline constexpr std::size_t subject_bytes_max = 240;  // of a longer name its end is kept
+inline constexpr std::size_t subject_bytes_max = 240;  // a longer subject loses its beginning
 
-// `why`, which is about `subject` from now on.
+// Stores `subject`, and returns `why` with the subject's id in `detail`.
 error about(error why, std::string_view subject) noexcept;
-// The same for an error whose `detail` is an offset, and stays one.
+// Stores `subject` for an error whose `detail` already holds a number, and returns `why` unchanged.
 error about_numbered(error why, std::string_view subject) noexcept;
-// Empty if it had none, if newer ones took its place, or if it might be one of several.
+// Returns the subject of `why`, or "" if it has none, or if it was evicted or is ambiguous.
 std::string subject_of(const error& why);
 
 }  // namespace detail

@@ -1,7 +1,7 @@
 #pragma once
-// std::exchange and std::swap for the handles that every program sees. Those of the library work
-// out for each type whether they can be called and whether they throw, which costs the compiler
-// more than the class that calls them.
+// Substitutes for std::exchange and std::swap, for the handle types that every application
+// compiles. The standard versions evaluate their constraints and noexcept conditions for each type,
+// which takes longer to compile than the class that calls them.
 
 #include <type_traits>
 
@@ -11,7 +11,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// For pointers and numbers. Returns what was there.
+// Stores `next` in `at` and returns the previous value. `T` is a pointer or a number.
 template <class T>
 T lean_exchange(T& at, std::type_identity_t<T> next) noexcept {
     const T was = at;

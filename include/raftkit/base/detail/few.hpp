@@ -1,7 +1,7 @@
 #pragma once
-// Sorting, searching and erasing in one small function each. Those of <algorithm> are unrolled and
-// call through many layers: for each predicate they cost more to compile than what the kit does
-// with the answer. What is named `few` is for lists of some dozens.
+// Small functions that sort, search and erase. The versions in <algorithm> are unrolled and have
+// many layers of calls, so each new predicate is expensive to compile. A function with `few` in its
+// name is meant for lists of at most a few dozen elements.
 
 #include <cstddef>
 #include <utility>
@@ -13,7 +13,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Stable, O(n²).
+// A stable insertion sort, O(n²).
 template <class T, class Less>
 void sort_few(T* first, std::size_t count, Less&& less) noexcept {
     for (std::size_t at = 1; at < count; ++at) {
@@ -22,7 +22,7 @@ void sort_few(T* first, std::size_t count, Less&& less) noexcept {
     }
 }
 
-// Not stable, O(n log n). Slower than std::sort, so it is for what happens seldom.
+// An unstable sort, O(n log n). It is slower than std::sort, so keep it off hot paths.
 template <class T, class Less>
 void heap_sort(T* first, std::size_t count, Less&& less) noexcept {
     for (std::size_t unordered = count / 2; count > 1;) {
@@ -40,7 +40,7 @@ void heap_sort(T* first, std::size_t count, Less&& less) noexcept {
     }
 }
 
-// Its end() if there is none.
+// Returns an iterator to the first matching element, or end() if there is none.
 template <class List, class Predicate>
 auto first_where(List& list, Predicate&& matches) {
     auto at = list.begin();
@@ -64,7 +64,7 @@ bool is_among(const T& wanted, const List& list) {
     return false;
 }
 
-// How many went.
+// Erases the matching elements, keeps the order of the others, and returns the number erased.
 template <class List, class Predicate>
 std::size_t drop_few(List& from, Predicate&& matches) noexcept {
     std::size_t kept = 0;

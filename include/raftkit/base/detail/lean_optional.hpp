@@ -1,7 +1,8 @@
 #pragma once
-// A member that is made later, or ends earlier, than its owner; public types have std::optional.
-// That emits some thirty functions for each type, this one those that are called. The value stays
-// where it was made: it is neither copied nor moved.
+// A substitute for std::optional, for a member that is constructed later or destroyed earlier than
+// its owner. std::optional emits about thirty functions for each type; this class emits only the
+// ones that are called. It cannot be copied or moved, so the value keeps its address. Public types
+// use std::optional.
 
 #include <new>
 
@@ -14,7 +15,7 @@ namespace detail {
 template <class T>
 class lean_optional {
 public:
-    // NOLINTNEXTLINE(modernize-use-equals-default): the union would make that a deleted one
+    // NOLINTNEXTLINE(modernize-use-equals-default): the union would delete a defaulted one
     lean_optional() noexcept {}
     explicit lean_optional(T&& value) : value_(static_cast<T&&>(value)), held_(true) {}
     lean_optional(lean_optional&&) = delete;
@@ -34,7 +35,7 @@ public:
     }
 
     explicit operator bool() const noexcept { return held_; }
-    // Requires: holds a value.
+    // The accessors require that a value is present.
     T& operator*() noexcept {
         RAFTKIT_ASSERT_SLOW(held_);
         return value_;

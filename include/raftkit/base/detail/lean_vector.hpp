@@ -1,8 +1,9 @@
 #pragma once
-// A std::vector for what stays inside the kit; public types have the real one. Each std::vector<T>
-// emits a hundred functions, here it is what is called and one that grows. Iterators are pointers.
-// A sanitizer does not see an access between size and capacity: assertion level 2 does.
-// Casts stand for std::move, which without optimization is one more function for each type.
+// A substitute for std::vector that public types never expose. Each std::vector<T>
+// emits about a hundred functions; this class emits only the ones that are called, and grow().
+// Iterators are pointers. Sanitizers do not detect an access between size() and capacity(), but
+// assertion level 2 does. The code uses casts instead of std::move, which would add one function
+// for each type to an unoptimized build.
 
 #include <cstddef>
 #include <cstring>
@@ -17,7 +18,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// For elements that can be moved by copying their bytes: one function for all their types.
+// Moves `used` bytes to a new allocation of `wanted` bytes. All trivially copyable element types
+// share this function.
 [[gnu::cold, gnu::noinline]] inline void* reallocate_bytes(void* old, std::size_t used,
                                                            std::size_t wanted,
                                                            std::align_val_t align) {
@@ -89,7 +91,7 @@ public:
         return first_[size_ - 1];
     }
 
-    // References live until it grows. `value` may be one of its own.
+    // Invalidates references if the vector grows. The argument may be an element of this vector.
     T& push_back(T value) {
         if (size_ == capacity_) grow(size_ + 1);
         return *new (first_ + size_++) T(static_cast<T&&>(value));
@@ -102,7 +104,7 @@ public:
         back().~T();
         --size_;
     }
-    // Before `at`; the new one.
+    // Inserts `value` before `at`, and returns a pointer to the new element.
     T* insert(const T* at, T value) {
         const std::size_t index = index_of(at);
         if (index == size_) return &push_back(static_cast<T&&>(value));
@@ -111,7 +113,7 @@ public:
         first_[index] = static_cast<T&&>(value);
         return first_ + index;
     }
-    // They must not be its own.
+    // Appends copies of [from, end), which must not be elements of this vector.
     void append(const T* from, const T* end) {
         const std::size_t count = static_cast<std::size_t>(end - from);
         reserve(size_ + count);
@@ -125,18 +127,18 @@ public:
             }
         }
     }
-    // What follows it now.
+    // Returns a pointer to the element that follows the erased ones.
     T* erase(const T* at) noexcept { return erase(at, at + 1); }
     T* erase(const T* from, const T* end) noexcept {
         T* const kept = first_ + index_of(from);
-        if (from == end) return kept;  // nothing is moved onto itself
+        if (from == end) return kept;  // Avoids self-move-assignment.
         T* to = kept;
         for (T* each = first_ + index_of(end); each != this->end(); ++each, ++to)
             *to = static_cast<T&&>(*each);
         truncate(static_cast<std::size_t>(to - first_));
         return kept;
     }
-    // How many went.
+    // Returns the number of erased elements.
     template <class Predicate>
     std::size_t erase_if(Predicate&& matches) noexcept {
         const std::size_t before = size_;

@@ -1,7 +1,7 @@
 #pragma once
-// A value of one of several types, for what stays inside the kit; public types are std::variant. A
-// std::variant of n types emits hundreds of small functions with long names, and grows with the
-// square of n. Here each member is one function that looks through the list.
+// A substitute for std::variant inside the library. Public types use std::variant. A std::variant
+// of n types emits hundreds of small functions with long names, and its code grows with the square
+// of n. In this class, each operation is a single function that tests the alternatives in order.
 
 #include <cstddef>
 #include <new>
@@ -21,7 +21,7 @@ consteval std::size_t largest_size() noexcept {
     return largest;
 }
 
-// It can be moved, not copied, and always holds a value.
+// A move-only variant that always holds a value.
 template <class... Types>
 class one_of {
     static_assert((std::is_nothrow_move_constructible_v<Types> && ...));
@@ -42,13 +42,13 @@ public:
     }
     ~one_of() { destroy(); }
 
-    // Which of the types it is, in their order.
+    // Returns the position of the current alternative in `Types`.
     u8 index() const noexcept { return index_; }
     template <class T>
     bool is() const noexcept {
         return index_ == index_of<T>();
     }
-    // Null if it is another type.
+    // Returns the value if it is a `T`, and null otherwise.
     template <class T>
     T* get_if() noexcept {
         return index_ == index_of<T>() ? reinterpret_cast<T*>(bytes_) : nullptr;
@@ -76,7 +76,7 @@ private:
         (void)((std::is_same_v<T, Types> || (++position, false)) || ...);
         return position;
     }
-    // Requires: holds nothing.
+    // Requires that this object's value has been destroyed or was never constructed.
     [[gnu::noinline]] void move_from(one_of& other) noexcept {
         index_ = other.index_;
         (void)((index_ == index_of<Types>() &&

@@ -1,7 +1,7 @@
 #pragma once
-// What a class owns and does not show: std::unique_ptr without the fifth of a second that <memory>
-// costs every unit, and without its forty functions for each type. As with that, whoever has one as
-// a member declares its destructor and moves, and defines them where `T` is complete.
+// A substitute for std::unique_ptr, for private members. It avoids <memory>, which adds 0.2 s to
+// the compilation of every translation unit, and about forty functions for each type. As with
+// std::unique_ptr, the owning class must define its destructor and moves where `T` is complete.
 
 #include <raftkit/base/detail/exchange.hpp>
 #include <raftkit/config.hpp>

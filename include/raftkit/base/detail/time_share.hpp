@@ -1,6 +1,6 @@
 #pragma once
-// A share of one thread's time, for work that strangers can ask for: whoever has used it up waits
-// until the others have had theirs.
+// Limits the fraction of a thread's time that is spent on one kind of work, such as the handshakes
+// of unauthenticated connections. When the budget is used up, the caller must postpone that work.
 
 #include <raftkit/base/instant.hpp>
 
@@ -10,12 +10,14 @@ namespace detail {
 
 class time_share {
 public:
-    // One part of `parts`; after a quiet time `burst` at once.
+    // Allows 1/`parts` of the thread's time, and up to `burst` at once after an idle period.
     constexpr time_share(i64 parts, duration burst) noexcept : parts_(parts), burst_(burst) {}
 
     bool has_some(instant now) const noexcept { return again() <= now; }
+    // Returns the time from which has_some() is true.
     instant again() const noexcept { return paid_at_ - burst_ * parts_; }
-    // `took`: of the processor. A thread that stood still meanwhile did not work.
+    // Charges work that began at `from`. `took` is CPU time, so that the time during which the
+    // thread was descheduled is not charged.
     void spend(instant from, duration took) noexcept {
         paid_at_ = (paid_at_ < from ? from : paid_at_) + took * parts_;
     }

@@ -1,6 +1,6 @@
 #pragma once
-// Lines of a small file as people save it: what editors add to them means nothing. No byte is
-// copied, for any may be one of a secret.
+// Reads the lines of a small file that was edited by hand, and ignores the invisible characters
+// that editors add. The functions return views and copy nothing, because the file may hold secrets.
 
 #include <string_view>
 
@@ -10,7 +10,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// The first one, which ends as on any system; `text` is what follows.
+// Removes the first line from `text` and returns it. A line ends with LF, CR or CRLF.
 inline std::string_view take_line(std::string_view& text) noexcept {
     const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
     text.remove_prefix(line.size());
@@ -20,8 +20,8 @@ inline std::string_view take_line(std::string_view& text) noexcept {
 }
 
 inline std::string_view trimmed(std::string_view text) noexcept {
-    // Files that were joined have byte order marks inside; web pages give spaces that don't break
-    // or have no width; `copy` of Windows ends a file with Ctrl-Z.
+    // Concatenated files contain byte order marks, text from web pages contains no-break and
+    // zero-width spaces, and the Windows `copy` command appends Ctrl-Z to a file.
     constexpr std::string_view invisible[] = {" ",        "\t",           "\xef\xbb\xbf",
                                               "\xc2\xa0", "\xe2\x80\x8b", "\x1a"};
     for (std::size_t before = text.npos; text.size() != before;) {
@@ -34,7 +34,7 @@ inline std::string_view trimmed(std::string_view text) noexcept {
     return text;
 }
 
-// Without a comment from `#` on.
+// Removes the first line from `text`, and returns it trimmed and without its `#` comment.
 inline std::string_view take_entry(std::string_view& text) noexcept {
     const std::string_view line = take_line(text);
     return trimmed(line.substr(0, line.find('#')));

@@ -1,6 +1,6 @@
 #pragma once
-// What an error says by its code and its errno alone. `@` stands for the file or address, `#` for
-// the number in `detail`, and [with @|without] for one of both, whether there is a name or not.
+// The general messages of error codes and the remedies for errno values. They are used if the
+// error's `where` has no message of its own. detail/errors/definition.hpp lists the placeholders.
 
 #include <errno.h>
 
@@ -15,7 +15,7 @@ struct phrase {
     const char* remedy = "";
 };
 
-// What an error says of itself, if nothing more is known of its place.
+// Returns the general message of `code`. `numbered` says whether the error's `detail` has a number.
 inline phrase phrase_of(errc code, bool numbered) noexcept {
     switch (code) {
         case errc::ok: return {"no error"};
@@ -111,7 +111,8 @@ inline const char* remedy_of(int os, bool is_socket) noexcept {
     }
 }
 
-// Whether a part of the kit says more about such an error than its code does.
+// Returns whether the text of a library `where` without a definition adds anything to the general
+// message of `code`.
 constexpr bool shows_cause(errc code) noexcept {
     switch (code) {
         case errc::reply_lost:

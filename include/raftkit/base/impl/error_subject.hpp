@@ -1,5 +1,5 @@
 #pragma once
-// How the names of files and addresses are kept for errors.
+// The process-wide table that holds the subjects of recent errors and the strings of kept_text().
 
 #include <atomic>
 #include <cstring>
@@ -22,7 +22,7 @@ public:
                 numbered ? each.why.detail == why.detail : is_subject(each.why.detail);
             if (same_number && same_call(each.why, why) && each.name() == subject) found = &each;
         }
-        if (found == nullptr) {  // one that fails again and again takes one place
+        if (found == nullptr) {  // A repeated failure reuses its entry.
             found = &entries_[next_++ % subjects_kept];
             if (!numbered) why.detail = subject_mark + ++last_id_;
             found->why = why;
@@ -38,7 +38,7 @@ public:
         if (!try_lock()) return {};
         entry found;
         for (const entry& each : entries_) {
-            // An offset alone may be that of any file.
+            // An offset does not identify an error, so `where` and errno must match as well.
             const bool same = each.size != 0 && each.why.detail == why.detail &&
                               (is_subject(why.detail) || same_call(each.why, why));
             if (!same) continue;
@@ -53,7 +53,7 @@ public:
         return std::string(found.name());
     }
 
-    // Only the first ones: a text that somebody has is never taken back.
+    // Never evicts a string, because an error may still point to it.
     const char* keep(std::string_view text) noexcept {
         if (!try_lock()) return "";
         const char* found = "";
@@ -82,7 +82,8 @@ private:
     static bool same_call(const error& a, const error& b) noexcept {
         return a.where == b.where && a.os == b.os;
     }
-    // Nobody waits for long: this may be a copy of the process, made while another thread was here.
+    // Spins only briefly. In a child that was forked while another thread held the lock, the lock
+    // is never released.
     bool try_lock() noexcept {
         for (int attempt = 0; attempt < 10'000; ++attempt) {
             if (!locked_.test_and_set(std::memory_order_acquire)) return true;

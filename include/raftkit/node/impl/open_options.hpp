@@ -1,5 +1,6 @@
 #pragma once
-// How the options of open() are filled in.
+// The setters of open_options, and the bootstrap configuration and logger that open() derives from
+// those options.
 
 #include <algorithm>
 

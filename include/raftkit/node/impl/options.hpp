@@ -1,5 +1,5 @@
 #pragma once
-// How a node's options are checked, and how its cluster gets an id from them.
+// Validates a node's options, and derives the cluster id from them.
 
 #include <raftkit/node/options.hpp>
 
