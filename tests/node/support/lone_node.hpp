@@ -98,7 +98,7 @@ struct fake_snapshots {
     const fake_snapshots& saves() const noexcept { return *this; }
     bool idle() const noexcept { return !busy; }
     void cancel_all() noexcept { ++cancellations; }
-    void log_refused(u64 bytes) noexcept { wanted_bytes = bytes; }
+    void log_rejected(u64 bytes) noexcept { wanted_bytes = bytes; }
 
     save_phase saving = save_phase::idle;
     bool busy = false;
