@@ -40,9 +40,6 @@ struct node_parts : detail::node_state {
     // The core may hold buffers that belong to the storage or the transport.
     ~node_parts() { core.reset(); }
 
-    void end(operation& who, error how, buffer reply = {}) { complete(who, how, std::move(reply)); }
-    auto ender() noexcept { return completer(); }
-
     /// Returns when the throttle lets bulk work continue after it has moved `bytes`.
     instant admitted(bulk_use use, u64 bytes) noexcept {
         const u32 bounded = static_cast<u32>(std::min<u64>(bytes, 1U << 30));

@@ -199,7 +199,7 @@ template <class Parts>
 template <class Reader>
 void state_replacer<Parts>::begin(Reader& snapshot, operation& request) {
     using job_from = replace_job_from<machine, Reader>;
-    if (const error why = refuses(snapshot.manifest())) return parts_.end(request, why);
+    if (const error why = refuses(snapshot.manifest())) return parts_.complete(request, why);
     const u32 piece = std::min(parts_.options.snapshot_chunk_bytes,
                                parts_.options.command_bytes_max - replacement_header_bytes);
     job_ = {new job_from(snapshot, parts_.machine, piece, parts_.port()),
@@ -280,7 +280,7 @@ void state_replacer<Parts>::put_off(error why, Propose&& propose) {
 template <class Parts>
 template <class Propose>
 void state_replacer<Parts>::end(error why, Propose&& propose) {
-    if (request_ != nullptr) parts_.end(*std::exchange(request_, nullptr), why);
+    if (request_ != nullptr) parts_.complete(*std::exchange(request_, nullptr), why);
     const bool leads = parts_.core->leads() && parts_.core->status().term == term_;
     if (leads && !parts_.closing) {
         const result<log_id> at = say(replace_step::abandon, propose);

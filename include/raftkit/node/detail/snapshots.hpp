@@ -315,7 +315,7 @@ private:
 
     void finish_request(snapshot_ticket& waiter, error status) {
         const bool opens = waiter.what == operation::kind::open_snapshot && waiter.id.at.index;
-        if (status || !opens) return parts_.end(waiter, status);
+        if (status || !opens) return parts_.complete(waiter, status);
         // Store calls run in order, so the reader is open before retention can remove the snapshot.
         store_calls_.add({store_call::open, waiter.id, {}, &waiter});
         start_store_call();
@@ -350,7 +350,7 @@ private:
         if (seen.asked.what == store_call::measure) {
             if (!seen.status) parts_.notify(disk_measured{seen.free_bytes});
         } else if (seen.asked.what == store_call::open) {
-            parts_.end(*seen.asked.ticket, seen.status);
+            parts_.complete(*seen.asked.ticket, seen.status);
         } else if (seen.asked.what == store_call::remove) {
             parts_.notify(snapshot_removed{seen.asked.id, seen.status});
             shared_.saves.removed(seen.asked.id, seen.status, shared_.actions);

@@ -37,7 +37,7 @@ public:
     void finish_cancelled_requests() noexcept {}
     void fail_waiting_requests(error) noexcept {}
     void request_snapshot(snapshot_ticket& waiter) noexcept {
-        parts_.end(waiter, {errc::no_snapshot});
+        parts_.complete(waiter, {errc::no_snapshot});
     }
     void handle_chunk_request(node_id, const snapshot_want&) noexcept {}
     void handle_chunk(node_id, const snapshot_piece&) noexcept {}
