@@ -25,7 +25,7 @@ struct sockets {
     tcp_socket near, far;
 };
 
-struct place {
+struct certificate_files {
     tls::credentials keys(bool for_clients) {
         tls::files from = in.put("own", issue({name_of_node(1)}, &ca), ca.pem());
         from.for_clients = for_clients;
@@ -38,20 +38,20 @@ struct place {
 using ticket = held<SSL_SESSION, SSL_SESSION_free>;
 
 // A session connected to a peer that uses OpenSSL directly.
-struct meeting : sockets {
-    explicit meeting(const tls::credentials& keys, bool dials = false)
+struct openssl_connection : sockets {
+    explicit openssl_connection(const tls::credentials& keys, bool dials = false)
         : ours(keys, dials, ""), theirs(SSL_new(rules.get())) {
         SSL_set_fd(theirs.get(), far.fd());
         dials ? SSL_set_accept_state(theirs.get()) : SSL_set_connect_state(theirs.get());
     }
-    meeting& showing(const certificate& leaf, int version = TLS1_3_VERSION) {
+    openssl_connection& with_certificate(const certificate& leaf, int version = TLS1_3_VERSION) {
         REQUIRE(SSL_use_certificate(theirs.get(), leaf.made.get()) == 1);
         REQUIRE(SSL_use_PrivateKey(theirs.get(), leaf.key.get()) == 1);
         SSL_set_max_proto_version(theirs.get(), version);
         return *this;
     }
     // Runs the handshake until our side completes or fails. Returns true on success.
-    bool shakes() {
+    bool handshake() {
         for (int step = 0; step < 5; ++step) {
             SSL_do_handshake(theirs.get());
             const result<void> done = ours.secure(near);
@@ -59,7 +59,7 @@ struct meeting : sockets {
         }
         return false;
     }
-    ticket keep() {
+    ticket take_ticket() {
         char none = 0;
         SSL_read(theirs.get(), &none, 1);
         // otherwise OpenSSL does not resume the session
@@ -73,80 +73,81 @@ struct meeting : sockets {
     std::array<std::byte, 256> room{};
 };
 
-struct two_sessions : place, sockets {
+struct two_sessions : certificate_files, sockets {
     two_sessions() {
-        for (int step = 0; step < 2; ++step) (void)dialler.secure(near), (void)taker.secure(far);
+        for (int step = 0; step < 2; ++step) (void)dialler.secure(near), (void)acceptor.secure(far);
     }
-    u64 say(std::string_view text) {
+    u64 send_text(std::string_view text) {
         const byte_span bytes = as_bytes(text);
         return *dialler.write(near, {&bytes, 1});
     }
     tls::credentials both = keys(false);
-    tls::session dialler{both, true, "node-1.orders"}, taker{both, false, ""};
+    tls::session dialler{both, true, "node-1.orders"}, acceptor{both, false, ""};
 };
 
 }  // namespace
 
 TEST_CASE("TLS 1.2 is rejected between nodes in both directions, but accepted from clients") {
-    place here;
+    certificate_files here;
     const certificate leaf = issue({name_of_node(2)}, &here.ca);
-    meeting called(here.keys(false)), dialling(here.keys(false), true), client(here.keys(true));
-    CHECK_FALSE(called.showing(leaf, TLS1_2_VERSION).shakes());
+    openssl_connection called(here.keys(false)), dialling(here.keys(false), true),
+        client(here.keys(true));
+    CHECK_FALSE(called.with_certificate(leaf, TLS1_2_VERSION).handshake());
     CHECK(called.ours.failure().text.c_str() == Contains("This node supports TLS 1.3"));
-    CHECK_FALSE(dialling.showing(leaf, TLS1_2_VERSION).shakes());
+    CHECK_FALSE(dialling.with_certificate(leaf, TLS1_2_VERSION).handshake());
     CHECK(dialling.ours.failure().text.c_str() == Contains("protocol version"));
-    CHECK(client.showing(leaf, TLS1_2_VERSION).shakes());
+    CHECK(client.with_certificate(leaf, TLS1_2_VERSION).handshake());
 }
 
 TEST_CASE("a client can resume its session until the TLS files change, but a node cannot") {
     for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
         CAPTURE(version);
-        place here;
+        certificate_files here;
         tls::credentials keys = here.keys(true);
         const certificate between = issue({.subject = "between"}, &here.ca);
         const certificate leaf = issue({"DNS:app", "clientAuth"}, &between);
-        meeting first(keys), second(keys);
-        first.showing(leaf, version);
+        openssl_connection first(keys), second(keys);
+        first.with_certificate(leaf, version);
         REQUIRE(SSL_add1_chain_cert(first.theirs.get(), between.made.get()) == 1);
-        REQUIRE(first.shakes());
-        SSL_set_session(second.theirs.get(), first.keep().get());
+        REQUIRE(first.handshake());
+        SSL_set_session(second.theirs.get(), first.take_ticket().get());
         SSL_set_max_proto_version(second.theirs.get(), version);
-        REQUIRE(second.shakes());
+        REQUIRE(second.handshake());
         CHECK(SSL_session_reused(second.theirs.get()) == 1);
         CHECK(second.ours.has_name("app"));
 
         here.in.put("own-ca.pem", authority("next").pem() + here.ca.pem());
         REQUIRE(keys.load() == "");
         CHECK(second.ours.still_trusted());  // although a resumed session has no certificate chain
-        meeting third(keys);
-        SSL_set_session(third.theirs.get(), second.keep().get());
+        openssl_connection third(keys);
+        SSL_set_session(third.theirs.get(), second.take_ticket().get());
         SSL_set_max_proto_version(third.theirs.get(), version);
-        CHECK_FALSE(third.shakes());
+        CHECK_FALSE(third.handshake());
         CHECK(third.ours.failure().cause == tls::fault::no_certificate);
     }
-    place here;
-    meeting node(here.keys(false));
-    REQUIRE(node.showing(issue({name_of_node(2)}, &here.ca)).shakes());
-    CHECK(SSL_SESSION_has_ticket(node.keep().get()) == 0);
+    certificate_files here;
+    openssl_connection node(here.keys(false));
+    REQUIRE(node.with_certificate(issue({name_of_node(2)}, &here.ca)).handshake());
+    CHECK(SSL_SESSION_has_ticket(node.take_ticket().get()) == 0);
 }
 
 TEST_CASE("a session ticket expires with the certificate that it was issued for") {
-    place here;
+    certificate_files here;
     const tls::credentials keys = here.keys(true);
-    meeting first(keys);  // validates certificates against the current time
-    REQUIRE(first.showing(issue({.names = "DNS:app", .to = 1}, &here.ca)).shakes());
+    openssl_connection first(keys);  // validates certificates against the current time
+    REQUIRE(first.with_certificate(issue({.names = "DNS:app", .to = 1}, &here.ca)).handshake());
     while (tls::seconds_now() <= first.ours.peer_not_after())
         std::this_thread::sleep_for(std::chrono::milliseconds(50));
-    meeting second(keys);
-    SSL_set_session(second.theirs.get(), first.keep().get());
-    REQUIRE(second.showing(issue({"DNS:app"}, &here.ca)).shakes());
+    openssl_connection second(keys);
+    SSL_set_session(second.theirs.get(), first.take_ticket().get());
+    REQUIRE(second.with_certificate(issue({"DNS:app"}, &here.ca)).handshake());
     CHECK(SSL_session_reused(second.theirs.get()) == 0);
 }
 
 TEST_CASE("a renegotiation attempt is reported and fails the connection") {
-    place here;
-    meeting client(here.keys(true));
-    REQUIRE(client.showing(issue({"DNS:app"}, &here.ca), TLS1_2_VERSION).shakes());
+    certificate_files here;
+    openssl_connection client(here.keys(true));
+    REQUIRE(client.with_certificate(issue({"DNS:app"}, &here.ca), TLS1_2_VERSION).handshake());
     REQUIRE(SSL_do_handshake(client.theirs.get()) == 1);
     REQUIRE(SSL_renegotiate(client.theirs.get()) == 1);
     SSL_do_handshake(client.theirs.get());
@@ -156,20 +157,20 @@ TEST_CASE("a renegotiation attempt is reported and fails the connection") {
 }
 
 TEST_CASE("a client that offers P-384 first gets a faster group if it supports one") {
-    place here;
+    certificate_files here;
     for (const auto& [groups, taken] :
          {std::pair("P-384:X25519", NID_X25519), std::pair("P-384", NID_secp384r1)}) {
-        meeting client(here.keys(true));
+        openssl_connection client(here.keys(true));
         REQUIRE(SSL_set1_groups_list(client.theirs.get(), groups) == 1);
-        REQUIRE(client.showing(issue({"DNS:app"}, &here.ca)).shakes());
+        REQUIRE(client.with_certificate(issue({"DNS:app"}, &here.ca)).handshake());
         CHECK(SSL_get_negotiated_group(client.theirs.get()) == taken);
     }
 }
 
 TEST_CASE("a client may update its TLS key, but only a limited number of times") {
-    place here;
-    meeting client(here.keys(true));
-    REQUIRE(client.showing(issue({"DNS:app"}, &here.ca)).shakes());
+    certificate_files here;
+    openssl_connection client(here.keys(true));
+    REQUIRE(client.with_certificate(issue({"DNS:app"}, &here.ca)).handshake());
     const auto after_new_keys = [&](int count) {
         for (int each = 0; each < count; ++each) {
             REQUIRE(SSL_key_update(client.theirs.get(), SSL_KEY_UPDATE_NOT_REQUESTED) == 1);
@@ -185,16 +186,16 @@ TEST_CASE("a client may update its TLS key, but only a limited number of times")
 }
 
 TEST_CASE("a partly received ticket does not keep a connection trusted after its CA is removed") {
-    place here;
+    certificate_files here;
     const certificate old = authority("old");
     tls::credentials keys =
         keys_of(here.in.put("own", issue({name_of_node(1)}, &here.ca), here.ca.pem() + old.pem()));
-    meeting server(keys, true);
+    openssl_connection server(keys, true);
     // A ticket that contains our certificate spans two records of the minimum size.
     SSL_set_verify(server.theirs.get(), SSL_VERIFY_PEER, [](int, X509_STORE_CTX*) { return 1; });
     SSL_set_session_id_context(server.theirs.get(), tls::inner::sessions_name, 1);
     SSL_set_max_send_fragment(server.theirs.get(), 512);
-    REQUIRE(server.showing(issue({name_of_node(2)}, &old)).shakes());
+    REQUIRE(server.with_certificate(issue({name_of_node(2)}, &old)).handshake());
     REQUIRE(SSL_do_handshake(server.theirs.get()) == 1);
     std::vector<std::byte> first_record(tls::session::record_wire_bytes + 5 + 512 + 17);
     REQUIRE(server.ours.read_whole_records(server.near, first_record).why().code == errc::busy);
@@ -204,8 +205,8 @@ TEST_CASE("a partly received ticket does not keep a connection trusted after its
 }
 
 TEST_CASE("a plaintext client is detected by its first byte") {
-    place here;
-    meeting client(here.keys(true));
+    certificate_files here;
+    openssl_connection client(here.keys(true));
     CHECK_FALSE(client.ours.unread());
     const byte_span ping = as_bytes(std::string_view("PING\r\n"));
     REQUIRE(send_some(client.far, {&ping, 1}));
@@ -220,14 +221,14 @@ TEST_CASE("read_whole_records leaves nothing buffered for any buffer size and re
             std::string sent, got;
             while (sent.size() < (more == 1 ? 1'000 : 60'000) && !pair.dialler.unsent()) {
                 const std::string next(piece, static_cast<char>('a' + sent.size() % 23));
-                sent += next.substr(0, pair.say(next));
+                sent += next.substr(0, pair.send_text(next));
             }
             std::vector<std::byte> into(tls::session::record_wire_bytes + more);
             for (int call = 0; got.size() < sent.size() && call < 100'000; ++call) {
-                const result<u64> made = pair.taker.read_whole_records(pair.far, into);
+                const result<u64> made = pair.acceptor.read_whole_records(pair.far, into);
                 if (made) got += as_text({into.data(), *made});
-                if (pair.taker.unread()) FAIL("unread with ", more, " and ", piece);
-                (void)pair.say("");
+                if (pair.acceptor.unread()) FAIL("unread with ", more, " and ", piece);
+                (void)pair.send_text("");
             }
             CHECK((got == sent));
         }
@@ -236,21 +237,22 @@ TEST_CASE("read_whole_records leaves nothing buffered for any buffer size and re
 
 TEST_CASE("a session holds a send buffer only while its socket is full") {
     two_sessions pair;
-    while (!pair.dialler.unsent()) pair.say(std::string(3000, 'x'));
+    while (!pair.dialler.unsent()) pair.send_text(std::string(3000, 'x'));
     CHECK(pair.dialler.memory() > 3000);
-    for (std::array<std::byte, 4096> into{}; pair.taker.read(pair.far, into);) (void)pair.say("");
+    for (std::array<std::byte, 4096> into{}; pair.acceptor.read(pair.far, into);)
+        (void)pair.send_text("");
     CHECK_FALSE(pair.dialler.unsent());
     CHECK(pair.dialler.memory() < 100);
 }
 
 TEST_CASE("a read into an empty buffer loses no data, and reads fail after a failed write") {
     two_sessions pair;
-    pair.say(std::string(1000, 'x'));
+    pair.send_text(std::string(1000, 'x'));
     std::array<std::byte, 100> into{};
-    for (int each = 0; each < 2; ++each) CHECK(!pair.taker.read(pair.far, {}));
-    CHECK(*pair.taker.read(pair.far, into) == into.size());
+    for (int each = 0; each < 2; ++each) CHECK(!pair.acceptor.read(pair.far, {}));
+    CHECK(*pair.acceptor.read(pair.far, into) == into.size());
     pair.near.close();
     const byte_span answer = into;
-    REQUIRE(!pair.taker.write(pair.far, {&answer, 1}));
-    CHECK(!pair.taker.read(pair.far, into));
+    REQUIRE(!pair.acceptor.write(pair.far, {&answer, 1}));
+    CHECK(!pair.acceptor.read(pair.far, into));
 }

@@ -34,7 +34,7 @@ struct cluster : basic_network<tls::transport> {
         connect(one, 2, two);
         connect(two, 1, one);
     }
-    bool says(tcp_node& who, const std::string& words) {
+    bool reports(tcp_node& who, const std::string& words) {
         const bool said =
             until([&] { return in.plain(who.told).find(words) != std::string::npos; });
         if (!said) MESSAGE(who.told.substr(0, 900));
@@ -55,8 +55,8 @@ struct cluster : basic_network<tls::transport> {
 };
 
 // Uses real sockets, so that the handshake runs the real certificate validation.
-void check_refused(const wanted& what, bool by_other_ca, tls::fault cause, const std::string& here,
-                   const std::string& there) {
+void check_rejected(const wanted& what, bool by_other_ca, tls::fault cause, const std::string& here,
+                    const std::string& there) {
     for (const bool dials : {true, false}) {
         CAPTURE(dials);
         cluster net;
@@ -66,9 +66,9 @@ void check_refused(const wanted& what, bool by_other_ca, tls::fault cause, const
         dials ? net.connect(bad, 1, good) : net.connect(good, 2, bad);
         const bool needs_usage = what.usage == (dials ? "serverAuth" : "clientAuth");
         if (cause == tls::fault::other_usage && !needs_usage) continue;
-        CHECK(net.says(good, here));
-        CHECK(net.says(bad, "rejected this node"));
-        if (cause != tls::fault::other_name) CHECK(net.says(bad, there));
+        CHECK(net.reports(good, here));
+        CHECK(net.reports(bad, "rejected this node"));
+        if (cause != tls::fault::other_name) CHECK(net.reports(bad, there));
         CHECK(net.keys[1].refused(cause) > 0);
         CHECK(good.states + bad.states == "");
     }
@@ -106,9 +106,9 @@ TEST_CASE("the key is updated after records_a_key records, and no plaintext is s
         int ends[2];
         REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) == 0);
         const tcp_socket near(ends[0]), far(ends[1]);
-        tls::session dialler(keys, true, "node-1.orders"), taker(keys, false, "");
+        tls::session dialler(keys, true, "node-1.orders"), acceptor(keys, false, "");
         dialler.records_a_key = records_a_key;
-        for (int step = 0; step < 3; ++step) (void)dialler.secure(near), (void)taker.secure(far);
+        for (int step = 0; step < 3; ++step) (void)dialler.secure(near), (void)acceptor.secure(far);
         const byte_span text = as_bytes(std::string_view("a canary"));
         for (int each = 0; each < 31; ++each)
             REQUIRE(*dialler.write(near, {&text, 1}) == text.size());
@@ -116,7 +116,7 @@ TEST_CASE("the key is updated after records_a_key records, and no plaintext is s
         seen.resize(static_cast<std::size_t>(::recv(far.fd(), seen.data(), seen.size(), MSG_PEEK)));
         CHECK(seen.find("canary") == seen.npos);
         std::array<std::byte, 4096> into{};
-        CHECK(*taker.read(far, into) == 31 * text.size());
+        CHECK(*acceptor.read(far, into) == 31 * text.size());
         return seen.size();
     };
     constexpr std::size_t key_update_bytes = 5 + 5 + 1 + 16;
@@ -125,26 +125,26 @@ TEST_CASE("the key is updated after records_a_key records, and no plaintext is s
 
 TEST_CASE("an invalid certificate is rejected in both directions, and both sides report why") {
     const std::string own = name_of_node(2);
-    check_refused(
+    check_rejected(
         {own}, true, tls::fault::unknown_ca,
         "was rejected: no CA in node-1-ca.pem signed its certificate (issuer \"CN=old\"). Add",
         "unknown CA: its CA file does not contain the issuer of node-2.pem");
-    check_refused({.names = own, .from = -2 * day, .to = -day}, false, tls::fault::ended,
-                  "was rejected: its certificate expired at 20",
-                  "node-2.pem or its CA has expired");
-    check_refused({.names = own, .from = day}, false, tls::fault::not_begun, ". Check the clocks",
-                  "or is not valid yet according to the peer's clock");
-    check_refused({own, "serverAuth"}, false, tls::fault::other_usage, "lacks clientAuth",
-                  "lacks a required extendedKeyUsage");
-    check_refused({own, "clientAuth"}, false, tls::fault::other_usage, "lacks serverAuth",
-                  "lacks a required extendedKeyUsage");
+    check_rejected({.names = own, .from = -2 * day, .to = -day}, false, tls::fault::ended,
+                   "was rejected: its certificate expired at 20",
+                   "node-2.pem or its CA has expired");
+    check_rejected({.names = own, .from = day}, false, tls::fault::not_begun, ". Check the clocks",
+                   "or is not valid yet according to the peer's clock");
+    check_rejected({own, "serverAuth"}, false, tls::fault::other_usage, "lacks clientAuth",
+                   "lacks a required extendedKeyUsage");
+    check_rejected({own, "clientAuth"}, false, tls::fault::other_usage, "lacks serverAuth",
+                   "lacks a required extendedKeyUsage");
     for (const std::string name : {"node-3.orders", "node-2.tests", "*.orders", "node-*.orders"}) {
-        check_refused({.names = "DNS:" + name, .subject = "node-2.orders"}, false,
-                      tls::fault::other_name,
-                      "its certificate is for " + name + ", not for node-2.orders", "");
+        check_rejected({.names = "DNS:" + name, .subject = "node-2.orders"}, false,
+                       tls::fault::other_name,
+                       "its certificate is for " + name + ", not for node-2.orders", "");
     }
-    check_refused({.names = "IP:127.0.0.1", .subject = "node-2.orders"}, false,
-                  tls::fault::other_name, "is for no DNS name", "");
+    check_rejected({.names = "IP:127.0.0.1", .subject = "node-2.orders"}, false,
+                   tls::fault::other_name, "is for no DNS name", "");
 }
 
 TEST_CASE("text in a peer's certificate cannot inject lines into the log") {
@@ -181,10 +181,10 @@ TEST_CASE("a plaintext node and a TLS-only node do not connect, and the mismatch
     cluster net;
     auto &secured = net.node(1), &plain = net.add(who(2), {}, tls::peers());
     net.join(secured, plain);
-    CHECK(net.says(
+    CHECK(net.reports(
         secured,
         "an unidentified peer at 127.0.0.1 was rejected: it uses plain TCP, but mode::secure"));
-    CHECK(net.says(
+    CHECK(net.reports(
         secured, "rejected this node: it closed the connection at the start of the TLS handshake"));
     CHECK(secured.states + plain.states == "");
 }
@@ -230,7 +230,7 @@ TEST_CASE("mode::both falls back on an invalid certificate and returns to TLS on
                      tls::mode::both);
         net.join(one, two);
         REQUIRE(net.until([&] { return net.links(one) == "pp" && net.links(two) == "pp"; }));
-        CHECK(net.says(one, "(falling back to plain TCP)"));
+        CHECK(net.reports(one, "(falling back to plain TCP)"));
         check_arrives(net, one, 2, two, {100});
         net.files_of(2, net.good(2), net.ca.pem());
         REQUIRE(net.keys[2].load() == "");
@@ -266,7 +266,7 @@ TEST_CASE("connections survive certificate rotation until their original CA is r
 
     renew(1, next.pem());
     CHECK(net.until([&] { return one.states == "2+3+2-2+"; }));
-    CHECK(net.says(one, "no CA in node-1-ca.pem signed its certificate (issuer \"CN=ours\")"));
+    CHECK(net.reports(one, "no CA in node-1-ca.pem signed its certificate (issuer \"CN=ours\")"));
     CHECK(three.states == "1+");
 }
 
@@ -403,12 +403,12 @@ TEST_CASE("a shared secret admits only peers that have it, and can be rotated in
         one.told.clear();
         auto& stranger = net.with(id, wrong);
         net.connect(stranger, 1, one);
-        CHECK(net.says(one, "its shared secret is not in secret-1"));
-        CHECK(net.says(stranger, "rejected this node"));
+        CHECK(net.reports(one, "its shared secret is not in secret-1"));
+        CHECK(net.reports(stranger, "rejected this node"));
         net.connect(one, id++, stranger);
-        CHECK(net.says(one, wrong.cert_file.empty()
-                                ? "it does not have the first secret in secret-1"
-                                : "it uses a certificate, but this node uses a shared"));
+        CHECK(net.reports(one, wrong.cert_file.empty()
+                                   ? "it does not have the first secret in secret-1"
+                                   : "it uses a certificate, but this node uses a shared"));
         CHECK(stranger.states == "");
         net.nodes.back() = nullptr;
     }

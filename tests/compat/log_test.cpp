@@ -14,7 +14,7 @@ using namespace raftkit;
 
 namespace {
 
-struct patience {
+struct sleeping_waiter {
     void wait() { std::this_thread::sleep_for(std::chrono::microseconds(50)); }
 };
 
@@ -28,7 +28,7 @@ TEST_CASE("a log written by 0.1 opens, and every entry can be read") {
     wal log(options);
     const auto owner = log.stored_identity();
     REQUIRE(owner);
-    patience waits;
+    sleeping_waiter waits;
     conform::storage_user user(log, waits);
     const auto found = user.open(*owner);
     REQUIRE(found);

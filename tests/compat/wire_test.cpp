@@ -36,7 +36,7 @@ std::vector<recorded> frames_of(const std::string& release) {
 }
 
 // Decodes a frame from its own buffer, as a receiver does, and returns its description.
-std::string understood(byte_span bytes) {
+std::string decode_and_describe(byte_span bytes) {
     const auto head = peek_frame(bytes.data(), 1u << 20);
     if (!head) return head.why().where;
     if (head->frame_bytes() != bytes.size()) return "a frame of another length";
@@ -48,7 +48,7 @@ std::string understood(byte_span bytes) {
 }
 
 // Decodes and describes a frame of a kind that 0.2 added.
-std::string understood_v2(const buffer& frame) {
+std::string decode_and_describe_v2(const buffer& frame) {
     const std::byte* const bytes = frame.bytes().data();
     const bool is_note = detail::is_note_frame(bytes);
     const auto head = is_note ? detail::peek_note(bytes) : peek_frame(bytes, 1U << 20);
@@ -69,7 +69,7 @@ TEST_CASE("nodes encode and decode the frames of 0.1 unchanged") {
         CAPTURE(before[k].words);
         CHECK(compat::told(now.all()[k]) == before[k].words);
         CHECK(compat::hex(compat::encoded(now.all()[k])) == compat::hex(before[k].bytes));
-        CHECK(understood(before[k].bytes) == before[k].words);
+        CHECK(decode_and_describe(before[k].bytes) == before[k].words);
     }
 }
 
@@ -87,8 +87,9 @@ TEST_CASE("nodes send and understand the frames of 0.2, including its extension 
         CHECK(now[k].words == before[k].words);
         CHECK(compat::hex(now[k].bytes) == compat::hex(before[k].bytes));
         const bool in_0_1 = k < of_0_1.all().size();
-        CHECK((in_0_1 ? understood(before[k].bytes)
-                      : understood_v2(buffer::copy_of(before[k].bytes))) == before[k].words);
+        CHECK((in_0_1
+                   ? decode_and_describe(before[k].bytes)
+                   : decode_and_describe_v2(buffer::copy_of(before[k].bytes))) == before[k].words);
     }
 }
 

@@ -22,20 +22,20 @@ struct scratch_directory {
 };
 
 // Uses up all free descriptors, like clients that never close their sockets.
-class crowd {
+class descriptor_hog {
 public:
-    crowd() {
+    descriptor_hog() {
         REQUIRE(::getrlimit(RLIMIT_NOFILE, &before_) == 0);
         rlimit few = before_;
         few.rlim_cur = 64;
         REQUIRE(::setrlimit(RLIMIT_NOFILE, &few) == 0);
-        come();
+        take_all_descriptors();
     }
-    ~crowd() {
+    ~descriptor_hog() {
         for (const int each : held_) ::close(each);
         ::setrlimit(RLIMIT_NOFILE, &before_);
     }
-    void come() {
+    void take_all_descriptors() {
         for (int one = 0; (one = ::open("/dev/null", O_RDONLY | O_CLOEXEC)) >= 0;)
             held_.push_back(one);
         REQUIRE(errno == EMFILE);
@@ -52,7 +52,7 @@ TEST_CASE("files open from reserved descriptors, and closing a file refills the 
     const scratch_directory where;
     posix_files files;
     files.keep_descriptors();
-    crowd clients;
+    descriptor_hog clients;
     for (u32 round = 0; round < 20; ++round) {
         std::vector<posix_file> open;
         for (std::size_t i = 0; i < detail::kept_descriptors::count; ++i) {
@@ -66,7 +66,7 @@ TEST_CASE("files open from reserved descriptors, and closing a file refills the 
         CHECK(files.sync_directory(where.path));
         CHECK(files.list(where.path));
         open.clear();
-        clients.come();  // the clients cannot take the descriptors that were just closed
+        clients.take_all_descriptors();  // must not get the descriptors that were just closed
     }
 }
 
@@ -79,7 +79,7 @@ TEST_CASE("the log rolls over to new segments when the process has no free descr
     mailbox box;
     REQUIRE(box.open());
     REQUIRE(log.open({7, 1, {3}, 0}, {&box}));
-    crowd clients;
+    descriptor_hog clients;
     for (u64 index = 1; index <= 100; ++index) {
         const u32 bytes = record_bytes(8000);
         block* owner = allocate_block(bytes);
@@ -96,7 +96,7 @@ TEST_CASE("the log rolls over to new segments when the process has no free descr
         REQUIRE_FALSE(done.status);
         REQUIRE(done.upto == batch.id);
         (void)log.tick(monotonic_now());
-        clients.come();
+        clients.take_all_descriptors();
     }
     log.close();
 }

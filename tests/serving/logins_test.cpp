@@ -23,8 +23,8 @@ std::string line_of(const std::string& name, const char* password, const char* r
            "\n";
 }
 
-struct door : gate {
-    explicit door(const std::string& text) {
+struct login_fixture : gate {
+    explicit login_fixture(const std::string& text) {
         REQUIRE(loop.open());
         calls.watch = [this](raftkit::watcher& who, raftkit::u32 events) {
             return bool(loop.add(who, events));
@@ -37,11 +37,11 @@ struct door : gate {
         REQUIRE(people->read(text) == "");
         passwords.use(people);
     }
-    visitor& come() {
+    visitor& connect() {
         return all.emplace_back(*this, host, [] {});
     }
-    visitor& come(const std::string& name, std::string_view password) {
-        visitor& who = come();
+    visitor& connect(const std::string& name, std::string_view password) {
+        visitor& who = connect();
         who.log_in({name, secret(password)},
                    [this, name](bool right) { said += name + (right ? "+" : "-"); });
         return who;
@@ -117,19 +117,19 @@ TEST_CASE("the Authorization header accepts Basic and Bearer in any letter case"
 }
 
 TEST_CASE("only the user's exact password is accepted, even after a successful login") {
-    door here(line_of("app", "right", "write") + line_of("ops", "other", "admin"));
+    login_fixture here(line_of("app", "right", "write") + line_of("ops", "other", "admin"));
     for (int round = 0; round < 2; ++round) {
         here.said.clear();
-        CHECK(here.come("app", "right").may() == role::none);
+        CHECK(here.connect("app", "right").may() == role::none);
         here.settle();
         CHECK(here.all.back().may() == role::write);
         for (const std::string& wrong :
              {std::string("righ"), std::string("right\0x", 7), std::string(), std::string("other"),
               std::string(600, 'x')})
-            here.come("app", wrong);
-        here.come("ops", "right");
-        here.come("nobody", "right");
-        here.come("nobody", "other");
+            here.connect("app", wrong);
+        here.connect("ops", "right");
+        here.connect("nobody", "right");
+        here.connect("nobody", "other");
         here.settle();
         CHECK(here.said == "app+app-app-app-app-app-ops-nobody-nobody-");
     }
@@ -139,23 +139,23 @@ TEST_CASE("only the user's exact password is accepted, even after a successful l
 TEST_CASE("a remembered password is checked first, and many equal logins need few hashes") {
     // In real time, a slow hash would go first whenever the quick ones took more than 20 ms.
     const testing_support::manual_clock stopped;
-    door here(line_of("app", "right", "write"));
-    here.come("app", "right");
+    login_fixture here(line_of("app", "right", "write"));
+    here.connect("app", "right");
     CHECK(here.settle() == 2);
-    here.come("nobody", "x");
+    here.connect("nobody", "x");
     CHECK(here.settle() == 2);  // an unknown user costs as much as a wrong password
     here.said.clear();
-    here.come("app", "wrong");
-    for (int each = 0; each < 4; ++each) here.come("app", "right");
+    here.connect("app", "wrong");
+    for (int each = 0; each < 4; ++each) here.connect("app", "right");
     CHECK(here.settle() == 3);
     CHECK(here.said == "app+app+app+app+app-");
-    for (int each = 0; each < 100; ++each) here.come("app", "right");
+    for (int each = 0; each < 100; ++each) here.connect("app", "right");
     CHECK(here.settle() == 100 / 4);  // one hash, which also admits the first group
 }
 
 TEST_CASE("many waiting logins are admitted in small groups, using the current users file") {
-    door here(line_of("app", "right", "write"));
-    for (int each = 0; each < 100; ++each) here.come("app", "right");
+    login_fixture here(line_of("app", "right", "write"));
+    for (int each = 0; each < 100; ++each) here.connect("app", "right");
     while (here.said.empty()) here.turn();
     CHECK(std::ranges::count(here.said, '+') == 4);
     here.turn();
@@ -167,12 +167,12 @@ TEST_CASE("many waiting logins are admitted in small groups, using the current u
 }
 
 TEST_CASE("a host that guesses passwords waits behind other hosts but is not locked out") {
-    door here(line_of("app", "right", "write") + line_of("ops", "other", "admin"));
-    for (std::size_t each = 1; each < strangers::count_max; ++each) here.come("app", "wrong");
-    const visitor& among_them = here.come("ops", "other");
+    login_fixture here(line_of("app", "right", "write") + line_of("ops", "other", "admin"));
+    for (std::size_t each = 1; each < strangers::count_max; ++each) here.connect("app", "wrong");
+    const visitor& among_them = here.connect("ops", "other");
     while (here.passwords.refused < guessers::wrong_max) here.turn();
     here.host = "10.0.0.2";
-    const visitor& first = here.come("app", "right");
+    const visitor& first = here.connect("app", "right");
     while (first.is_checked()) here.turn();
     CHECK(first.may() == role::write);
     CHECK(among_them.is_checked());
@@ -181,12 +181,12 @@ TEST_CASE("a host that guesses passwords waits behind other hosts but is not loc
 }
 
 TEST_CASE("a deprioritized login can be evicted to admit a new connection") {
-    door here(line_of("app", "right", "write"));
-    for (raftkit::u32 each = 0; each < guessers::wrong_max; ++each) here.come("app", "wrong");
+    login_fixture here(line_of("app", "right", "write"));
+    for (raftkit::u32 each = 0; each < guessers::wrong_max; ++each) here.connect("app", "wrong");
     here.settle();
     for (visitor& each : here.all) each.leave();
-    const visitor& guess = here.come("app", "wrong");
-    for (std::size_t each = 1; each < strangers::count_max; ++each) here.come();
+    const visitor& guess = here.connect("app", "wrong");
+    for (std::size_t each = 1; each < strangers::count_max; ++each) here.connect();
     CHECK_FALSE(here.waiting.has_room(raftkit::instant{}));
     here.turn();
     CHECK(guess.is_checked());
@@ -194,12 +194,12 @@ TEST_CASE("a deprioritized login can be evicted to admit a new connection") {
 }
 
 TEST_CASE("a correct password is remembered even if its client is evicted during the hash") {
-    door here(line_of("app", "right", "write"));
-    visitor& sent_away = here.come("app", "right");
+    login_fixture here(line_of("app", "right", "write"));
+    visitor& evicted = here.connect("app", "right");
     here.turn();  // completes the quick hash and starts the slow one
-    sent_away.leave();
+    evicted.leave();
     here.turn();
-    const visitor& again = here.come("app", "right");
+    const visitor& again = here.connect("app", "right");
     CHECK(here.settle() == 1);
     CHECK(again.may() == role::write);
     CHECK(here.passwords.refused == 0);
@@ -220,25 +220,25 @@ TEST_CASE("a host counts as guessing from its eighth wrong password until it is 
 }
 
 TEST_CASE("a stream of failing logins does not starve a first login, and the failures count") {
-    door here(line_of("app", "right", "write"));
-    const visitor& first = here.come("app", "right");
+    login_fixture here(line_of("app", "right", "write"));
+    const visitor& first = here.connect("app", "right");
     for (int turns = 0; first.is_checked(); ++turns) {
         REQUIRE(turns < 2000);
-        for (int each = 0; each < 2; ++each) here.come("x", "y");
+        for (int each = 0; each < 2; ++each) here.connect("x", "y");
         here.turn();
     }
     CHECK(first.may() == role::write);
     for (visitor& each : here.all) each.leave();
-    here.come("app", "right");
+    here.connect("app", "right");
     CHECK(here.passwords.refused > 0);
 }
 
 TEST_CASE("a changed password is rejected at once, and its connections lose their user") {
     const std::string stays = line_of("ops", "same", "admin");
-    door here(line_of("app", "old", "write") + stays);
-    const visitor &app = here.come("app", "old"), &ops = here.come("ops", "same");
+    login_fixture here(line_of("app", "old", "write") + stays);
+    const visitor &app = here.connect("app", "old"), &ops = here.connect("ops", "same");
     here.settle();
-    here.come("app", "old");  // this login is pending during the change
+    here.connect("app", "old");  // this login is pending during the change
     here.use(line_of("app", "new", "write") + stays);
     here.settle();
     CHECK(here.said == "app+ops+app-");
@@ -247,8 +247,8 @@ TEST_CASE("a changed password is rejected at once, and its connections lose thei
 }
 
 TEST_CASE("each HTTP request gets the role of its own Authorization header") {
-    door here(line_of("ci", "0f", "read"));
-    visitor& who = here.come();
+    login_fixture here(line_of("ci", "0f", "read"));
+    visitor& who = here.connect();
     CHECK_FALSE(who.log_in_by("Bearer ci.0f", [] {}));
     here.settle();
     CHECK((who.log_in_by("", [] {}) && who.may() == role::none));

@@ -18,11 +18,11 @@ caller of_three(bool keyed, u64 seed = 1) {
 }
 error leader_is(u64 id) { return {errc::not_leader, 0, "test", id}; }
 // Answers every attempt with the same error until the client gives up.
-outcome told_for_ever(caller& asks, error always) {
-    client::next step = asks.begin(start);
+outcome outcome_after_repeated_error(caller& retries, error always) {
+    client::next step = retries.begin(start);
     while (!step.ended) {
         REQUIRE(step.at < start + seconds(30));
-        step = asks.answered(always, step.at);
+        step = retries.answered(always, step.at);
     }
     return *step.ended;
 }
@@ -30,32 +30,32 @@ outcome told_for_ever(caller& asks, error always) {
 }  // namespace
 
 TEST_CASE("a leader hint is followed immediately, even to a member the client did not know") {
-    caller asks = of_three(false);
-    CHECK(asks.begin(start).member == node_id{1});
+    caller retries = of_three(false);
+    CHECK(retries.begin(start).member == node_id{1});
     for (const u64 id : {u64{3}, u64{7}}) {
-        const client::next step = asks.answered(leader_is(id), start);
+        const client::next step = retries.answered(leader_is(id), start);
         CHECK(step.member == node_id{id});
         CHECK(step.at == start);
     }
-    CHECK(asks.answered({}, start).ended == outcome::done);
+    CHECK(retries.answered({}, start).ended == outcome::done);
 }
 
 TEST_CASE("circular leader hints lead to a pause") {
-    caller asks = of_three(true);
-    client::next step = asks.begin(start);
+    caller retries = of_three(true);
+    client::next step = retries.begin(start);
     u32 at_once = 0;
     for (; step.at == start && at_once < 100; ++at_once)
-        step = asks.answered(leader_is(step.member.value == 1 ? 2 : 1), start);
+        step = retries.answered(leader_is(step.member.value == 1 ? 2 : 1), start);
     CHECK(at_once == 4);
 }
 
 TEST_CASE("pauses double from 10 ms to one second and are jittered between clients") {
-    caller asks = of_three(true);
-    client::next step = asks.begin(start);
+    caller retries = of_three(true);
+    client::next step = retries.begin(start);
     for (duration most = milliseconds(10); step.at < start + seconds(10);
          most = std::min(most * 2, seconds(1))) {
         const client::next before = step;
-        step = asks.answered(leader_is(0), step.at);
+        step = retries.answered(leader_is(0), step.at);
         CHECK(step.member.value == before.member.value % 3 + 1);
         CHECK(step.at - before.at >= most / 2);
         CHECK(step.at - before.at <= most);
@@ -72,11 +72,11 @@ TEST_CASE("pauses double from 10 ms to one second and are jittered between clien
 
 TEST_CASE("a lost request is retried only if it is idempotent") {
     CHECK(of_three(false).lost(start).ended == outcome::unknown);
-    caller asks = of_three(true);
-    const client::next again = asks.lost(start);
+    caller retries = of_three(true);
+    const client::next again = retries.lost(start);
     CHECK(!again.ended);
     CHECK(again.member == node_id{2});
-    CHECK(asks.answered({errc::reply_lost, 0, "test"}, again.at).ended == outcome::done);
+    CHECK(retries.answered({errc::reply_lost, 0, "test"}, again.at).ended == outcome::done);
 }
 
 TEST_CASE("only the session table, not a later rejection, resolves an unknown outcome") {
@@ -84,12 +84,12 @@ TEST_CASE("only the session table, not a later rejection, resolves an unknown ou
         CAPTURE(int(refusal));
         caller sure = of_three(true), in_doubt = of_three(true);
         in_doubt.lost(start);
-        CHECK(told_for_ever(sure, {refusal, 0, "test"}) == outcome::not_done);
-        CHECK(told_for_ever(in_doubt, {refusal, 0, "test"}) == outcome::unknown);
+        CHECK(outcome_after_repeated_error(sure, {refusal, 0, "test"}) == outcome::not_done);
+        CHECK(outcome_after_repeated_error(in_doubt, {refusal, 0, "test"}) == outcome::unknown);
     }
-    caller asks = of_three(true);
-    asks.lost(start);
-    CHECK(asks.answered({errc::stale_session, 0, "test"}, start).ended == outcome::not_done);
+    caller retries = of_three(true);
+    retries.lost(start);
+    CHECK(retries.answered({errc::stale_session, 0, "test"}, start).ended == outcome::not_done);
     const error forgotten{errc::outcome_unknown, 0, "test", u64(errc::stale_session)};
     CHECK(of_three(true).answered(forgotten, start).ended == outcome::unknown);
 }

@@ -65,8 +65,8 @@ configuration keyed_list() {
 
 // A state machine together with the log that feeds it.
 template <class Machine>
-struct logged {
-    void agree() { machine.on_membership({{++last}, {1}}, keyed_list()); }
+struct machine_with_log {
+    void enable_request_ids() { machine.on_membership({{++last}, {1}}, keyed_list()); }
     request_key key(u64 number) const { return {"client", number, 0, machine.latest_until()}; }
     void add(const request_key& of, std::string_view text) {
         const detail::command_frame frame(of);
@@ -122,7 +122,7 @@ struct logged {
     u64 last = 0;
     i64 stamp = 0;
 };
-using once_words = logged<exactly_once<words>>;
+using once_words = machine_with_log<exactly_once<words>>;
 
 }  // namespace
 
@@ -132,7 +132,7 @@ TEST_CASE("commands before the enabling configuration are plain, even if they lo
     const std::string alike(as_text(frame.bytes()));
     CHECK(one.ask({}, alike) == alike);
     CHECK(one.save().size() == 1);
-    one.agree();
+    one.enable_request_ids();
     CHECK(one.ask({}, "a") == alike + "a");
     CHECK(one.ask({}, "a") == alike + "aa");
     CHECK(one.ask(one.key(1), "b") == alike + "aab");
@@ -142,7 +142,7 @@ TEST_CASE("commands before the enabling configuration are plain, even if they lo
 
 TEST_CASE("camunda #34690: a command with an unknown frame version makes apply() fail") {
     once_words one;
-    one.agree();
+    one.enable_request_ids();
     reply_sink replies;
     CHECK(one.machine.apply({{{2}, {1}}, as_bytes("once\x02...text")}, replies).why().code ==
           errc::incompatible);
@@ -150,8 +150,8 @@ TEST_CASE("camunda #34690: a command with an unknown frame version makes apply()
 }
 
 TEST_CASE("a batch is split only at entries that are not executed") {
-    logged<exactly_once<batched_words>> many;
-    many.agree();
+    machine_with_log<exactly_once<batched_words>> many;
+    many.enable_request_ids();
     for (u64 number = 1; number <= 3; ++number) many.add(many.key(number), "x");
     many.add({}, "y");
     CHECK(many.apply() == std::vector<std::string>{"x", "xx", "xxx", "xxxy"});
@@ -177,10 +177,10 @@ TEST_CASE("replies and session tables do not depend on batch boundaries") {
     for (u64 seed = 1; seed <= 30; ++seed) {
         CAPTURE(seed);
         prng dice(seed);
-        logged<exactly_once<words, tight>> single;
-        logged<exactly_once<batched_words, tight>> many;
-        single.agree();
-        many.agree();
+        machine_with_log<exactly_once<words, tight>> single;
+        machine_with_log<exactly_once<batched_words, tight>> many;
+        single.enable_request_ids();
+        many.enable_request_ids();
         std::vector<std::string> expected;
         for (u64 step = 0; step < 400; ++step) {
             const std::string session(dice.below(5), 's');
@@ -205,10 +205,10 @@ TEST_CASE("batch boundaries do not matter with equal replies, rejections and idl
     for (u64 seed = 1; seed <= 60; ++seed) {
         CAPTURE(seed);
         prng dice(seed);
-        logged<exactly_once<echo, brief>> single;
-        logged<exactly_once<batched_echo, brief>> many;
-        single.agree();
-        many.agree();
+        machine_with_log<exactly_once<echo, brief>> single;
+        machine_with_log<exactly_once<batched_echo, brief>> many;
+        single.enable_request_ids();
+        many.enable_request_ids();
         std::vector<std::string> expected;
         const std::string sessions[] = {"", "8 bytes.", "8 bytes!", "s"};
         const char* const texts[] = {"", "OK", "a reply that is counted", "no"};
@@ -233,8 +233,8 @@ TEST_CASE("batch boundaries do not matter with equal replies, rejections and idl
 
 TEST_CASE_TEMPLATE("a retry of a command that the inner state machine rejected never succeeds",
                    Machine, echo, batched_echo) {
-    logged<exactly_once<Machine>> one;
-    one.agree();
+    machine_with_log<exactly_once<Machine>> one;
+    one.enable_request_ids();
     const request_key first = one.key(1), second = one.key(2);
     CHECK(one.ask(first, "").empty());
     CHECK(one.ask(second, "no") == "echo: no");
@@ -243,7 +243,7 @@ TEST_CASE_TEMPLATE("a retry of a command that the inner state machine rejected n
 
 TEST_CASE("a snapshot restores the table and log time, even if empty, with any chunk size") {
     once_words one;
-    one.agree();
+    one.enable_request_ids();
     one.ask({}, "a");
     for (const bool with_record : {false, true}) {
         const request_key key = one.key(1);
@@ -264,7 +264,7 @@ TEST_CASE("a snapshot restores the table and log time, even if empty, with any c
 TEST_CASE("a snapshot needs a session table only if idempotent requests were enabled") {
     once_words plain, keyed;
     plain.ask({}, "old");
-    keyed.agree();
+    keyed.enable_request_ids();
     keyed.ask(keyed.key(1), "new");
     CHECK(keyed.restore(plain.save(), keyed_list()).code == errc::corrupt);
     CHECK(keyed.restore({keyed.save()[0], {}}, keyed_list()).code == errc::ok);
@@ -276,8 +276,8 @@ TEST_CASE("a snapshot needs a session table only if idempotent requests were ena
 
 TEST_CASE("importing another cluster's state keeps the session table and the log time") {
     once_words ours, theirs;
-    ours.agree();
-    theirs.agree();
+    ours.enable_request_ids();
+    theirs.enable_request_ids();
     const request_key key = ours.key(1);
     ours.ask(key, "ours");
     theirs.stamp = seconds(5).ns;
@@ -292,7 +292,7 @@ TEST_CASE("importing another cluster's state keeps the session table and the log
 
 TEST_CASE("a snapshot copied by recovery or archiving restores the table and enables framing") {
     once_words before, after;
-    before.agree();
+    before.enable_request_ids();
     const request_key key = before.key(1);
     before.ask(key, "a");
     REQUIRE(after.restore(before.save(), keyed_list(), 4096, snapshot_origin::imported).code ==
@@ -302,13 +302,13 @@ TEST_CASE("a snapshot copied by recovery or archiving restores the table and ena
 }
 
 TEST_CASE("a delta chain restores its newest session table, and the digest covers the table") {
-    using registers = logged<exactly_once<testing::register_map>>;
+    using registers = machine_with_log<exactly_once<testing::register_map>>;
     const auto set = [](registers& in, u32 number) {
         const auto bytes = testing::register_command(testing::register_op::add, number, 1);
         return in.ask(in.key(number), as_text(bytes));
     };
     registers one, other;
-    one.agree();
+    one.enable_request_ids();
     set(one, 1);
     auto base = one.machine.capture();
     conform::image_bytes chain = one.save();

@@ -31,7 +31,7 @@ std::string bytes_of(const Reply& reply) {
     return {reinterpret_cast<const char*>(&reply), sizeof reply};
 }
 // Overwrites insignificant bytes with garbage, as the stack of another process would.
-std::string soiled(std::string bytes, std::size_t begin, std::size_t end) {
+std::string with_garbage(std::string bytes, std::size_t begin, std::size_t end) {
     return bytes.replace(begin, end - begin, end - begin, '\x5a');
 }
 template <class Reply>
@@ -60,29 +60,31 @@ TEST_CASE("replies without padding or pointers, and opaque replies, are not conv
 
 TEST_CASE("padding and the unused part of an optional or a result are zero") {
     const std::string clean = "\1\0\0\0\2\0\0\0"s;
-    CHECK(portable<padded>(soiled(clean, 1, 4)) == clean);
+    CHECK(portable<padded>(with_garbage(clean, 1, 4)) == clean);
 
     using maybe = std::optional<padded>;
-    const std::string some = soiled(soiled(bytes_of(maybe(padded{true, 2})), 1, 4), 9, 12);
+    const std::string some =
+        with_garbage(with_garbage(bytes_of(maybe(padded{true, 2})), 1, 4), 9, 12);
     CHECK(portable<maybe>(some) == clean + "\1" + zeros(3));
     CHECK(received<maybe>(portable<maybe>(some)).value().value().token == 2);
-    CHECK(portable<maybe>(soiled(bytes_of(maybe()), 0, 8)) == zeros(12));
+    CHECK(portable<maybe>(with_garbage(bytes_of(maybe()), 0, 8)) == zeros(12));
 
     using outcome = result<padded>;
-    const std::string good = soiled(soiled(bytes_of(outcome(padded{true, 2})), 8, 24), 25, 32);
-    CHECK(portable<outcome>(soiled(good, 1, 4)) == clean + zeros(16) + "\1" + zeros(7));
+    const std::string good =
+        with_garbage(with_garbage(bytes_of(outcome(padded{true, 2})), 8, 24), 25, 32);
+    CHECK(portable<outcome>(with_garbage(good, 1, 4)) == clean + zeros(16) + "\1" + zeros(7));
     CHECK(received<outcome>(portable<outcome>(good)).value().value().token == 2);
 }
 
 TEST_CASE("an error is sent with its text instead of its pointer") {
     const std::string text = "the lock is taken\0"s;
-    CHECK(portable<error>(soiled(bytes_of(taken), 2, 4)) == taken_without_text + text);
+    CHECK(portable<error>(with_garbage(bytes_of(taken), 2, 4)) == taken_without_text + text);
     CHECK(portable<result<void>>(bytes_of(result<void>(taken))) == taken_without_text + text);
     CHECK(portable<result<void>>(bytes_of(result<void>())) == zeros(24));
     CHECK(*received<result<void>>(zeros(24)).value().why().where == '\0');
 
     using large = result<std::array<char, 33>>;
-    const std::string sent = portable<large>(soiled(bytes_of(large(taken)), 24, 40));
+    const std::string sent = portable<large>(with_garbage(bytes_of(large(taken)), 24, 40));
     CHECK(sent == taken_without_text + zeros(24) + text);
     const error why = received<large>(sent).value().why();
     CHECK(why.code == errc::busy);
@@ -98,7 +100,7 @@ TEST_CASE("the text of an error is bounded, and may be missing") {
 }
 
 TEST_CASE("the pointer in an error from 0.2 is never followed") {
-    const std::string foreign = soiled(bytes_of(result<long>(taken)), 8, 16);
+    const std::string foreign = with_garbage(bytes_of(result<long>(taken)), 8, 16);
     const error why = received<result<long>>(foreign).value().why();
     CHECK(why.code == errc::busy);
     CHECK(*why.where == '\0');

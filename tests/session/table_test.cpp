@@ -19,8 +19,8 @@ constexpr once::bounds small{
     .table_bytes = 16'384, .reply_bytes = 64, .replies_a_session = 4, .window = seconds(10)};
 
 // A session table fed by a log whose leader has an accurate clock.
-struct fed {
-    explicit fed(const once::bounds& of = small) : table(of) { table.pass_time(stamp); }
+struct table_fixture {
+    explicit table_fixture(const once::bounds& of = small) : table(of) { table.pass_time(stamp); }
     void pass(duration time) {
         for (; time.ns > 0; time = time - seconds(1))
             table.pass_time(stamp += std::min(time, seconds(1)).ns);
@@ -51,7 +51,7 @@ struct fed {
 }  // namespace
 
 TEST_CASE("tigerbeetle #2153: a session needs no registration that could be duplicated") {
-    fed log;
+    table_fixture log;
     const request_key first = log.key("a", 1), second = log.key("a", 2);
     CHECK(log.ask(second, "two") == verdict::execute);
     CHECK(log.ask(first, "one") == verdict::execute);
@@ -64,7 +64,7 @@ TEST_CASE("tigerbeetle #2153: a session needs no registration that could be dupl
 }
 
 TEST_CASE("settling a request returns its reply, or guarantees that it is never executed") {
-    fed log;
+    table_fixture log;
     const request_key done = log.key("a", 1), late = log.key("a", 2);
     REQUIRE(log.ask(done, "41") == verdict::execute);
     CHECK(log.settle(done) == verdict::same_reply);
@@ -75,7 +75,7 @@ TEST_CASE("settling a request returns its reply, or guarantees that it is never 
 }
 
 TEST_CASE("a late duplicate is rejected for one window, after which its outcome is unknown") {
-    fed log;
+    table_fixture log;
     const request_key done = log.key("a", 1), late = log.key("b", 1), just = log.key("c", 1);
     REQUIRE(log.ask(done) == verdict::execute);
     log.pass(small.window);
@@ -96,7 +96,7 @@ TEST_CASE("a late duplicate is rejected for one window, after which its outcome 
 }
 
 TEST_CASE("an acknowledged request is freed and never executed again") {
-    fed log;
+    table_fixture log;
     const std::string large(60, 'x');
     REQUIRE(log.ask(log.key("a", 1), large) == verdict::execute);
     const u64 with_reply = log.table.bytes();
@@ -108,7 +108,7 @@ TEST_CASE("an acknowledged request is freed and never executed again") {
 }
 
 TEST_CASE("an in_order request waits until its predecessor is executed, settled or abandoned") {
-    fed log;
+    table_fixture log;
     const auto ordered = [&](u64 number) {
         request_key made = log.key("a", number);
         return made.in_order = true, made;
@@ -125,7 +125,7 @@ TEST_CASE("an in_order request waits until its predecessor is executed, settled 
 }
 
 TEST_CASE("replies beyond the size or count limit are dropped, but their execution is remembered") {
-    fed log;
+    table_fixture log;
     REQUIRE(log.ask(log.key("a", 1), std::string(65, 'x')) == verdict::execute);
     CHECK(log.ask(log.key("a", 1)) == verdict::reply_lost);
     for (u64 number = 2; number <= 1000; ++number)
@@ -140,7 +140,7 @@ TEST_CASE("replies beyond the size or count limit are dropped, but their executi
 }
 
 TEST_CASE("iggy #3753, dragonboat's eviction: a full table rejects new sessions and evicts none") {
-    fed log;
+    table_fixture log;
     const request_key first = log.key("first", 1);
     REQUIRE(log.ask(first, "mine") == verdict::execute);
     CHECK(log.fill() > 10);
@@ -162,7 +162,7 @@ TEST_CASE("iggy #3753, dragonboat's eviction: a full table rejects new sessions 
 }
 
 TEST_CASE("atomix #330, #982: a clock jump in either direction expires no session") {
-    fed log;
+    table_fixture log;
     const request_key open = log.key("a", 1);
     const instant before = log.table.log_time();
     log.table.pass_time(log.stamp + minutes(24 * 60).ns);
@@ -176,7 +176,7 @@ TEST_CASE("atomix #330, #982: a clock jump in either direction expires no sessio
 }
 
 TEST_CASE("logcabin's bounds: a table that exceeds the bounds is rejected, not truncated") {
-    fed log;
+    table_fixture log;
     log.fill();
     once::bounds narrow = small;
     narrow.table_bytes /= 2;
@@ -184,7 +184,7 @@ TEST_CASE("logcabin's bounds: a table that exceeds the bounds is rejected, not t
 }
 
 TEST_CASE("the table's encoding is stable, and a truncated or newer encoding is rejected") {
-    fed log;
+    table_fixture log;
     REQUIRE(log.ask(log.key("a", 2), "ok") == verdict::execute);
     std::vector<std::byte> bytes = log.table.encode();
     std::string hex;
@@ -216,7 +216,7 @@ TEST_CASE("random requests execute at most once, not after `never`, and equally 
     for (u64 seed = 1; seed <= 20; ++seed) {
         CAPTURE(seed);
         prng dice(seed);
-        fed log, restored;
+        table_fixture log, restored;
         struct request {
             instant until = never;
             bool executed = false, refused = false;

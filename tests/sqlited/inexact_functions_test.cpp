@@ -16,7 +16,7 @@ using namespace sqlited::testing;
 namespace {
 
 template <class... Statements>
-std::string said_to(const member& of, const Statements&... all) {
+std::string rejection_for(const member& of, const Statements&... all) {
     const auto reader = of.machine->now()->reader();
     REQUIRE(reader);
     const auto made = refusal_of_calls(*reader, list_of(all...));
@@ -24,7 +24,7 @@ std::string said_to(const member& of, const Statements&... all) {
     return *made;
 }
 
-bool names(const std::string& said, const std::string& function, int statement) {
+bool names_function(const std::string& said, const std::string& function, int statement) {
     return said.starts_with("{\"error\":\"" + function + "() can return different results") &&
            said.find("--inexact-functions") != std::string::npos &&
            said.ends_with("\"statement\":" + std::to_string(statement) + "}");
@@ -38,26 +38,29 @@ TEST_CASE("every function whose rounding depends on the C library is detected in
     for (const sql_function& each : approximating) {
         const std::string name = each.name;
         CAPTURE(name);
-        CHECK(names(said_to(here, "SELECT " + name + (each.arguments == 1 ? "(1)" : "(1, 2)")),
-                    name, 0));
+        CHECK(names_function(
+            rejection_for(here, "SELECT " + name + (each.arguments == 1 ? "(1)" : "(1, 2)")), name,
+            0));
     }
-    CHECK(names(said_to(here, "SELECT 1", "SELECT ExP (1)"), "ExP", 1));
-    CHECK(names(said_to(here, "SELECT fts3_tokenizer('simple')"), "fts3_tokenizer", 0));
-    CHECK(names(said_to(here, "SELECT fts5_source_id()"), "fts5_source_id", 0));
+    CHECK(names_function(rejection_for(here, "SELECT 1", "SELECT ExP (1)"), "ExP", 1));
+    CHECK(names_function(rejection_for(here, "SELECT fts3_tokenizer('simple')"), "fts3_tokenizer",
+                         0));
+    CHECK(names_function(rejection_for(here, "SELECT fts5_source_id()"), "fts5_source_id", 0));
 }
 
 TEST_CASE("exact functions, and identifiers named like a function, are accepted") {
     folder place("inexact-not");
     const member here(place.path);
-    CHECK(said_to(here, "CREATE TABLE log(exp, sin DEFAULT 'cos(1)')",
-                  "CREATE INDEX power ON log(exp)", "INSERT INTO log(exp) VALUES('tan(1)')",
-                  "WITH ln(a) AS (SELECT exp FROM log) SELECT a FROM ln",
-                  "SELECT sqrt(2), mod(7, 3), floor(1.5), pi(), degrees(1), round(1.25, 1)",
-                  "SELECT printf('%.3f', 0.1), random(), datetime('now'), replace('a', 'b', 'c')",
-                  "DROP TABLE log") == "");
+    CHECK(rejection_for(
+              here, "CREATE TABLE log(exp, sin DEFAULT 'cos(1)')", "CREATE INDEX power ON log(exp)",
+              "INSERT INTO log(exp) VALUES('tan(1)')",
+              "WITH ln(a) AS (SELECT exp FROM log) SELECT a FROM ln",
+              "SELECT sqrt(2), mod(7, 3), floor(1.5), pi(), degrees(1), round(1.25, 1)",
+              "SELECT printf('%.3f', 0.1), random(), datetime('now'), replace('a', 'b', 'c')",
+              "DROP TABLE log") == "");
     // A statement that fails anyway is accepted here, so that it reports its own error.
-    CHECK(said_to(here, "SELECT", "SELECT a FROM nowhere", "SELECT nothing(1)", "ATTACH 'x' AS x",
-                  "CREATE TABLE raftkit_load(a)", "BEGIN", "") == "");
+    CHECK(rejection_for(here, "SELECT", "SELECT a FROM nowhere", "SELECT nothing(1)",
+                        "ATTACH 'x' AS x", "CREATE TABLE raftkit_load(a)", "BEGIN", "") == "");
 }
 
 TEST_CASE("an inexact function is detected when the schema calls it indirectly") {
@@ -84,20 +87,21 @@ TEST_CASE("an inexact function is detected when the schema calls it indirectly")
         // The schema already existed before the check was enabled.
         for (std::size_t k = 1; k < statements.size(); ++k)
             REQUIRE(here.execute(statements[k]).starts_with("{\"results\""));
-        CHECK(names(said_to(here, statements.front()), "exp", 0));
-        CHECK(said_to(here, "CREATE TABLE other(a)", "INSERT INTO other VALUES(1)") == "");
+        CHECK(names_function(rejection_for(here, statements.front()), "exp", 0));
+        CHECK(rejection_for(here, "CREATE TABLE other(a)", "INSERT INTO other VALUES(1)") == "");
         // The request itself creates the schema.
         folder fresh("inexact-fresh");
         member next(fresh.path);
         for (std::size_t k = 1; k + 1 < statements.size(); ++k) next.execute(statements[k]);
-        CHECK(names(said_to(next, "SELECT 1", statements.back()), "exp", 1));
+        CHECK(names_function(rejection_for(next, "SELECT 1", statements.back()), "exp", 1));
     }
     folder place("inexact-altered");
     member here(place.path);
     here.execute(t);
     for (const std::string column : {"AS (exp(a))", "DEFAULT (exp(1))", "CHECK(exp(c) > 1)"}) {
         CAPTURE(column);
-        CHECK(names(said_to(here, "ALTER TABLE t ADD COLUMN c " + column), "exp", 0));
+        CHECK(
+            names_function(rejection_for(here, "ALTER TABLE t ADD COLUMN c " + column), "exp", 0));
     }
 }
 
@@ -107,15 +111,16 @@ TEST_CASE("the check uses the current schema") {
     const std::string insert = "INSERT INTO t(a) VALUES(1)";
     there.execute("CREATE TABLE t(a, b DEFAULT (exp(1)))");
     here.execute("CREATE TABLE t(a, b)");
-    CHECK(said_to(here, insert) == "");
-    CHECK(names(said_to(there, insert), "exp", 0));
-    CHECK(said_to(here, insert) == "");
-    CHECK(said_to(here, "DROP TABLE t", "CREATE TABLE t(x)") == "");  // checked but not executed
-    CHECK(names(said_to(here, "UPDATE t SET b = exp(a)"), "exp", 0));
+    CHECK(rejection_for(here, insert) == "");
+    CHECK(names_function(rejection_for(there, insert), "exp", 0));
+    CHECK(rejection_for(here, insert) == "");
+    CHECK(rejection_for(here, "DROP TABLE t", "CREATE TABLE t(x)") ==
+          "");  // checked but not executed
+    CHECK(names_function(rejection_for(here, "UPDATE t SET b = exp(a)"), "exp", 0));
     here.execute("DROP TABLE t", "CREATE TABLE t(a, b DEFAULT (exp(1)))");
-    CHECK(names(said_to(here, insert), "exp", 0));
+    CHECK(names_function(rejection_for(here, insert), "exp", 0));
     here.execute("DROP TABLE t", "CREATE TABLE t(a, b)");
-    CHECK(said_to(here, insert) == "");
+    CHECK(rejection_for(here, insert) == "");
 }
 
 TEST_CASE("a CREATE TABLE AS that is too costly to check is rejected with advice to split it") {
@@ -125,7 +130,7 @@ TEST_CASE("a CREATE TABLE AS that is too costly to check is rejected with advice
         "WITH RECURSIVE n(k) AS (SELECT 1 UNION ALL SELECT k + 1 FROM n LIMIT 100000000) ";
     for (const std::string what : {"max(k)", "zeroblob(16000000)", "hex(zeroblob(8000000))"}) {
         CAPTURE(what);
-        CHECK(said_to(here, "CREATE TABLE t AS " + many + "SELECT " + what + " FROM n")
+        CHECK(rejection_for(here, "CREATE TABLE t AS " + many + "SELECT " + what + " FROM n")
                   .find("create the table first") != std::string::npos);
     }
 }

@@ -11,12 +11,12 @@ using namespace sqlited;
 
 namespace {
 
-std::string taken(std::string body) {
+std::string normalized(std::string body) {
     const std::string why = take_statements(body);
     return why.empty() ? body : "refused: " + why;
 }
 
-bool says(const std::string& text, const char* part) {
+bool has_text(const std::string& text, const char* part) {
     CAPTURE(text);
     CAPTURE(part);
     return text.find(part) != std::string::npos;
@@ -25,42 +25,45 @@ bool says(const std::string& text, const char* part) {
 }  // namespace
 
 TEST_CASE("Unicode spaces are normalized outside JSON strings and preserved inside them") {
-    CHECK(taken("\u00a0[\"SELECT\u00a0'a'\",\u3000\"SELECT \\\"\u00a0\"]\u200b\r\n") ==
+    CHECK(normalized("\u00a0[\"SELECT\u00a0'a'\",\u3000\"SELECT \\\"\u00a0\"]\u200b\r\n") ==
           " [\"SELECT\u00a0'a'\", \"SELECT \\\"\u00a0\"]\r\n");
     const std::string clean = "[ \"SELECT 1\" ]\r\n";
-    CHECK(taken(clean) == clean);
+    CHECK(normalized(clean) == clean);
     // the JSON parser accepts a byte order mark
-    CHECK(taken("\ufeff" + clean) == "\ufeff" + clean);
+    CHECK(normalized("\ufeff" + clean) == "\ufeff" + clean);
 }
 
 TEST_CASE("a body that is not a list of statements is rejected with the position and the cause") {
-    CHECK(taken("[\"SELECT 1\",\n \u201cSELECT 2\u201d]") ==
+    CHECK(normalized("[\"SELECT 1\",\n \u201cSELECT 2\u201d]") ==
           "refused: the body is not JSON at line 2, character 2, which is \u201c: JSON strings are "
           "quoted with "
           "\". Send a "
           "list: [\"SELECT 1\", [\"SELECT ?\", 2]]");
-    CHECK(says(taken("['SELECT 1']"),
-               "line 1, character 2, which is ': JSON strings are quoted with \""));
-    CHECK(says(taken("[\"SELECT '\xe9'\"]"),
-               "character 11, which is a byte that is not valid UTF-8"));
-    CHECK(says(taken("[\"SELECT\n1\"]"), "a line break inside a string"));
-    CHECK(says(taken("SELECT 1"), "line 1, character 1. Send a list"));
-    CHECK(says(taken("[\"SELECT 1\",\r\n]"), "line 2, character 1, which is the end of a list"));
-    CHECK(says(taken(""), "the body is empty"));
-    CHECK(says(taken(std::string("\xff\xfe[\0\"\0", 6)), "UTF-16"));
-    CHECK(says(taken("\"SELECT 1\""), "not a list of statements"));
-    CHECK(says(taken(std::string(100'000, '[')), "not JSON"));
+    CHECK(has_text(normalized("['SELECT 1']"),
+                   "line 1, character 2, which is ': JSON strings are quoted with \""));
+    CHECK(has_text(normalized("[\"SELECT '\xe9'\"]"),
+                   "character 11, which is a byte that is not valid UTF-8"));
+    CHECK(has_text(normalized("[\"SELECT\n1\"]"), "a line break inside a string"));
+    CHECK(has_text(normalized("SELECT 1"), "line 1, character 1. Send a list"));
+    CHECK(has_text(normalized("[\"SELECT 1\",\r\n]"),
+                   "line 2, character 1, which is the end of a list"));
+    CHECK(has_text(normalized(""), "the body is empty"));
+    CHECK(has_text(normalized(std::string("\xff\xfe[\0\"\0", 6)), "UTF-16"));
+    CHECK(has_text(normalized("\"SELECT 1\""), "not a list of statements"));
+    CHECK(has_text(normalized(std::string(100'000, '[')), "not JSON"));
 }
 
 TEST_CASE("a number beyond the range of a double is rejected") {
     for (const std::string& number :
          {std::string("1e999"), std::string("-1e999"), std::string(400, '9')})
-        CHECK(says(taken("[[\"SELECT ?\", " + number + "]]"), "beyond the range of a double"));
+        CHECK(has_text(normalized("[[\"SELECT ?\", " + number + "]]"),
+                       "beyond the range of a double"));
 }
 
 TEST_CASE("the text after a NUL byte in a body is not dropped") {
     using namespace std::string_literals;
-    CHECK(says(taken("[\"SELECT 1\"]\0[\"SELECT 2\"]"s), "not JSON at line 1, character 13"));
+    CHECK(has_text(normalized("[\"SELECT 1\"]\0[\"SELECT 2\"]"s),
+                   "not JSON at line 1, character 13"));
 }
 
 TEST_CASE("an SQL error points out look-alike characters") {
@@ -71,11 +74,12 @@ TEST_CASE("an SQL error points out look-alike characters") {
           "{\"error\":\"near \\\"SELECT\u00a01\\\": syntax error (the SQL contains a no-break "
           "space: type a "
           "plain one)\",\"statement\":3}");
-    CHECK(says(said("no such column: \u20181\u2019"),
-               "(the SQL contains a typographic quote: SQL uses '"));
-    CHECK(says(said("no such column: \u20131"), "(the SQL contains a typographic dash: type -)"));
-    CHECK(says(said("no such table: cafe\u0301"), "the same Unicode form"));
-    CHECK(says(said("no such table: caf\u00e9"), "the same Unicode form"));
+    CHECK(has_text(said("no such column: \u20181\u2019"),
+                   "(the SQL contains a typographic quote: SQL uses '"));
+    CHECK(
+        has_text(said("no such column: \u20131"), "(the SQL contains a typographic dash: type -)"));
+    CHECK(has_text(said("no such table: cafe\u0301"), "the same Unicode form"));
+    CHECK(has_text(said("no such table: caf\u00e9"), "the same Unicode form"));
     for (const char* each :
          {"no such table: t", "It\u2019s the user\u2019s own text", "no such table: \u8868"})
         CHECK(said(each) == "{\"error\":\"" + std::string(each) + "\",\"statement\":3}");
@@ -86,9 +90,10 @@ TEST_CASE("an upload that is not a database is identified by its format") {
     using namespace std::string_literals;
     CHECK(why_no_database("SQLite format 3\0\x10"s).empty());
     CHECK(why_no_database("\x01\x02\x03"s).empty());  // SQLite reports this error itself
-    CHECK(says(why_no_database("PRAGMA foreign_keys=OFF;\r\nBEGIN"), "the body is text"));
-    CHECK(says(why_no_database("\ufeffa;b\n1;2\n"), "the body is text"));
-    CHECK(says(why_no_database("\x1f\x8b\x08\0"s), "gunzip"));
-    CHECK(says(why_no_database("--x\r\nContent-Disposition: form-data; name=\"f\"\r\n\r\nSQLite"),
-               "--data-binary @FILE"));
+    CHECK(has_text(why_no_database("PRAGMA foreign_keys=OFF;\r\nBEGIN"), "the body is text"));
+    CHECK(has_text(why_no_database("\ufeffa;b\n1;2\n"), "the body is text"));
+    CHECK(has_text(why_no_database("\x1f\x8b\x08\0"s), "gunzip"));
+    CHECK(
+        has_text(why_no_database("--x\r\nContent-Disposition: form-data; name=\"f\"\r\n\r\nSQLite"),
+                 "--data-binary @FILE"));
 }

@@ -146,7 +146,8 @@ simulation_report simulate(u64 seed, flaw wrong, More... more) {
     return report;
 }
 
-simulation_report of_table(flaw wrong, u64 seed = 1, const simulation_options& options = quiet()) {
+simulation_report simulate_table(flaw wrong, u64 seed = 1,
+                                 const simulation_options& options = quiet()) {
     const auto stamped = [&](const table& now) {
         return wrong != flaw::none || now.items.empty() || now.items.begin()->second > 1'000'000;
     };
@@ -158,7 +159,8 @@ simulation_report of_table(flaw wrong, u64 seed = 1, const simulation_options& o
                            use::invariant("stamped", stamped), use::invariant("small", small));
 }
 
-void says(const simulation_report& report, bool ok, std::initializer_list<const char*> phrases) {
+void check_report(const simulation_report& report, bool ok,
+                  std::initializer_list<const char*> phrases) {
     INFO(report.text);
     CHECK(report.ok == ok);
     for (const std::string_view each : phrases)
@@ -224,7 +226,7 @@ private:
     log_id durable_;
 };
 
-simulation_report of_stored_count(flaw wrong, u64 seed = 1) {
+simulation_report simulate_stored_count(flaw wrong, u64 seed = 1) {
     return simulate<stored_count>(
         seed, wrong, some_key, quiet(),
         use::machine([&](simulated_host& host) { return stored_count(host.files(), wrong); }),
@@ -247,7 +249,7 @@ std::vector<std::byte> some_addition(prng& dice) {
 }
 
 template <class Machine>
-simulation_report of_dated(const simulation_options& options = quiet(0)) {
+simulation_report simulate_dated(const simulation_options& options = quiet(0)) {
     return simulate<Machine>(
         1, flaw::none, some_addition, options,
         use::invariant("dated", [](const Machine& now) { return !now.undated; }));
@@ -299,90 +301,95 @@ TEST_CASE("a correct state machine passes although its snapshots use hash table 
     for (const u32 nodes : {3U, 4U, 5U}) {
         simulation_options options = quiet(12);
         options.nodes = nodes;
-        says(of_table(flaw::none, nodes, options), true, {"Not checked: the order"});
+        check_report(simulate_table(flaw::none, nodes, options), true, {"Not checked: the order"});
     }
 }
 
 TEST_CASE("even the shortest run has every kind of fault") {
-    const simulation_report report = of_table(flaw::none, 1, quiet(0));
-    says(report, true, {"seed 1: passed"});
+    const simulation_report report = simulate_table(flaw::none, 1, quiet(0));
+    check_report(report, true, {"seed 1: passed"});
     CHECK(report.commands >= 200);
     CHECK(std::min({report.power_cuts, report.restarts, report.partitions, report.snapshots,
                     report.installs}) > 0);
 }
 
 TEST_CASE("the seed determines the run") {
-    const u64 fingerprint = of_table(flaw::none, 7).fingerprint;
-    CHECK(of_table(flaw::none, 7).fingerprint == fingerprint);
-    CHECK(of_table(flaw::none, 8).fingerprint != fingerprint);
-    CHECK(of_table(flaw::merges, 7).text == of_table(flaw::merges, 7).text);
+    const u64 fingerprint = simulate_table(flaw::none, 7).fingerprint;
+    CHECK(simulate_table(flaw::none, 7).fingerprint == fingerprint);
+    CHECK(simulate_table(flaw::none, 8).fingerprint != fingerprint);
+    CHECK(simulate_table(flaw::merges, 7).text == simulate_table(flaw::merges, 7).text);
 }
 
 TEST_CASE("a nondeterministic apply() is detected") {
     simulation_options options = quiet();
     options.wait_for_clock = true;
     for (const flaw each : {flaw::clock, flaw::global, flaw::address}) {
-        says(of_table(each, 3, options), false,
-             {"The states after command \"key", "(applied the whole log)",
-              "Hint: apply() must depend", "run seed 3"});
+        check_report(simulate_table(each, 3, options), false,
+                     {"The states after command \"key", "(applied the whole log)",
+                      "Hint: apply() must depend", "run seed 3"});
     }
 }
 
 TEST_CASE("bugs in snapshot() and restore() get distinct hints") {
-    says(of_table(flaw::omits_counter), false, {"The replies to", "Hint: The snapshot must"});
-    says(of_table(flaw::omits_item), false,
-         {"into a new state machine", "Hint: The snapshot must"});
-    says(of_table(flaw::merges), false, {"over an older state", "Hint: restore() must replace"});
-    says(of_table(flaw::unreadable), false, {"is no table"});
-    says(of_table(flaw::unwritable), false, {"to save a snapshot", "table is stuck"});
+    check_report(simulate_table(flaw::omits_counter), false,
+                 {"The replies to", "Hint: The snapshot must"});
+    check_report(simulate_table(flaw::omits_item), false,
+                 {"into a new state machine", "Hint: The snapshot must"});
+    check_report(simulate_table(flaw::merges), false,
+                 {"over an older state", "Hint: restore() must replace"});
+    check_report(simulate_table(flaw::unreadable), false, {"is no table"});
+    check_report(simulate_table(flaw::unwritable), false, {"to save a snapshot", "table is stuck"});
 }
 
 TEST_CASE("components that lose acknowledged data are detected") {
-    says(of_table(flaw::forgets_log), false, {"Acknowledged writes were lost", "command \"key"});
-    says(of_table(flaw::forgets_vote), false, {"A vote was lost"});
-    says(of_table(flaw::log_unsynced), false, {"loses power", "must sync"});
-    says(of_table(flaw::store_unsynced), false, {"loses power", "must sync"});
+    check_report(simulate_table(flaw::forgets_log), false,
+                 {"Acknowledged writes were lost", "command \"key"});
+    check_report(simulate_table(flaw::forgets_vote), false, {"A vote was lost"});
+    check_report(simulate_table(flaw::log_unsynced), false, {"loses power", "must sync"});
+    check_report(simulate_table(flaw::store_unsynced), false, {"loses power", "must sync"});
 }
 
 TEST_CASE("a violated invariant is reported with the command that violated it") {
-    says(of_table(flaw::overfull), false, {"invariant \"small\"", "after command \"key"});
+    check_report(simulate_table(flaw::overfull), false,
+                 {"invariant \"small\"", "after command \"key"});
 }
 
 TEST_CASE("a run without progress or without any effect fails") {
-    says(of_table(flaw::deaf), false, {"No progress", "no leader"});
-    says(of_table(flaw::no_chunks), false, {"No progress", "to install a snapshot"});
-    says(of_table(flaw::restless), false, {"Busy loop"});
-    says(of_table(flaw::inert), false, {"The workload had no effect"});
+    check_report(simulate_table(flaw::deaf), false, {"No progress", "no leader"});
+    check_report(simulate_table(flaw::no_chunks), false, {"No progress", "to install a snapshot"});
+    check_report(simulate_table(flaw::restless), false, {"Busy loop"});
+    check_report(simulate_table(flaw::inert), false, {"The workload had no effect"});
 }
 
 TEST_CASE("invalid options are reported") {
     simulation_options options = quiet();
     options.node.command_bytes_max = 2;
-    says(of_table(flaw::none, 1, options), false, {"too large"});
+    check_report(simulate_table(flaw::none, 1, options), false, {"too large"});
     options.node.heartbeat_interval = seconds(-1);
-    says(of_table(flaw::none, 1, options), false, {"heartbeat_interval"});
+    check_report(simulate_table(flaw::none, 1, options), false, {"heartbeat_interval"});
     options.nodes = 0;
-    says(of_table(flaw::none, 1, options), false, {"3 to 7"});
+    check_report(simulate_table(flaw::none, 1, options), false, {"3 to 7"});
 }
 
 TEST_CASE("a state machine with digest() is compared by its digest") {
     const simulation_report report =
         simulate<testing::register_map>(1, flaw::none, some_addition, quiet());
-    says(report, true, {});
+    check_report(report, true, {});
     CHECK(report.text.find("Not checked") == std::string::npos);
 }
 
 TEST_CASE("commands carry a timestamp only if the state machine or the options request it") {
-    says(of_dated<dated<true>>(), true, {});
-    says(of_dated<dated<false>>(), false, {"\"dated\" does not hold"});
+    check_report(simulate_dated<dated<true>>(), true, {});
+    check_report(simulate_dated<dated<false>>(), false, {"\"dated\" does not hold"});
     simulation_options stamping = quiet(0);
     stamping.node.stamp_time = true;
-    says(of_dated<dated<false>>(stamping), true, {});
+    check_report(simulate_dated<dated<false>>(stamping), true, {});
 }
 
 TEST_CASE("a durable state machine must store its index atomically with its state") {
-    says(of_stored_count(flaw::none), true, {});
-    says(of_stored_count(flaw::index_ahead), false, {"own files", "Hint: durable_index()"});
+    check_report(simulate_stored_count(flaw::none), true, {});
+    check_report(simulate_stored_count(flaw::index_ahead), false,
+                 {"own files", "Hint: durable_index()"});
 }
 
 TEST_CASE("the padding of a reply is not compared") {
@@ -399,14 +406,15 @@ TEST_CASE("the padding of a reply is not compared") {
 TEST_CASE("a state machine in exactly_once is tested with retries, or the report says why not") {
     using tickets = exactly_once<dirty_tickets<incomparable>>;
     const simulation_report report = simulation<tickets>(1, some_key, quiet());
-    says(report, true, {", retries "});
+    check_report(report, true, {", retries "});
     CHECK(report.retries > 20);
     CHECK(report.text.find("Not checked: retries") == std::string::npos);
     // The Transport of simulate() has no send_note.
-    says(simulate<tickets>(1, flaw::none, some_key, quiet(0)), true,
-         {"Not checked: retries, because no retry received a reply"});
-    says(simulate<exactly_once<dirty_tickets<with_union>>>(1, flaw::none, some_key, quiet(0)), true,
-         {"Not checked: retries, because the reply type may have padding"});
+    check_report(simulate<tickets>(1, flaw::none, some_key, quiet(0)), true,
+                 {"Not checked: retries, because no retry received a reply"});
+    check_report(
+        simulate<exactly_once<dirty_tickets<with_union>>>(1, flaw::none, some_key, quiet(0)), true,
+        {"Not checked: retries, because the reply type may have padding"});
 }
 
 TEST_CASE("a retry that gets a different reply fails the simulation") {
@@ -415,7 +423,7 @@ TEST_CASE("a retry that gets a different reply fails the simulation") {
     testing::simulated::retrying_client client("a");
     client.start_request("pay", {}, in.dice);
     for (const char* reply : {"1", "1", "2"}) client.check_reply(1, reply, in.past, in.log);
-    says(in.log.report(), false, {"A retry of the command \"pay\" got the reply \"2\""});
+    check_report(in.log.report(), false, {"A retry of the command \"pay\" got the reply \"2\""});
 }
 
 TEST_CASE("an applied entry must be the same on every node") {
@@ -423,5 +431,5 @@ TEST_CASE("an applied entry must be the same on every node") {
     in.past.entry({{1}}, {{{5}, {1}}, entry_kind::command, as_bytes("pay")});
     SUBCASE("changed") { in.past.entry({{2}}, {{{5}, {1}}, entry_kind::command, as_bytes("pax")}); }
     SUBCASE("lost") { in.past.entry({{2}}, {{{5}, {2}}, entry_kind::barrier, {}}); }
-    says(in.log.report(), false, {"node 1 applied command \"pay\" (entry 5), but node 2"});
+    check_report(in.log.report(), false, {"node 1 applied command \"pay\" (entry 5), but node 2"});
 }

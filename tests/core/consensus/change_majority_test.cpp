@@ -9,13 +9,13 @@ using namespace lone_tests;
 
 namespace {
 
-struct five : lone {
-    five() : lone(joined(5)) {
+struct leader_of_five_voters : lone {
+    leader_of_five_voters() : lone(joined(5)) {
         win_with_votes(*this, {2, 3});
         elected = node.deadline();
     }
     // The nodes in `who` acknowledge the whole log at `later` after the election.
-    void heard(std::initializer_list<u64> who, duration later) {
+    void receive_acknowledgements(std::initializer_list<u64> who, duration later) {
         node.date(elected + later);
         for (const u64 id : who) hear_stored(id, node.status().last.value);
     }
@@ -31,11 +31,10 @@ struct five : lone {
 
 }  // namespace
 
-TEST_CASE(
-    "a change without a responsive quorum is rejected with the number of missing voters") {
-    five leader;
-    leader.heard({2, 3, 4, 5}, {});
-    leader.heard({2, 3}, seconds(2));  // nodes 4 and 5 have stopped responding
+TEST_CASE("a change without a responsive quorum is rejected with the number of missing voters") {
+    leader_of_five_voters leader;
+    leader.receive_acknowledgements({2, 3, 4, 5}, {});
+    leader.receive_acknowledgements({2, 3}, seconds(2));  // nodes 4 and 5 have stopped responding
     CHECK(leader.node.status().spare_voters == 0);
     const error why = leader.change({1, 4, 5});
     CHECK(why.code == errc::invalid_change);
@@ -46,27 +45,27 @@ TEST_CASE(
 }
 
 TEST_CASE("a forced change is accepted without a responsive quorum") {
-    five leader;
-    leader.heard({2, 3, 4, 5}, {});
-    leader.heard({2, 3}, seconds(2));
+    leader_of_five_voters leader;
+    leader.receive_acknowledgements({2, 3, 4, 5}, {});
+    leader.receive_acknowledgements({2, 3}, seconds(2));
     CHECK_FALSE(leader.change({1, 4, 5}, true));
     CHECK(leader.node.members().joint);
 }
 
 TEST_CASE("a leader reports how many more voters may fail") {
-    five leader;
-    leader.heard({2, 3, 4, 5}, {});
+    leader_of_five_voters leader;
+    leader.receive_acknowledgements({2, 3, 4, 5}, {});
     CHECK(leader.node.status().spare_voters == 2);
-    leader.heard({2, 3, 4}, seconds(2));
+    leader.receive_acknowledgements({2, 3, 4}, seconds(2));
     CHECK(leader.node.status().spare_voters == 1);
     leader.node.peer_changed({4}, false);  // a lost connection counts without waiting for a timeout
     CHECK(leader.node.status().spare_voters == 0);
 }
 
 TEST_CASE("a new leader rejects a change as busy until enough voters have had time to respond") {
-    five leader;
-    leader.heard({2, 3}, {});
+    leader_of_five_voters leader;
+    leader.receive_acknowledgements({2, 3}, {});
     CHECK(leader.change({1, 4, 5}).code == errc::busy);
-    leader.heard({2, 3}, seconds(2));
+    leader.receive_acknowledgements({2, 3}, seconds(2));
     CHECK(leader.change({1, 4, 5}).code == errc::invalid_change);
 }

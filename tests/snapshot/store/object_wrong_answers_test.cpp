@@ -65,7 +65,7 @@ void fill(sim_bucket& bucket) {
 }
 
 // Recovers and uses a store whose bucket answers wrongly. Returns the snapshots that read intact.
-result<names> live(sim_bucket& bucket, liar& by) {
+result<names> recover_and_read(sim_bucket& bucket, liar& by) {
     object_snapshots<lying_objects> made(lying_objects(bucket, by), {.object_bytes = 500},
                                          quick_clock::clock);
     if (const auto ready = made.recover(conform::store_owner); !ready) return ready.why();
@@ -82,7 +82,7 @@ result<names> live(sim_bucket& bucket, liar& by) {
 }  // namespace
 
 TEST_CASE("no single wrong answer makes the store erase a needed object") {
-    u64 told = 0;
+    u64 wrong_answers = 0;
     for (const lie how : {lie::empty_listing, lie::short_listing, lie::not_found, lie::other_bytes,
                           lie::no_bytes}) {
         for (u64 nth = 1;; ++nth) {
@@ -92,16 +92,16 @@ TEST_CASE("no single wrong answer makes the store erase a needed object") {
             fill(bucket);
             const names before = bucket.names();
             liar by{.how = how, .at = nth};
-            (void)live(bucket, by);
+            (void)recover_and_read(bucket, by);
             REQUIRE(bucket.names() == before);
             store next = store_in(bucket);
             CHECK(next.recover(conform::store_owner)->resumable == 1);
             CHECK(next.list()->size() == 2);
-            told += by.lied ? 1 : 0;
+            wrong_answers += by.lied ? 1 : 0;
             if (by.answers < nth) break;
         }
     }
-    CHECK(told > 20);
+    CHECK(wrong_answers > 20);
 }
 
 TEST_CASE("snapshots whose manifests are never listed are found through their other objects") {
@@ -110,7 +110,7 @@ TEST_CASE("snapshots whose manifests are never listed are found through their ot
     const names before = bucket.names();
     for (const lie how : {lie::empty_listing, lie::short_listing}) {
         liar by{.how = how, .always = "manifest/"};
-        const result<names> read = live(bucket, by);
+        const result<names> read = recover_and_read(bucket, by);
         REQUIRE(read);
         CHECK(read->size() == 2);
         CHECK(by.lied);

@@ -15,7 +15,7 @@ namespace {
 using write_mode = wal_options::write_mode;
 
 // Writes frames of random sizes across several restarts and segments.
-log_model write_drawn(sim_disk& disk, const wal_options& options, u64 seed) {
+log_model write_random_frames(sim_disk& disk, const wal_options& options, u64 seed) {
     prng dice(seed);
     log_model written;
     for (int life = 0; life < 3; ++life) {
@@ -58,7 +58,7 @@ TEST_CASE("a log written with direct writes reads back intact, and the disk reje
         disk.direct_writes(4096);
         const u64 refused = RAFTKIT_MARK_HITS(wal_direct_refused);
         log_model written;
-        EXPECT_MARK(wal_direct_write, written = write_drawn(disk, busy_options(), seed));
+        EXPECT_MARK(wal_direct_write, written = write_random_frames(disk, busy_options(), seed));
         CHECK(RAFTKIT_MARK_HITS(wal_direct_refused) == refused);
         wal_options buffered = busy_options();
         buffered.writes = write_mode::buffered;
@@ -70,7 +70,7 @@ TEST_CASE("the log falls back to the page cache if the disk rejects direct write
     sim_disk disk(1);
     disk.direct_writes(1u << 16);
     log_model written;
-    EXPECT_MARK(wal_direct_refused, written = write_drawn(disk, busy_options(), 1));
+    EXPECT_MARK(wal_direct_refused, written = write_random_frames(disk, busy_options(), 1));
     check_holds(disk, busy_options(), written);
 }
 

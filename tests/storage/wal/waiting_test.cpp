@@ -10,26 +10,26 @@ using namespace wal_test;
 namespace {
 
 // Covers every kind of operation that opens, writes or releases files.
-const std::vector<step> days_work = {append(1, 1, 4, 2000),
-                                     vote(2, 3),
-                                     append(5, 2, 4, 2000),
-                                     peers(2),
-                                     append(7, 3, 2, 40),
-                                     append(9, 3, 6, 3000),
-                                     compact(6, 2),
-                                     append(15, 3, 3, 3000),
-                                     fence(3),
-                                     append(18, 3, 1, 90),
-                                     reset(40, 4),
-                                     append(41, 4, 5, 3000),
-                                     fence(0),
-                                     vote(6, 1),
-                                     append(46, 6, 5, 3000),
-                                     compact(48, 6)};
+const std::vector<step> all_operations = {append(1, 1, 4, 2000),
+                                          vote(2, 3),
+                                          append(5, 2, 4, 2000),
+                                          peers(2),
+                                          append(7, 3, 2, 40),
+                                          append(9, 3, 6, 3000),
+                                          compact(6, 2),
+                                          append(15, 3, 3, 3000),
+                                          fence(3),
+                                          append(18, 3, 1, 90),
+                                          reset(40, 4),
+                                          append(41, 4, 5, 3000),
+                                          fence(0),
+                                          vote(6, 1),
+                                          append(46, 6, 5, 3000),
+                                          compact(48, 6)};
 
 // For every n, makes the disk call fail `times` times from its nth use, and checks that the log
 // loses nothing.
-void survive(disk_call kind, int os, const char* of, u64 times, u32 together) {
+void check_survives_failures(disk_call kind, int os, const char* of, u64 times, u32 together) {
     for (u64 nth = 1;; ++nth) {
         CAPTURE(nth);
         sim_disk disk(nth);
@@ -38,8 +38,8 @@ void survive(disk_call kind, int os, const char* of, u64 times, u32 together) {
         node.settle();
         disk.fail(kind, nth, os, times, of);
         const u64 before = disk.count(kind);
-        for (std::size_t at = 0; at < days_work.size(); ++at) {
-            node.ask(days_work[at]);
+        for (std::size_t at = 0; at < all_operations.size(); ++at) {
+            node.ask(all_operations[at]);
             if (at % together != 0) continue;
             const persisted done = node.commit();
             REQUIRE_FALSE(done.status);
@@ -71,9 +71,9 @@ void survive(disk_call kind, int os, const char* of, u64 times, u32 together) {
 }  // namespace
 
 TEST_CASE("the log waits for a free descriptor") {
-    EXPECT_MARK(wal_waits, survive(disk_call::open, EMFILE, "", 3, 1));
-    survive(disk_call::open, ENFILE, "", 20, 3);
-    survive(disk_call::sync_directory, EMFILE, "", 3, 1);
+    EXPECT_MARK(wal_waits, check_survives_failures(disk_call::open, EMFILE, "", 3, 1));
+    check_survives_failures(disk_call::open, ENFILE, "", 20, 3);
+    check_survives_failures(disk_call::sync_directory, EMFILE, "", 3, 1);
 }
 
 TEST_CASE("a waiting log asks to be polled again soon, relative to the caller's clock") {
@@ -112,8 +112,8 @@ TEST_CASE("a compaction submitted while a rotation is waiting leaves a recoverab
 
 TEST_CASE("the log waits for free space if a write to preallocated blocks fails with ENOSPC") {
     // This happens on a copy-on-write file system when another process takes the free blocks.
-    survive(disk_call::write, ENOSPC, "", 3, 1);
-    survive(disk_call::write, ENOSPC, "", 20, 3);
+    check_survives_failures(disk_call::write, ENOSPC, "", 3, 1);
+    check_survives_failures(disk_call::write, ENOSPC, "", 20, 3);
 }
 
 TEST_CASE("a sync that fails with ENOSPC is never retried") {

@@ -245,23 +245,23 @@ private:
     static bool same_vote(const hard_state& a, const hard_state& b) noexcept {
         return a.term == b.term && a.voted_for == b.voted_for;
     }
-    static bool lacks_its_beginning(const ghost_node& node) noexcept;
+    static bool lacks_base_snapshot(const ghost_node& node) noexcept;
     void replace_disk(node_id who, ghost_node next);
-    void begin_with(node_id who, ghost_disk found, const hard_state& hard, index_t base);
-    void keep_vote(node_id who, const hard_state& durable) {
-        if (durable.voted_for) kept_votes_.emplace(durable.term, who, durable.voted_for);
+    void restart_from(node_id who, ghost_disk found, const hard_state& hard, index_t base);
+    void record_durable_vote(node_id who, const hard_state& durable) {
+        if (durable.voted_for) durable_votes_.emplace(durable.term, who, durable.voted_for);
     }
-    void check_supersedes(node_id who, const ghost_log& log, log_id at, u64 chain);
+    void check_overwrite(node_id who, const ghost_log& log, log_id at, u64 chain);
     void check_change(node_id who, const ghost_log& log, log_id change);
     void check_role(node_id who, const core::status& now);
-    void check_rising(node_id who, const core::status& before, const core::status& now);
+    void check_monotonic(node_id who, const core::status& before, const core::status& now);
     void check_leader(node_id who, term_t term);
     void advance_commit(node_id who, index_t upto, term_t term);
     bool voted(node_id who, term_t term, node_id whom) const {
-        return kept_votes_.contains({term, who, whom});
+        return durable_votes_.contains({term, who, whom});
     }
     bool elected(node_id who, term_t term) const;
-    void keep_leader_log(const ghost_node& node);
+    void save_leader_log(const ghost_node& node);
     const ghost_log* log_of_leader(term_t term) const;
     void add_snapshot(node_id who, const snapshot_meta& meta);
 
@@ -271,7 +271,7 @@ private:
     // I-1: the candidate that received the vote of each (term, voter), and the durable votes as
     // (term, voter, candidate).
     std::map<std::pair<term_t, node_id>, node_id> grants_;
-    std::set<std::tuple<term_t, node_id, node_id>> kept_votes_;
+    std::set<std::tuple<term_t, node_id, node_id>> durable_votes_;
     std::map<node_id, ghost_node> previous_disks_;
     std::map<term_t, ghost_log> leader_logs_;  // the final log of each former leader
     std::map<place, configuration> configurations_;

@@ -177,17 +177,17 @@ inline void history::state(const lineage& who, index_t at, state_sample now) {
             "use::view to compare states exactly");
     }
     std::string by = now.by == state_sample::kind::view ? "use::view" : "digest()";
-    std::string look_at = advice(first->by, who);
+    std::string hint = advice(first->by, who);
     if (now.by == state_sample::kind::snapshot) {
         by = "snapshots of " + std::to_string(first->value.size) + " and " +
              std::to_string(now.size) + " bytes";
-        look_at +=
+        hint +=
             "\n  Note: If equal states can produce different snapshots (for example, because of "
             "padding or compression), add digest() or use::view.";
     }
     log_->fail("The states after " + entry_name(at) + " differ (compared using " + by +
                    "):" + side_by_side(first->by, first->value.shown, who, now.shown),
-               look_at);
+               hint);
 }
 
 inline std::string history::advice(const lineage& one, const lineage& other) {

@@ -48,8 +48,8 @@ public:
         events_.say(time_->now(), what);
     }
     // Records a failure. Only the first one is kept, because later ones are its consequences.
-    void fail(const std::string& what, std::string_view look_at) {
-        if (ok()) failure_ = what + "\n  Hint: " + std::string(look_at);
+    void fail(const std::string& what, std::string_view hint) {
+        if (ok()) failure_ = what + "\n  Hint: " + std::string(hint);
     }
     void not_checked(const std::string& what) {
         const std::string line = "  Not checked: " + what + ".\n";

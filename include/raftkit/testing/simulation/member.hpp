@@ -58,13 +58,13 @@ public:
     }
     void shut_down();
     // Handles a crash, failure or shutdown of the node. Call it after every step of the scheduler.
-    void attend();
+    void check_after_step();
     void wake() { wake_at(in_.time.now()); }
 
     void pass_on(const parcel& mail) {
         if (up()) node().transport().pass_on(mail);
     }
-    bool takes_commands() const noexcept { return leads() && commands_.size() < commands_max; }
+    bool accepts_commands() const noexcept { return leads() && commands_.size() < commands_max; }
     void propose(std::string&& body) { submit(new_request(std::move(body))); }
     /// Enables idempotent requests in the cluster, if this node is the leader.
     void enable_idempotent_requests();
@@ -76,7 +76,7 @@ public:
 
 private:
     static constexpr std::size_t commands_max = 8;
-    static constexpr u32 restless_polls_max = 10'000;
+    static constexpr u32 busy_polls_max = 10'000;
 
     struct command_request : any_member::write {
         cluster_member* of = nullptr;
@@ -90,7 +90,7 @@ private:
     };
 
     Node& node() noexcept { return *process_->node; }
-    node_options draw_options();
+    node_options make_options();
     void check_recovery();
     void wake_at(instant when) {
         if (up() && when < wakes_at_) alarm_.set(wakes_at_ = when);
@@ -98,7 +98,7 @@ private:
     void poll();
     command_request& new_request(std::string&& body);
     void submit(command_request& request, operation::kind what = operation::kind::propose);
-    void answered(command_request& request, error why, byte_span reply);
+    void on_reply(command_request& request, error why, byte_span reply);
     void end_process();
 
     member_state state_;
@@ -109,7 +109,7 @@ private:
     duration wall_clock_at_0_;
     node_status status_;
     index_t acknowledged_;  // the highest committed index that the Storage reported as durable
-    u32 restless_polls_ = 0;
+    u32 busy_polls_ = 0;
     std::list<command_request> commands_;
     snapshot_request snapshot_;
     std::optional<process<Node>> process_;
@@ -126,7 +126,7 @@ std::string cluster_member<Node>::in_words() const {
 }
 
 template <class Node>
-node_options cluster_member<Node>::draw_options() {
+node_options cluster_member<Node>::make_options() {
     node_options made = in_.options.node;
     made.who.self = id();
     made.who.incarnation = id().value << 48;  // otherwise the Storage would pick a random one
@@ -156,7 +156,7 @@ void cluster_member<Node>::start() {
     work.durable = [](void*, const persisted&) {};
     work.posted = [](void* self, error) { static_cast<cluster_member*>(self)->wake(); };
 
-    process_ = make_(state_, draw_options());
+    process_ = make_(state_, make_options());
     node().policies().connect_observer();
     node().use_clocks({.unix_ns = []() noexcept { return wall_clock_ns; }});
     if (const result<void> opened = node().open(); !opened) {
@@ -229,7 +229,7 @@ void cluster_member<Node>::end_process() {
 }
 
 template <class Node>
-void cluster_member<Node>::attend() {
+void cluster_member<Node>::check_after_step() {
     if (!up()) return;
     if (state_.disk.crashed()) return cut_power();
     if (status_.stop_cause && status_.stop_cause.code != errc::stopped) {
@@ -255,8 +255,8 @@ void cluster_member<Node>::poll() {
     commands_.remove_if([](const command_request& each) { return each.finished; });
     status_ = node().status();
     acknowledged_ = std::max(acknowledged_, std::min(status_.stable, status_.commit));
-    restless_polls_ = next <= now || !node().inbox().may_sleep() ? restless_polls_ + 1 : 0;
-    if (restless_polls_ > restless_polls_max) {
+    busy_polls_ = next <= now || !node().inbox().may_sleep() ? busy_polls_ + 1 : 0;
+    if (busy_polls_ > busy_polls_max) {
         in_.log.fail("Busy loop: " + name() + " keeps asking to be polled again immediately.",
                      "When there is no work to do, a policy's wake_at() and a Storage's tick() "
                      "must return a time in the future or `never`.");
@@ -266,7 +266,7 @@ void cluster_member<Node>::poll() {
 
 template <class Node>
 void cluster_member<Node>::enable_idempotent_requests() {
-    if (takes_commands() && !status_.keyed) submit(new_request({}), operation::kind::raise_level);
+    if (accepts_commands() && !status_.keyed) submit(new_request({}), operation::kind::raise_level);
 }
 
 template <class Node>
@@ -293,7 +293,7 @@ auto cluster_member<Node>::new_request(std::string&& body) -> command_request& {
     request.deadline = in_.time.now() + in_.options.node.election_timeout_max;
     request.finish = [](operation& self, error why, byte_span reply) noexcept {
         auto& mine = static_cast<command_request&>(self);
-        mine.of->answered(mine, why, reply);
+        mine.of->on_reply(mine, why, reply);
     };
     return request;
 }
@@ -306,7 +306,7 @@ void cluster_member<Node>::submit(command_request& request, operation::kind what
 }
 
 template <class Node>
-void cluster_member<Node>::answered(command_request& request, error why, byte_span reply) {
+void cluster_member<Node>::on_reply(command_request& request, error why, byte_span reply) {
     request.finished = true;
     if (state_.disk.crashed()) return;
     if (request.client != nullptr && !why)

@@ -47,20 +47,20 @@ private:
     void random_faults();
     void random_fault();
 
-    member& leave_behind();
+    member& isolate_until_compacted();
     void isolate(const std::vector<node_id>& some, cut_way way);
     void heal();
     void recover();
     void work(u64 commands);
 
-    duration election() const noexcept { return in_.options.node.election_timeout_max; }
+    duration election_timeout() const noexcept { return in_.options.node.election_timeout_max; }
     // How long to wait for progress. An interrupted snapshot transfer blocks log compaction until
     // its lease expires.
-    duration patience() const noexcept {
-        return election() * 30 + in_.options.node.snapshot_lease * 2;
+    duration progress_timeout() const noexcept {
+        return election_timeout() * 30 + in_.options.node.snapshot_lease * 2;
     }
     member& any() { return members_[in_.dice.below(members_.size())]; }
-    member& any_that_leads(bool leads) {
+    member& random_member(bool leads) {
         const u64 from = in_.dice.below(members_.size());
         for (u64 i = 0; i < members_.size(); ++i) {
             member& each = members_[(from + i) % members_.size()];
@@ -74,10 +74,10 @@ private:
         run_until(time, [] { return false; });
     }
     template <class Done>
-    void expect(const std::string& what, const char* look_at, Done done) {
-        if (!run_until(patience(), done)) stuck(what, look_at);
+    void expect(const std::string& what, const char* hint, Done done) {
+        if (!run_until(progress_timeout(), done)) report_no_progress(what, hint);
     }
-    void stuck(const std::string& what, const char* look_at);
+    void report_no_progress(const std::string& what, const char* hint);
 
     shared& in_;
     process_maker<Node> make_;
@@ -142,7 +142,8 @@ template <class Node>
 void scenario<Node>::send_commands() {
     for (member& each : members_) {
         u64 burst = in_.log.counts.commands < commands_until_ ? in_.dice.between(1, 4) : 0;
-        for (; burst > 0 && each.takes_commands(); --burst) each.propose(workload_(workload_dice_));
+        for (; burst > 0 && each.accepts_commands(); --burst)
+            each.propose(workload_(workload_dice_));
     }
     if (in_.sends_retries && in_.log.counts.commands < commands_until_) send_idempotent_requests();
     const duration pause = drawn(in_.dice, microseconds(1), in_.options.node.heartbeat_interval);
@@ -159,7 +160,7 @@ void scenario<Node>::send_idempotent_requests() {
 
 template <class Node>
 void scenario<Node>::replay_log() {
-    any_that_leads(false).kill();
+    random_member(false).kill();
     work(commands_per_step);
     if (in_.options.wait_for_clock && in_.log.ok()) {
         // Wait a little longer, because time() lags the precise clock by up to one kernel tick.
@@ -171,7 +172,7 @@ void scenario<Node>::replay_log() {
 
 template <class Node>
 void scenario<Node>::restart_from_snapshot() {
-    member& one = any_that_leads(false);
+    member& one = random_member(false);
     const u64 before = one.status().snapshots_saved;
     expect(one.name() + " to save a snapshot",
            "Check the state machine's snapshot code, the SnapshotStore's writer and the throttle "
@@ -187,7 +188,7 @@ void scenario<Node>::restart_from_snapshot() {
 
 template <class Node>
 void scenario<Node>::install_snapshot() {
-    const member& one = leave_behind();
+    const member& one = isolate_until_compacted();
     const u64 before = one.status().snapshots_installed;
     heal();
     expect(one.name() + " to install a snapshot",
@@ -208,16 +209,17 @@ void scenario<Node>::random_faults() {
     for (u32 left = in_.options.faults; left > 0 && in_.log.ok();) {
         // make the next fault hit a snapshot install
         if (has_snapshots && in_.dice.below(2) == 0) {
-            member& one = leave_behind();
+            member& one = isolate_until_compacted();
             heal();
-            run_until(election(), [&] { return one.status().installing; });
+            run_until(election_timeout(), [&] { return one.status().installing; });
             if (in_.dice.below(2) == 0) one.cut_power_at_call(in_.dice.between(1, 40));
         }
         in_.net.faults.loss = static_cast<u32>(in_.dice.below(100'000));
         in_.net.faults.repeat = in_.net.faults.linger = 20'000;
         for (u32 together = 0; together < 4 && left > 0; ++together, --left) {
             random_fault();
-            run_for(drawn(in_.dice, {}, in_.dice.below(2) == 0 ? election() : election() / 20));
+            run_for(drawn(in_.dice, {},
+                          in_.dice.below(2) == 0 ? election_timeout() : election_timeout() / 20));
             for (member& each : members_) {
                 if (in_.dice.below(2) == 0) each.start();
             }
@@ -228,7 +230,7 @@ void scenario<Node>::random_faults() {
 
 template <class Node>
 void scenario<Node>::random_fault() {
-    member& one = any_that_leads(in_.dice.below(2) == 0);
+    member& one = random_member(in_.dice.below(2) == 0);
     switch (in_.dice.below(8)) {
         case 0: return one.kill();
         case 1: return one.shut_down();
@@ -244,7 +246,7 @@ void scenario<Node>::random_fault() {
 
 // Partitions a running node until the other nodes have compacted the entries that it needs.
 template <class Node>
-auto scenario<Node>::leave_behind() -> member& {
+auto scenario<Node>::isolate_until_compacted() -> member& {
     member& one = any();
     isolate({one.id()}, cut_way::both);
     work(commands_per_step);
@@ -280,10 +282,10 @@ void scenario<Node>::isolate(const std::vector<node_id>& some, cut_way way) {
 
 template <class Node>
 void scenario<Node>::heal() {
-    bool parted = false;
+    bool partitioned = false;
     for (const node_id each : ids_)
-        parted = parted || !in_.net.connected(each, {1}) || !in_.net.connected({1}, each);
-    if (parted) in_.log.event("the partition ends");
+        partitioned = partitioned || !in_.net.connected(each, {1}) || !in_.net.connected({1}, each);
+    if (partitioned) in_.log.event("the partition ends");
     in_.net.heal();
 }
 
@@ -326,18 +328,18 @@ bool scenario<Node>::run_until(duration at_most, Done done) {
     while (in_.log.ok() && in_.time.now() < end) {
         if (done()) return true;
         in_.time.step();
-        for (member& each : members_) each.attend();
+        for (member& each : members_) each.check_after_step();
     }
     return false;
 }
 
 template <class Node>
-void scenario<Node>::stuck(const std::string& what, const char* look_at) {
-    const i64 waited = patience().ns / seconds(1).ns;
+void scenario<Node>::report_no_progress(const std::string& what, const char* hint) {
+    const i64 waited = progress_timeout().ns / seconds(1).ns;
     std::string text =
         "No progress: waited " + std::to_string(waited) + " simulated seconds for " + what + ".";
     for (const member& each : members_) text += "\n    " + each.in_words();
-    in_.log.fail(text, look_at);
+    in_.log.fail(text, hint);
 }
 
 }  // namespace testing::simulated

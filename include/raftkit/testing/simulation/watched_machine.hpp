@@ -149,8 +149,8 @@ public:
 private:
     // Returns true if results should still be checked. After a power cut during a disk call, the
     // node runs to the end of its poll(), and its results are ignored.
-    bool judged() const noexcept { return in_->log.ok() && !disk_->crashed(); }
-    const Machine& users() const noexcept {
+    bool should_check() const noexcept { return in_->log.ok() && !disk_->crashed(); }
+    const Machine& user_machine() const noexcept {
         if constexpr (state_machine<Machine>) {
             return machine_;
         } else {
@@ -176,7 +176,7 @@ private:
 template <class Machine>
 result<void> watched_machine<Machine>::apply(command_range batch, reply_sink& replies) {
     const run all = batch.keep();
-    for (index_t first = batch.first(); first <= batch.last() && judged();) {
+    for (index_t first = batch.first(); first <= batch.last() && should_check();) {
         const index_t last =
             batch_machine<inner> ? std::clamp(in_->past.last(), first, batch.last()) : first;
         apply_part(all.view().slice(first, last), replies);
@@ -193,11 +193,11 @@ void watched_machine<Machine>::apply_part(const run_view& entries, reply_sink& r
     const error why = raftkit::detail::call_machine(
         [&] { return apply_commands(machine_, entries, own_replies, &call); },
         [&] { return call; });
-    if (!judged()) return;
-    const auto fail = [&](const std::string& what, const char* look_at) {
+    if (!should_check()) return;
+    const auto fail = [&](const std::string& what, const char* hint) {
         in_->log.fail("At " + in_->past.entry_name(entries.last()) + " on " + lineage_.in_words() +
                           ", apply() " + what,
-                      look_at);
+                      hint);
     };
     if (why) {
         return fail("failed: " + to_string(why),
@@ -228,7 +228,7 @@ void watched_machine<Machine>::restored(index_t at) {
     lineage_.from =
         std::exchange(has_state_, true) ? lineage::kind::restored_over : lineage::kind::restored;
     lineage_.at = at;
-    if (!judged()) return;
+    if (!should_check()) return;
     in_->log.event(node_name(lineage_.node) + " restores the snapshot of entry " + words(at));
     check_state(at);
 }
@@ -236,8 +236,8 @@ void watched_machine<Machine>::restored(index_t at) {
 template <class Machine>
 void watched_machine<Machine>::check_state(index_t at) {
     std::optional<state_sample> now = sample();
-    const std::string* broken = checks_.broken_invariant(users());
-    if (!judged()) return;  // the power may have been cut while those calls read the disk
+    const std::string* broken = checks_.broken_invariant(user_machine());
+    if (!should_check()) return;  // the power may have been cut while those calls read the disk
     const std::string shown = broken != nullptr && now ? " State: " + excerpt(now->shown) : "";
     if (now) in_->past.state(lineage_, at, std::move(*now));
     if (broken == nullptr) return;
@@ -250,7 +250,7 @@ void watched_machine<Machine>::check_state(index_t at) {
 
 template <class Machine>
 std::optional<state_sample> watched_machine<Machine>::sample() {
-    if (const std::optional<std::string> view = checks_.view(users()))
+    if (const std::optional<std::string> view = checks_.view(user_machine()))
         return state_sample(state_sample::kind::view, *view);
     if constexpr (digesting_machine<inner>) {
         return state_sample(state_sample::kind::digest, std::to_string(machine_.digest()));

@@ -63,7 +63,7 @@ inline void raft_rules::add_snapshot(node_id who, const snapshot_meta& meta) {
 
 // Returns true if no snapshot covers the base of the log. After corruption this is tolerated up to
 // the newest snapshot that the node had at that time, but not for a later base.
-inline bool raft_rules::lacks_its_beginning(const ghost_node& node) noexcept {
+inline bool raft_rules::lacks_base_snapshot(const ghost_node& node) noexcept {
     const index_t begins = std::max(node.compacted, node.durable.log.base().index);
     return node.newest_snapshot() < begins && (!node.damaged || begins > node.suspect);
 }
@@ -73,7 +73,7 @@ inline void raft_rules::removed(node_id who, snapshot_id id) {
     std::erase_if(node.snapshots, [id](const snapshot_meta& each) { return each.id == id; });
     // A remaining snapshot must cover the base of the log, or the node cannot rebuild its state
     // (known bugs 51, 64).
-    if (lacks_its_beginning(node)) {
+    if (lacks_base_snapshot(node)) {
         broken(raft_rule::compaction, who, "removed the snapshot that its log begins with",
                id.at.index);
     }
@@ -83,7 +83,7 @@ inline void raft_rules::listed(node_id who, const std::vector<snapshot_meta>& al
     ghost_node& node = nodes_[who];
     node.snapshots.clear();
     for (const snapshot_meta& each : all) add_snapshot(who, each);
-    if (lacks_its_beginning(node)) {
+    if (lacks_base_snapshot(node)) {
         broken(raft_rule::compaction, who, "lost the snapshot that its log begins with",
                std::max(node.compacted, node.durable.log.base().index));
     }

@@ -13,9 +13,9 @@ inline void raft_rules::observe(node_id who, const core::status& now) {
     const bool leads_now = now.role == role_kind::leader;
     const bool led = node.seen && node.seen->role == role_kind::leader;
     const bool still = led && leads_now && node.seen->term == now.term;
-    if (led && !still) keep_leader_log(node);
+    if (led && !still) save_leader_log(node);
     if (hears_all_) check_role(who, now);
-    if (node.seen) check_rising(who, *node.seen, now);
+    if (node.seen) check_monotonic(who, *node.seen, now);
     if (now.applied > now.commit) {
         broken(raft_rule::bounds, who,
                "the applied index exceeds commit index " + words(now.commit), now.applied);
@@ -56,15 +56,15 @@ inline void raft_rules::check_role(node_id who, const core::status& now) {
     if (before->role == role_kind::leader && leads_now && !same_term) {
         broken(raft_rule::roles, who, "remains the leader after its term changed", now.term);
     }
-    const bool stood =
+    const bool was_candidate =
         before->role == role_kind::candidate || before->role == role_kind::pre_candidate;
-    if (same_term && !stood && now.role == role_kind::candidate) {
+    if (same_term && !was_candidate && now.role == role_kind::candidate) {
         broken(raft_rule::roles, who, "becomes a candidate without starting a new term", now.term);
     }
 }
 
-inline void raft_rules::check_rising(node_id who, const core::status& before,
-                                     const core::status& now) {
+inline void raft_rules::check_monotonic(node_id who, const core::status& before,
+                                        const core::status& now) {
     const auto rises = [&](const char* rule, const char* what, auto was, auto is) {
         if (is < was) {
             broken(rule, who, std::string(what) + " fell to " + words(is) + " from " + words(was));
@@ -102,12 +102,12 @@ inline void raft_rules::check_leader(node_id who, term_t term) {
     }
     // Delayed votes can elect a leader in an old term. Such a leader needs only the entries that
     // were committed in earlier terms.
-    std::size_t owed = committed_.size();
-    while (owed > 0 && committed_by_[owed - 1] >= term) --owed;
+    std::size_t required = committed_.size();
+    while (required > 0 && committed_by_[required - 1] >= term) --required;
     const ghost_log& log = nodes_[who].memory.log;
-    if (owed == 0 || owed <= log.base().index.value) return;
-    if (!log.knows({owed}) || log.chain_at({owed}) != committed_[owed - 1].chain) {
-        broken(raft_rule::complete, who, "a leader lacks a committed entry", index_t{owed});
+    if (required == 0 || required <= log.base().index.value) return;
+    if (!log.knows({required}) || log.chain_at({required}) != committed_[required - 1].chain) {
+        broken(raft_rule::complete, who, "a leader lacks a committed entry", index_t{required});
     }
 }
 
@@ -178,7 +178,7 @@ inline void raft_rules::check_in_force(node_id who, const configuration& members
            "uses the configuration " + words(members) + " instead of " + words(truth), newest);
 }
 
-inline void raft_rules::keep_leader_log(const ghost_node& node) {
+inline void raft_rules::save_leader_log(const ghost_node& node) {
     if (node.seen && node.seen->role == role_kind::leader) {
         leader_logs_[node.seen->term] = node.memory.log;
     }

@@ -10,7 +10,7 @@ namespace testing {
 
 inline void raft_rules::crashed(node_id who) {
     ghost_node& node = nodes_[who];
-    keep_leader_log(node);
+    save_leader_log(node);
     node.up = false;
     node.failed = false;
     node.last_ticket = {};
@@ -41,7 +41,7 @@ inline void raft_rules::swapped(node_id who) {
 
 inline void raft_rules::replace_disk(node_id who, ghost_node next) {
     ghost_node& node = nodes_[who];
-    keep_leader_log(node);
+    save_leader_log(node);
     // A batch that was in flight at the crash may be on that disk.
     next.held = std::max({node.held, node.memory.log.last_index(), node.durable.log.last_index(),
                           node.newest_snapshot()});
@@ -76,7 +76,7 @@ inline void raft_rules::recovered(node_id who, const hard_state& hard, log_id ba
                           words(kept.hard.voted_for) + " last " + words(kept.log.last()) +
                           " with " + std::to_string(node.waiting.size()) + " batches in flight");
     }
-    begin_with(who, std::move(*found), hard, base.index);
+    restart_from(who, std::move(*found), hard, base.index);
 }
 
 // Corruption may lose the most recent writes, but it must not lose a vote or add data. The repaired
@@ -100,11 +100,11 @@ inline void raft_rules::repaired(node_id who, const hard_state& hard, log_id bas
     node.held = std::max(node.held, found->log.last_index());
     node.former.push_back(found->log);
     found->go_on_from(base, last, anew ? known->second : 0);
-    begin_with(who, std::move(*found), hard, base.index);
+    restart_from(who, std::move(*found), hard, base.index);
 }
 
-inline void raft_rules::begin_with(node_id who, ghost_disk found, const hard_state& hard,
-                                   index_t base) {
+inline void raft_rules::restart_from(node_id who, ghost_disk found, const hard_state& hard,
+                                     index_t base) {
     ghost_node& node = nodes_[who];
     if (hard.commit_hint > found.log.last_index()) {
         broken(raft_rule::bounds, who, "recovered a commit_hint past the end of the log",
@@ -112,7 +112,7 @@ inline void raft_rules::begin_with(node_id who, ghost_disk found, const hard_sta
     }
     found.hard.commit_hint = hard.commit_hint;  // recovering an older hint is harmless
     node.durable = found;
-    keep_vote(who, hard);
+    record_durable_vote(who, hard);
     node.memory = std::move(found);
     node.waiting.clear();
     node.last_ticket = {};

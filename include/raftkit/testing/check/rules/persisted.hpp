@@ -105,7 +105,7 @@ inline void raft_rules::ask_entry(node_id who, ghost_batch& batch, log_id at, en
         if (!ok()) return;
     }
     if (log.holds(index)) {
-        check_supersedes(who, log, at, chain);
+        check_overwrite(who, log, at, chain);
         log.truncate(index);
     }
     if (kind == entry_kind::membership && fresh) check_change(who, log, at);
@@ -118,7 +118,7 @@ inline void raft_rules::ask_entry(node_id who, ghost_batch& batch, log_id at, en
 }
 
 // An entry may overwrite only an uncommitted entry that differs from it.
-inline void raft_rules::check_supersedes(node_id who, const ghost_log& log, log_id at, u64 chain) {
+inline void raft_rules::check_overwrite(node_id who, const ghost_log& log, log_id at, u64 chain) {
     const auto [first, term] = at;
     if (log.chain_at(first) == chain) {  // known bug 17
         broken(raft_rule::superseded, who, "rewrites an entry that it already has", first);
@@ -172,7 +172,7 @@ inline void raft_rules::durable(node_id who, ticket upto) {
         const ghost_batch& batch = node.waiting.front();
         ++changes_;
         node.durable.keep(batch);
-        if (batch.hard) keep_vote(who, node.durable.hard);
+        if (batch.hard) record_durable_vote(who, node.durable.hard);
         // When the fence is lifted, the log again has every acknowledged entry that can still be
         // committed, so the logs from before the repair no longer count.
         if (batch.lifts) node.former.resize(node.replaced_disks);

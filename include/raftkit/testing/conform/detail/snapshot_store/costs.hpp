@@ -32,7 +32,7 @@ private:
     static constexpr snapshot_id id{{{5}, {2}}, 9};
     static constexpr u32 chunks = 64, chunk_bytes = 4096, size = chunks * chunk_bytes;
 
-    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+    void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
 
     static contents state() { return some_contents(std::array<u64, 1>{size}, 9); }
 
@@ -43,10 +43,10 @@ private:
         const bool saved =
             ready && save(made, captured_manifest(5, 2, 9, chunk_bytes), state(), chunk_bytes);
         const u64 syncs = places_.syncs() - before;
-        say("a snapshot is synced before it is published", saved && syncs != 0,
-            "the save failed or made no sync");
-        say("the chunks of a snapshot share their syncs", syncs <= chunks / 2,
-            "64 chunks of 4 KiB took more than 32 syncs");
+        check("a snapshot is synced before it is published", saved && syncs != 0,
+              "the save failed or made no sync");
+        check("the chunks of a snapshot share their syncs", syncs <= chunks / 2,
+              "64 chunks of 4 KiB took more than 32 syncs");
     }
     void count_bytes() {
         const contents all = state();
@@ -60,14 +60,14 @@ private:
             return save(made, captured_manifest(4, 2, 9, chunk_bytes), all, chunk_bytes) &&
                    save(made, described_manifest(5, 2, 9, chunk_bytes, all), all, chunk_bytes);
         };
-        say("write() does not read or rewrite the whole snapshot", within(u64{16} * size, write),
-            "a save and an install failed, or moved over 8 times their size");
-        say("read() does not read the whole snapshot",
-            within(u64{8} * size, [&] { return read_snapshot(made, id, chunk_bytes); }),
-            "reading the snapshot once failed, or moved over 8 times its size");
-        say("list() and settle() do not read or rewrite the sections",
-            within(size / 2, [&] { return made.list() && made.settle(id); }),
-            "the calls failed, or moved over half of a snapshot");
+        check("write() does not read or rewrite the whole snapshot", within(u64{16} * size, write),
+              "a save and an install failed, or moved over 8 times their size");
+        check("read() does not read the whole snapshot",
+              within(u64{8} * size, [&] { return read_snapshot(made, id, chunk_bytes); }),
+              "reading the snapshot once failed, or moved over 8 times its size");
+        check("list() and settle() do not read or rewrite the sections",
+              within(size / 2, [&] { return made.list() && made.settle(id); }),
+              "the calls failed, or moved over half of a snapshot");
     }
 
     Places& places_;

@@ -17,8 +17,8 @@ public:
 
     void run() {
         if constexpr (need::leftover_store<store> && resumable_writer<writer>) {
-            only_another_install_leaves_one();
-            what_was_staged_is_a_source();
+            check_when_leftover_is_offered();
+            check_leftover_chunks();
         } else if constexpr (need::store_leftover<store>) {
             RAFTKIT_NOT_CHECKED(report_, "leftover()", "it needs digests(), holds() and suspend()");
         }
@@ -36,10 +36,10 @@ private:
     static constexpr std::array<u64, 2> sizes{300, 200};
     // The received chunks have gaps between and after them. The third one is the short last chunk
     // of its section.
-    static constexpr std::array<place, 4> came{{{0, 0}, {0, 2}, {0, 4}, {1, 1}}};
-    static constexpr std::array<place, 4> never_came{{{0, 1}, {0, 3}, {1, 0}, {1, 3}}};
+    static constexpr std::array<place, 4> received{{{0, 0}, {0, 2}, {0, 4}, {1, 1}}};
+    static constexpr std::array<place, 4> missing{{{0, 1}, {0, 3}, {1, 0}, {1, 3}}};
 
-    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+    void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
     store ready() {
         store made = places_.fresh();
         (void)made.recover(store_owner);
@@ -50,37 +50,37 @@ private:
         return piece_of(all, at.section, offset,
                         std::min<u64>(chunk_bytes, sizes[at.section] - offset));
     }
-    static bool rechecks(writer& to) {
+    static bool finish_recheck(writer& to) {
         for (int i = 0; i < 10'000; ++i) {
             const result<u64> looked = to.recheck();
             if (!looked || *looked == 0) return bool(looked);
         }
         return false;
     }
-    bool suspend_one(store& in) {
+    bool suspend_partial_install(store& in) {
         result<writer> begun = in.create(old_);
-        bool done = begun && rechecks(*begun);
-        for (const place each : came) done = done && begun->write(chunk_at(old_state_, each));
+        bool done = begun && finish_recheck(*begun);
+        for (const place each : received) done = done && begun->write(chunk_at(old_state_, each));
         return done && begun->suspend();
     }
 
-    void only_another_install_leaves_one() {
+    void check_when_leftover_is_offered() {
         store made = ready();
         (void)save(made, captured_manifest(3, 2, 9, chunk_bytes), old_state_, 100);
-        say("without a suspended install there is no leftover",
-            made.leftover(next_).why().code == errc::not_found,
-            "leftover() did not fail with not_found");
-        if (!suspend_one(made)) return;
+        check("without a suspended install there is no leftover",
+              made.leftover(next_).why().code == errc::not_found,
+              "leftover() did not fail with not_found");
+        if (!suspend_partial_install(made)) return;
         const bool refused = made.leftover(old_).why().code == errc::not_found;
         result<writer> resumed = made.create(old_);
-        say("leftover() does not offer a suspended install to the same snapshot",
-            refused && resumed && rechecks(*resumed) && resumed->holds(0, 0, chunk_bytes),
-            "leftover() did not fail with not_found, or the staged chunks were lost");
+        check("leftover() does not offer a suspended install to the same snapshot",
+              refused && resumed && finish_recheck(*resumed) && resumed->holds(0, 0, chunk_bytes),
+              "leftover() did not fail with not_found, or the staged chunks were lost");
     }
 
-    void what_was_staged_is_a_source() {
+    void check_leftover_chunks() {
         store made = ready();
-        if (!suspend_one(made))
+        if (!suspend_partial_install(made))
             return void(RAFTKIT_NOT_CHECKED(report_, "leftover()", "suspend() failed"));
         {
             result<reader> left = made.leftover(next_);
@@ -88,53 +88,52 @@ private:
             // installs.
             if (left.why().code == errc::not_found)
                 return void(RAFTKIT_NOT_CHECKED(report_, "leftover()", "the store offers none"));
-            say("a leftover's manifest has the sections of the suspended install",
-                left && has_old_sections(left->manifest()),
-                "leftover() failed or returned different sections");
+            check("a leftover's manifest has the sections of the suspended install",
+                  left && has_old_sections(left->manifest()),
+                  "leftover() failed or returned different sections");
             if (!left) return;
             result<writer> install = made.create(next_);
-            bool done = install && rechecks(*install);
+            bool done = install && finish_recheck(*install);
             read_chunks(*left);
-            for (const auto& some : {came, never_came}) {
+            for (const auto& some : {received, missing}) {
                 for (const place each : some)
                     done = done && install->write(chunk_at(next_state_, each));
             }
-            done = done && install->write(chunk_at(next_state_, {1, 2})) && rechecks(*install) &&
-                   install->publish();
+            done = done && install->write(chunk_at(next_state_, {1, 2})) &&
+                   finish_recheck(*install) && install->publish();
             const result<contents> read = read_snapshot(made, next_.meta.id, 300);
-            say("an install can be published while a leftover is open",
-                done && read && *read == next_state_,
-                "the install failed or read back different bytes");
+            check("an install can be published while a leftover is open",
+                  done && read && *read == next_state_,
+                  "the install failed or read back different bytes");
         }
         const snapshot_manifest third = described_manifest(11, 4, 9, chunk_bytes, old_state_);
-        say("destroying a leftover's reader discards the leftover",
-            made.leftover(third).why().code == errc::not_found,
-            "leftover() did not fail with not_found afterwards");
+        check("destroying a leftover's reader discards the leftover",
+              made.leftover(third).why().code == errc::not_found,
+              "leftover() did not fail with not_found afterwards");
     }
-    bool has_old_sections(const snapshot_manifest& told) const {
-        return std::ranges::equal(told.sections, old_.sections,
+    bool has_old_sections(const snapshot_manifest& reported) const {
+        return std::ranges::equal(reported.sections, old_.sections,
                                   [](const section_meta& one, const section_meta& other) {
                                       return one.name == other.name && one.bytes == other.bytes;
                                   });
     }
     void read_chunks(reader& left) {
         bool digests = true, bytes = true, holes = true;
-        for (const place each : came) {
+        for (const place each : received) {
             const chunk wanted = chunk_at(old_state_, each);
-            digest128 told{};
-            digests = digests && left.digests(each.section, each.chunk, std::span(&told, 1)) &&
-                      told == digest_of(wanted.bytes.bytes());
+            digest128 reported{};
+            digests = digests && left.digests(each.section, each.chunk, std::span(&reported, 1)) &&
+                      reported == digest_of(wanted.bytes.bytes());
             const result<chunk> got = read(left, wanted);
             bytes = bytes && got && std::ranges::equal(got->bytes.bytes(), wanted.bytes.bytes());
         }
-        for (const place each : never_came)
-            holes = holes && !read(left, chunk_at(old_state_, each));
-        say("a leftover returns the digest of each received chunk", digests,
-            "digests() failed or returned a different digest");
-        say("a leftover reads each received chunk while the new writer is open", bytes,
-            "read() failed or returned different bytes");
-        say("reading a leftover fails for a chunk that was never received", holes,
-            "read() succeeded");
+        for (const place each : missing) holes = holes && !read(left, chunk_at(old_state_, each));
+        check("a leftover returns the digest of each received chunk", digests,
+              "digests() failed or returned a different digest");
+        check("a leftover reads each received chunk while the new writer is open", bytes,
+              "read() failed or returned different bytes");
+        check("reading a leftover fails for a chunk that was never received", holes,
+              "read() succeeded");
     }
     static result<chunk> read(reader& from, const chunk& like) {
         return from.read(like.section, like.offset, static_cast<u32>(like.bytes.size()));

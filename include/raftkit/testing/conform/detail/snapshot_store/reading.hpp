@@ -14,17 +14,17 @@ public:
     snapshot_store_reading(Places& places, Report& report) : places_(places), report_(report) {}
 
     void run() {
-        chunks_are_independent();
-        the_manifest_is_whole();
+        check_chunks_are_independent();
+        check_manifest_is_intact();
     }
 
 private:
     using store = decltype(std::declval<Places&>().fresh());
     static constexpr snapshot_id id{{{5}, {2}}, 9};
 
-    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+    void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
 
-    void chunks_are_independent() {
+    void check_chunks_are_independent() {
         const contents all = some_contents(std::array<u64, 1>{640}, 7);
         store made = places_.fresh();
         if (made.recover(store_owner)) (void)save(made, captured_manifest(5, 2, 9, 64), all, 64);
@@ -41,19 +41,19 @@ private:
             right = got && got->offset == offset && is_right(*got);
             if (right) held.push_back(std::move(*got));
         }
-        say("chunks can be read in any order and repeatedly", right,
-            "read() failed or returned different bytes");
-        say("a chunk keeps its bytes while others are read", std::ranges::all_of(held, is_right),
-            "a later read() overwrote an earlier chunk");
+        check("chunks can be read in any order and repeatedly", right,
+              "read() failed or returned different bytes");
+        check("a chunk keeps its bytes while others are read", std::ranges::all_of(held, is_right),
+              "a later read() overwrote an earlier chunk");
     }
 
     // Uses more than ten sections, because a store that sorts section numbers as text then returns
     // them in the wrong order.
-    void the_manifest_is_whole() {
+    void check_manifest_is_intact() {
         const contents all = some_contents(std::vector<u64>(12, 20), 8);
         snapshot_manifest given = captured_manifest(5, 2, 9, 64);
         given.schema = 3;
-        const auto is_whole = [&](store& in) {
+        const auto is_intact = [&](store& in) {
             result<typename store::reader> reader = in.open(id);
             if (!reader) return false;
             const result<contents> read = read_all(*reader, 64);
@@ -62,17 +62,17 @@ private:
                    stored.meta.members == given.meta.members &&
                    stored.sections == described_manifest(5, 2, 9, 64, all).sections;
         };
-        bool whole = false;
+        bool intact = false;
         {
             store made = places_.fresh();
-            whole = made.recover(store_owner) && save(made, given, all, 64) && is_whole(made);
+            intact = made.recover(store_owner) && save(made, given, all, 64) && is_intact(made);
         }
         if constexpr (requires { places_.again(); }) {
             store again = places_.again();
-            whole = whole && again.recover(store_owner) && is_whole(again);
+            intact = intact && again.recover(store_owner) && is_intact(again);
         }
-        say("a snapshot keeps its schema, its members and a dozen sections", whole,
-            "the schema, members or sections differ, immediately or after a restart");
+        check("a snapshot keeps its schema, its members and a dozen sections", intact,
+              "the schema, members or sections differ, immediately or after a restart");
     }
 
     Places& places_;

@@ -17,14 +17,14 @@ public:
 
     void run_all() {
         if constexpr (requires(Machine& machine) { places_.reopen(machine); }) {
-            restarts();
-            a_restart_after_a_restore();
-            a_restart_during_a_restore();
+            check_restarts();
+            check_restart_after_restore();
+            check_restart_during_restore();
         } else {
             RAFTKIT_NOT_CHECKED(report_, "restarts of a durable machine", "no reopen(machine&)");
         }
         if constexpr (requires(Machine& machine) { places_.crash(machine); }) {
-            power_cuts();
+            check_power_cuts();
         } else {
             RAFTKIT_NOT_CHECKED(report_, "power cuts of a durable machine", "no crash(machine&)");
         }
@@ -34,7 +34,7 @@ private:
     using user = machine_user<Machine, Places>;
     static constexpr u64 early = 41, barrier = 122, all = 260;  // indexes in the suite's log
 
-    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+    void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
 
     bool equals_state_at(user& opened, u64 index) {
         user twin(places_);
@@ -43,7 +43,7 @@ private:
     }
     // Returns true if the state matches durable_index(). If that position is valid, the next entry
     // to apply becomes the one after it.
-    bool resumes(user& opened) {
+    bool resume_from_durable_index(user& opened) {
         const log_id at = opened.machine().durable_index();
         if (at.index.value > opened.applied()) return false;
         if (at.index && at != user::place_of(at.index.value)) return false;
@@ -54,18 +54,18 @@ private:
         "the state or the term does not match durable_index(); store command.at in the same "
         "transaction as the command's effect";
 
-    void restarts() {
+    void check_restarts() {
         user of(places_);
         bool holds = true;
         for (const u64 upto : {early, barrier, all}) {
             of.apply_upto(upto, range_cut::anywhere);
             places_.reopen(of.machine());
-            holds = resumes(of) && holds;
+            holds = resume_from_durable_index(of) && holds;
         }
-        say("after a restart the state matches durable_index()", holds, not_atomic);
-        say("a durable state machine keeps its state across a restart",
-            bool(of.machine().durable_index().index),
-            "durable_index() is 0, so every start restores the whole state");
+        check("after a restart the state matches durable_index()", holds, not_atomic);
+        check("a durable state machine keeps its state across a restart",
+              bool(of.machine().durable_index().index),
+              "durable_index() is 0, so every start restores the whole state");
     }
 
     struct snapshot {
@@ -83,34 +83,36 @@ private:
         return made;
     }
 
-    void a_restart_after_a_restore() {
+    void check_restart_after_restore() {
         const snapshot from = snapshot_at_barrier();
         user of(places_);
         of.apply_upto(early, range_cut::whole);
         if (auto writer = of.restore(from.at); writer && fill_writer(*writer, from.bytes, 64))
             writer->commit();
         places_.reopen(of.machine());
-        say("after a restore and a restart, durable_index() is the snapshot's position",
+        check(
+            "after a restore and a restart, durable_index() is the snapshot's position",
             of.machine().durable_index() == from.at,
             "durable_index() differs, so every start restores again; store snapshot_meta::id.at in "
             "commit()");
         of.now_at(std::min(from.at.index.value, all));
         of.apply_upto(all, range_cut::whole);
-        say("a restored state survives a restart", equals_state_at(of, all),
-            "later commands produced a different state");
+        check("a restored state survives a restart", equals_state_at(of, all),
+              "later commands produced a different state");
     }
 
-    void a_restart_during_a_restore() {
+    void check_restart_during_restore() {
         const snapshot from = snapshot_at_barrier();
         user of(places_);
         of.apply_upto(early, range_cut::whole);
         if (auto writer = of.restore(from.at)) (void)fill_writer(*writer, from.bytes, 64);
         places_.reopen(of.machine());
-        say("a restore without commit() leaves the old state, or an empty one", resumes(of),
-            "after a restart the state does not match durable_index()");
+        check("a restore without commit() leaves the old state, or an empty one",
+              resume_from_durable_index(of),
+              "after a restart the state does not match durable_index()");
     }
 
-    void power_cuts() {
+    void check_power_cuts() {
         user of(places_);
         bool holds = true, synced = true;
         for (u64 upto = 1; upto <= all; upto += 37) {
@@ -118,13 +120,13 @@ private:
             const index_t promised = of.machine().durable_index().index;
             places_.crash(of.machine());
             synced = synced && of.machine().durable_index().index >= promised;
-            holds = resumes(of) && holds;
+            holds = resume_from_durable_index(of) && holds;
         }
-        say("after a power cut the state matches durable_index()", holds, not_atomic);
+        check("after a power cut the state matches durable_index()", holds, not_atomic);
         if constexpr (raftkit::detail::log_cutting_machine<Machine>) {
-            say("durable_index() does not decrease in a power cut", synced,
-                "durable_index() decreased, but the log may already be compacted up to the old "
-                "value; report only synced state");
+            check("durable_index() does not decrease in a power cut", synced,
+                  "durable_index() decreased, but the log may already be compacted up to the old "
+                  "value; report only synced state");
         }
     }
 

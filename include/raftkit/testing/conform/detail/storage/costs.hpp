@@ -15,7 +15,7 @@ public:
     storage_costs(Places& places, Report& report) : places_(places), report_(report) {}
 
     void run() {
-        look_for_a_size();
+        check_log_size_is_reported();
         if constexpr (requires { places_.syncs(); }) {
             count_syncs();
         } else {
@@ -33,12 +33,12 @@ private:
     using store = std::remove_reference_t<decltype(std::declval<Places&>().fresh())>;
     using user = storage_user<store, Places>;
 
-    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+    void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
 
     // Returns the lowest cost of several attempts, because a storage may do background maintenance
     // during some of them.
     template <class Count, class Work>
-    static u64 least(Count count, Work work) {
+    static u64 lowest_cost(Count count, Work work) {
         u64 cheapest = ~u64{0};
         for (u64 round = 0; round < 8; ++round) {
             const u64 before = count();
@@ -55,11 +55,12 @@ private:
             const loaded got = first.load(1, 64);
             for (const auto& each : got.entries) count = std::max(count, each.view().count);
         }
-        say("a load joins entries into runs", count > 1,
+        check(
+            "a load joins entries into runs", count > 1,
             "every run has one entry, so a follower would need one message for each entry to catch "
             "up");
     }
-    void look_for_a_size() {
+    void check_log_size_is_reported() {
         user first(places_.fresh(), places_);
         if (first.open()) (void)first.append(storage_run(1, 1, 1, 95));
         if (first.seen().log_bytes == 0)
@@ -69,21 +70,21 @@ private:
         user first(places_.fresh(), places_);
         const bool open = bool(first.open());
         const auto syncs = [this] { return places_.syncs(); };
-        const u64 busy = least(syncs, [&](u64 round) {
+        const u64 busy = lowest_cost(syncs, [&](u64 round) {
             return open && first.append(storage_run(1 + round * 32, 1, 32, 96));
         });
-        say("a batch is synced before it is acknowledged", busy != 0,
-            "a batch was acknowledged without a sync");
-        say("the entries of a batch share their syncs", busy <= 4,
-            "each batch of 32 entries took more than 4 syncs");
-        const u64 idle = least(syncs, [&](u64) {
+        check("a batch is synced before it is acknowledged", busy != 0,
+              "a batch was acknowledged without a sync");
+        check("the entries of a batch share their syncs", busy <= 4,
+              "each batch of 32 entries took more than 4 syncs");
+        const u64 idle = lowest_cost(syncs, [&](u64) {
             if (!open) return false;
             first.turn();
             (void)first.tick();
             return true;
         });
-        say("an idle event-loop iteration makes no sync", idle == 0,
-            "flush() or tick() synced although there was no batch");
+        check("an idle event-loop iteration makes no sync", idle == 0,
+              "flush() or tick() synced although there was no batch");
     }
     void count_bytes() {
         constexpr u32 entries = 512, entry_bytes = 4000, limit = entries * entry_bytes / 3;
@@ -92,15 +93,15 @@ private:
         for (u64 index = 1; index <= entries; index += 8)
             ok = ok && first.append(storage_run(index, 1, 8, 97, entry_bytes));
         const auto bytes = [this] { return places_.bytes_moved(); };
-        const u64 appending = least(bytes, [&](u64 round) {
+        const u64 appending = lowest_cost(bytes, [&](u64 round) {
             return ok && first.append(storage_run(entries + 1 + round, 1, 1, 98));
         });
-        say("an append does not read or rewrite the whole log", appending < limit,
-            "each append of one small entry moved over a third of a 2 MB log");
-        const u64 loading =
-            least(bytes, [&](u64 round) { return ok && first.holds(entries / 2 + round, {97}); });
-        say("a load does not read the whole log", loading < limit,
-            "each load of one entry moved over a third of a 2 MB log");
+        check("an append does not read or rewrite the whole log", appending < limit,
+              "each append of one small entry moved over a third of a 2 MB log");
+        const u64 loading = lowest_cost(
+            bytes, [&](u64 round) { return ok && first.holds(entries / 2 + round, {97}); });
+        check("a load does not read the whole log", loading < limit,
+              "each load of one entry moved over a third of a 2 MB log");
     }
 
     Places& places_;

@@ -18,14 +18,14 @@ public:
 
     void run() {
         report_absent<store>(report_, raftkit::detail::optional_in_storage::all{});
-        if constexpr (need::storage_tick<store>) tick_comes_to_rest();
-        if constexpr (need::storage_ready_for<store>) an_empty_log_has_room();
-        if constexpr (need::storage_batches_max<store>) no_batch_is_refused();
-        if constexpr (need::storage_stored_identity<store>) the_owner_is_told();
-        if constexpr (requires { requires store::stores_incarnation; }) an_incarnation_is_kept();
+        if constexpr (need::storage_tick<store>) check_tick();
+        if constexpr (need::storage_ready_for<store>) check_ready_for();
+        if constexpr (need::storage_batches_max<store>) check_batches_max();
+        if constexpr (need::storage_stored_identity<store>) check_stored_identity();
+        if constexpr (requires { requires store::stores_incarnation; }) check_stored_incarnation();
         if constexpr (need::storage_shed_superseded<store> &&
                       need::storage_holds_superseded<store>) {
-            what_was_superseded_is_shed();
+            check_shed_superseded();
         } else if constexpr (need::storage_shed_superseded<store> ||
                              need::storage_holds_superseded<store>) {
             RAFTKIT_NOT_CHECKED(report_, "shedding",
@@ -46,10 +46,10 @@ private:
     using store = std::remove_reference_t<decltype(std::declval<Places&>().fresh())>;
     using user = storage_user<store, Places>;
 
-    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+    void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
 
     template <class Holds>
-    bool comes_true(Holds holds) {
+    bool holds_eventually(Holds holds) {
         user first(places_.fresh(), places_);
         if (!first.open() || !first.append(storage_run(1, 1, 1, 99))) return false;
         for (int count = 0; count < 10'000; ++count) {
@@ -59,43 +59,44 @@ private:
         }
         return false;
     }
-    void tick_comes_to_rest() {
-        say("tick() lets an idle node sleep", comes_true([](store&, bool busy) { return !busy; }),
-            "tick() always asks to be called again immediately; return `never` when there is "
-            "nothing to do");
+    void check_tick() {
+        check("tick() lets an idle node sleep",
+              holds_eventually([](store&, bool busy) { return !busy; }),
+              "tick() always asks to be called again immediately; return `never` when there is "
+              "nothing to do");
     }
-    void an_empty_log_has_room() {
-        say("ready_for() admits a small entry to a new log",
-            comes_true([](store& log, bool) { return bool(log.ready_for(u64{100})); }),
-            "ready_for() never succeeded");
+    void check_ready_for() {
+        check("ready_for() admits a small entry to a new log",
+              holds_eventually([](store& log, bool) { return bool(log.ready_for(u64{100})); }),
+              "ready_for() never succeeded");
     }
-    void no_batch_is_refused() {
+    void check_batches_max() {
         user first(places_.fresh(), places_);
         const bool open = bool(first.open());
         if (open) (void)first.of().batches_max(u32{2});
         for (u64 index = 1; open && index <= 5; ++index)
             (void)first.try_append(storage_run(index, 1, 1, 99), {{1}, {}, {}});
-        say("batches beyond batches_max() are stored too",
-            open && first.append(storage_run(6, 1, 1, 99)) &&
-                first.holds(1, std::vector<u8>(6, 99)),
-            "a batch was rejected or lost");
+        check("batches beyond batches_max() are stored too",
+              open && first.append(storage_run(6, 1, 1, 99)) &&
+                  first.holds(1, std::vector<u8>(6, 99)),
+              "a batch was rejected or lost");
     }
-    void the_owner_is_told() {
+    void check_stored_identity() {
         bool ok = false;
         {
             user first(places_.fresh(), places_);
-            const result<identity> nobody = first.of().stored_identity();
-            ok = first.open() && nobody.why().code == errc::not_found;
+            const result<identity> before_open = first.of().stored_identity();
+            ok = first.open() && before_open.why().code == errc::not_found;
         }
         user again(places_.again(), places_);
         const result<identity> owner = again.of().stored_identity();
-        say("stored_identity() returns the owner before open()",
-            again.open() && ok && owner && owner->cluster == storage_owner.cluster,
-            "the cluster id differs, or a new storage did not fail with not_found");
+        check("stored_identity() returns the owner before open()",
+              again.open() && ok && owner && owner->cluster == storage_owner.cluster,
+              "the cluster id differs, or a new storage did not fail with not_found");
     }
     // A wiped node stores a marked incarnation in this way. A later batch that has a peer book but
     // no incarnation must keep the mark.
-    void an_incarnation_is_kept() {
+    void check_stored_incarnation() {
         const peer_book book{true, {}};
         u64 marked = 0;
         bool ok = false;
@@ -104,33 +105,33 @@ private:
             const result<recovered_log> found = first.open();
             marked = found ? found->self.incarnation | core::return_mark : 0;
             ok = bool(found);
-            for (const u64 told : {marked, u64{0}}) {
+            for (const u64 incarnation : {marked, u64{0}}) {
                 persist_batch peers = first.batch();
                 peers.peers = &book;
-                peers.incarnation = told;
+                peers.incarnation = incarnation;
                 ok = ok && first.persist(peers);
             }
             ok = ok && first.vote_and_append(97) && first.compact(7, 1);
         }
         user again(places_.again(), places_);
         const result<recovered_log> found = again.open();
-        say("a restart finds the incarnation that a batch stored",
-            ok && found && found->self.incarnation == marked,
-            "open() reported a different incarnation, although the storage declares "
-            "`stores_incarnation`");
+        check("a restart finds the incarnation that a batch stored",
+              ok && found && found->self.incarnation == marked,
+              "open() reported a different incarnation, although the storage declares "
+              "`stores_incarnation`");
     }
 
     // Follows the node's procedure: an entry that raises the feature level is overwritten, and then
     // the log is compacted repeatedly until holds_superseded() returns false.
-    void what_was_superseded_is_shed() {
+    void check_shed_superseded() {
         constexpr u64 last_max = 40;
         u64 last = 4;
         bool ok = false, shed = false;
         {
             user first(places_.fresh(), places_);
             ok = first.open() && first.append(storage_run(1, 1, 2, 96), &storage_vote);
-            say("holds_superseded() is false for a new log", ok && !first.of().holds_superseded(),
-                "holds_superseded() is true, so the node would save and compact needlessly");
+            check("holds_superseded() is false for a new log", ok && !first.of().holds_superseded(),
+                  "holds_superseded() is true, so the node would save and compact needlessly");
             ok = ok && first.append(storage_membership(3, 1, 3, 2), nullptr) &&
                  first.append(storage_run(3, 2, 2, 98), nullptr);
             if (ok) (void)first.of().shed_superseded();
@@ -144,20 +145,20 @@ private:
                 }
             }
             shed = ok && !first.of().holds_superseded();
-            say("after shed_superseded(), compactions remove the overwritten entries", shed,
-                "holds_superseded() is still true after dozens of compactions");
+            check("after shed_superseded(), compactions remove the overwritten entries", shed,
+                  "holds_superseded() is still true after dozens of compactions");
         }
         user again(places_.again(), places_);
         const result<recovered_log> found = again.open();
-        say("shedding keeps term, vote and the entries above the base",
-            ok && found && !found->found && found->hard.term == storage_vote.term &&
-                found->hard.voted_for == storage_vote.voted_for &&
-                found->last == log_id{{last}, {2}} && again.holds(last - 1, {98, 98}),
-            "a restart found a different term, vote or log");
-        say("a restart finds no trace of a configuration that was shed",
-            !shed || (found && found->highest_level == 1),
-            "`highest_level` still counts the configuration, although holds_superseded() was "
-            "false");
+        check("shedding keeps term, vote and the entries above the base",
+              ok && found && !found->found && found->hard.term == storage_vote.term &&
+                  found->hard.voted_for == storage_vote.voted_for &&
+                  found->last == log_id{{last}, {2}} && again.holds(last - 1, {98, 98}),
+              "a restart found a different term, vote or log");
+        check("a restart finds no trace of a configuration that was shed",
+              !shed || (found && found->highest_level == 1),
+              "`highest_level` still counts the configuration, although holds_superseded() was "
+              "false");
     }
 
     Places& places_;

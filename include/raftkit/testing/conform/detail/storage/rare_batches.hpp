@@ -16,24 +16,24 @@ public:
     storage_rare_batches(Places& places, Report& report) : places_(places), report_(report) {}
 
     void run() {
-        several_runs();
-        entries_beside_a_reset();
-        large_numbers();
-        everything_compacted();
-        a_lifted_fence();
-        a_newcomer();
+        check_several_runs();
+        check_entries_with_reset();
+        check_large_values();
+        check_fully_compacted_log();
+        check_lifted_fence();
+        check_newcomer_peer_book();
     }
 
 private:
     using store = std::remove_reference_t<decltype(std::declval<Places&>().fresh())>;
     using user = storage_user<store, Places>;
 
-    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+    void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
 
     // Returns true if `write` succeeds on a new storage and `look` accepts the state recovered
     // after a restart.
     template <class Write, class Look>
-    bool survives(Write write, Look look) {
+    bool survives_restart(Write write, Look look) {
         {
             user first(places_.fresh(), places_);
             if (!first.open() || !write(first)) return false;
@@ -50,34 +50,34 @@ private:
         return to.persist(batch);
     }
 
-    void several_runs() {
+    void check_several_runs() {
         const auto one = storage_run(1, 1, 2, 90), two = storage_run(3, 2, 1, 91);
-        const bool kept = survives(
+        const bool kept = survives_restart(
             [&](user& first) {
                 return persist(first, nullptr, std::array{one.view(), two.view()});
             },
             [](const recovered_log&, user& again) {
                 return again.holds(1, {90, 90, 91});
             });
-        say("every run of a batch is stored", kept,
-            "a batch with two runs was not fully recovered");
+        check("every run of a batch is stored", kept,
+              "a batch with two runs was not fully recovered");
     }
-    void entries_beside_a_reset() {
+    void check_entries_with_reset() {
         const log_base base{{{50}, {4}}, storage_members(3)};
         const auto entries = storage_run(51, 4, 2, 92);
-        const bool kept = survives(
+        const bool kept = survives_restart(
             [&](user& first) {
                 return persist(first, &base, {&entries.view(), 1});
             },
             [](const recovered_log&, user& again) {
                 return again.holds(51, {92, 92});
             });
-        say("a batch can hold both a reset and the entries that follow it", kept,
-            "the entries are missing after a restart");
+        check("a batch can hold both a reset and the entries that follow it", kept,
+              "the entries are missing after a restart");
     }
     // Detects keys that are sorted as text or as little-endian bytes, and fields that are too
     // narrow.
-    void large_numbers() {
+    void check_large_values() {
         bool kept = true;
         for (const u64 edge : {u64{1000}, u64{1} << 32}) {
             const log_base base{{{edge - 2}, {4}}, storage_members(3)};
@@ -88,23 +88,23 @@ private:
             const auto look = [&](const recovered_log& found, user& again) {
                 return found.last == log_id{{edge}, {4}} && again.holds(edge - 1, {93, 93});
             };
-            kept = kept && survives(write, look);
+            kept = kept && survives_restart(write, look);
         }
-        say("large indexes and large entries are stored", kept,
-            "entries of 70,000 bytes around index 1000 or 2^32 are missing or out of order");
+        check("large indexes and large entries are stored", kept,
+              "entries of 70,000 bytes around index 1000 or 2^32 are missing or out of order");
     }
-    void everything_compacted() {
-        const bool kept = survives(
+    void check_fully_compacted_log() {
+        const bool kept = survives_restart(
             [](user& first) {
                 return first.append(storage_run(1, 2, 3, 94)) && first.compact(3, 2);
             },
             [](const recovered_log& found, user&) {
                 return found.last == log_id{{3}, {2}};
             });
-        say("a log without entries ends at its base", kept,
-            "open() reported a different `last` after every entry was compacted");
+        check("a log without entries ends at its base", kept,
+              "open() reported a different `last` after every entry was compacted");
     }
-    void a_lifted_fence() {
+    void check_lifted_fence() {
         const auto write = [](user& first) {
             bool ok = true;
             for (const fence_mark& mark : {fence_mark{true, {{12}, {3}}, {4}}, fence_mark{}}) {
@@ -115,21 +115,23 @@ private:
             }
             return ok;
         };
-        say("an empty fence_mark clears the fence",
-            survives(write, [](const recovered_log& found,
-                               user&) { return !found.fence || !found.fence->at_damage; }),
+        check(
+            "an empty fence_mark clears the fence",
+            survives_restart(write, [](const recovered_log& found,
+                                       user&) { return !found.fence || !found.fence->at_damage; }),
             "open() reports the old fence after a mark whose at_damage is 0");
     }
-    void a_newcomer() {
+    void check_newcomer_peer_book() {
         const peer_book book{false, {}, true};
         const auto write = [&](user& first) {
             persist_batch batch = first.batch();
             batch.peers = &book;
             return first.persist(batch);
         };
-        say("the peer book of a newcomer is stored",
-            survives(write, [&](const recovered_log& found, user&) { return found.peers == book; }),
-            "`newcomer` or `joined` differs after a restart");
+        check("the peer book of a newcomer is stored",
+              survives_restart(
+                  write, [&](const recovered_log& found, user&) { return found.peers == book; }),
+              "`newcomer` or `joined` differs after a restart");
     }
 
     Places& places_;

@@ -18,20 +18,21 @@ public:
 
     void run() {
         this->announces_ = true;
-        const bool told = this->gather() && knows(a, b) && knows(b, a) && knows(c, a);
+        const bool announced = this->gather() && receives_announcement(a, b) &&
+                               receives_announcement(b, a) && receives_announcement(c, a);
         // A transport that inherits send_note() from one of raftkit's, but drains through a custom
         // sink, may support only protocol version 1. That is not a failure.
         constexpr bool own = requires {
             requires std::is_same_v<decltype(&transport::send_note),
                                     void (transport::*)(const core::note_envelope&) noexcept>;
         };
-        if (!told && !own) {
+        if (!announced && !own) {
             RAFTKIT_NOT_CHECKED(report_, "notes", "drain() passes none on");
             return this->clear();
         }
-        say("announce_program() reaches every peer", told,
-            "a peer's take_note() never received the announcement");
-        if (told) with_programs_known();
+        check("announce_program() reaches every peer", announced,
+              "a peer's take_note() never received the announcement");
+        if (announced) check_extension_messages();
         this->clear();
     }
 
@@ -40,8 +41,8 @@ private:
     using base::a, base::b, base::c, base::at, base::turn, base::turns_max;
     using typename base::transport;
 
-    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
-    bool heard(node_id by, node_id from, const core::note& what) {
+    void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+    bool has_received(node_id by, node_id from, const core::note& what) {
         return raftkit::detail::some_of(at(by).notes, [&](const core::note_envelope& each) {
             return each.peer == from && each.incarnation == at(from).who().incarnation &&
                    each.body == what;
@@ -49,12 +50,12 @@ private:
     }
     // Returns true once node `by` has received the announcement of node `of`. Ordinary messages are
     // sent meanwhile, as they would be between real nodes.
-    bool knows(node_id by, node_id of) {
-        for (int i = 0; i < turns_max && !heard(by, of, at(of).program); ++i) {
+    bool receives_announcement(node_id by, node_id of) {
+        for (int i = 0; i < turns_max && !has_received(by, of, at(of).program); ++i) {
             if (i % 10 == 0) at(of).send(mail_of(timeout_now{{1}}), by);
             turn();
         }
-        return heard(by, of, at(of).program);
+        return has_received(by, of, at(of).program);
     }
     // Sends an extension message and then overwrites its payload, which the transport may borrow
     // only during the call.
@@ -67,14 +68,14 @@ private:
         lent_.assign(lent_.size(), '?');
     }
     bool note_arrives(const core::note& what) {
-        for (int i = 0; i < turns_max && !heard(b, a, what); ++i) {
+        for (int i = 0; i < turns_max && !has_received(b, a, what); ++i) {
             if (i % 10 == 0) send_and_overwrite(what);
             at(a).flush();
             turn();
         }
-        return heard(b, a, what) && !heard(c, a, what);
+        return has_received(b, a, what) && !has_received(c, a, what);
     }
-    void with_programs_known() {
+    void check_extension_messages() {
         const std::string most(core::passed_bytes_max, 'p');
         const core::passed_bytes large{bytes_view::of(as_bytes(most))};
         const core::passed_bytes small{bytes_view::of(as_bytes("reply"))};
@@ -82,22 +83,23 @@ private:
                             note_arrives(core::read_tell{7, {8}, {9}, errc::not_leader}) &&
                             note_arrives(core::pass_ask{7, 500, large}) &&
                             note_arrives(core::pass_tell{7, {8}, {}, errc::ok, small});
-        say("an extension message arrives unchanged, only at its destination, with its sender's "
+        check(
+            "an extension message arrives unchanged, only at its destination, with its sender's "
             "identity",
             arrive, "a message was altered, misdelivered or lost");
         core::about changed = at(a).program;
         changed.priority = 7;
         changed.takes_no_lease = true;
         at(a).announce_program(changed);
-        say("a later announce_program() also reaches the peers", knows(b, a),
-            "the peer never received the new announcement");
-        say("process_ended() is not called for a running process",
-            at(a).ended.empty() && at(b).ended.empty(), "process_ended() was called");
+        check("a later announce_program() also reaches the peers", receives_announcement(b, a),
+              "the peer never received the new announcement");
+        check("process_ended() is not called for a running process",
+              at(a).ended.empty() && at(b).ended.empty(), "process_ended() was called");
         const bool back = this->sit_down(b);
         this->introduce_all();
-        say("a restarted peer and the other nodes exchange their announcements",
-            back && knows(a, b) && knows(b, a),
-            "an announcement is missing; send it on each new connection");
+        check("a restarted peer and the other nodes exchange their announcements",
+              back && receives_announcement(a, b) && receives_announcement(b, a),
+              "an announcement is missing; send it on each new connection");
     }
 
     Report& report_;

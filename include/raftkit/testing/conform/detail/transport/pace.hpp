@@ -16,11 +16,11 @@ public:
     transport_pace(Places& places, Report& report) : base(places), report_(report) {}
 
     void run() {
-        nothing_is_held_back();
-        a_burst_arrives();
+        check_no_message_is_delayed();
+        check_burst_arrives();
         // A transport without drain() posts its messages, and posting always wakes the node.
-        if constexpr (need::transport_drain<transport>) mail_wakes();
-        silence_does_not_wake();
+        if constexpr (need::transport_drain<transport>) check_messages_wake_node();
+        check_idle_node_sleeps();
         this->clear();
     }
 
@@ -33,7 +33,7 @@ private:
     static constexpr int rounds = 3, turns_to_settle = 50;
     static constexpr bool counts_wakes = requires(Places& places) { places.wakes(node_id{}); };
 
-    void say(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
+    void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
     static own_message numbered(u64 number) { return mail_of(timeout_now{{number}}); }
     bool connect() {
         if (!this->gather() || !arrives(numbered(++sent_), a, b)) return false;
@@ -53,7 +53,7 @@ private:
 
     // Losing a message is allowed. A message that arrives only after later ones are sent was held
     // back, which fails the check.
-    void nothing_is_held_back() {
+    void check_no_message_is_delayed() {
         bool prompt = connect();
         for (int round = 0; prompt && round < rounds; ++round) {
             const std::string words = numbered(++sent_).words();
@@ -62,34 +62,35 @@ private:
             if (at(b).heard(words) != 0) continue;
             prompt = arrives(numbered(++sent_), a, b) && at(b).heard(words) == 0;
         }
-        say("a message is sent without waiting for further messages", prompt,
+        check(
+            "a message is sent without waiting for further messages", prompt,
             "the message arrived only after later ones were sent; flush() must write all buffered "
             "messages");
     }
 
     // The best of several rounds counts, because thread scheduling and sockets can disturb one
     // round.
-    void a_burst_arrives() {
-        const bool met = connect();
+    void check_burst_arrives() {
+        const bool connected = connect();
         bool most = false, together = false;
-        for (int round = 0; met && round < rounds && !(most && together); ++round) {
+        for (int round = 0; connected && round < rounds && !(most && together); ++round) {
             send_burst();
             at(b).deaf = true;
             turn(turns_to_settle);
             at(b).deaf = false;
-            u64 turns_with_mail = 0;
+            u64 iterations_with_messages = 0;
             for (int i = 0; i < turns_max && at(b).mail.size() < burst; ++i) {
                 const std::size_t before = at(b).mail.size();
                 turn_and_flush();
-                turns_with_mail += at(b).mail.size() != before;
+                iterations_with_messages += at(b).mail.size() != before;
             }
             most = most || at(b).mail.size() >= burst / 4;
-            together = together || turns_with_mail <= burst * 3 / 4;
+            together = together || iterations_with_messages <= burst * 3 / 4;
         }
-        say("a burst of small messages is not dropped", most,
-            "fewer than 16 of 64 messages arrived");
-        say("queued messages are delivered in batches", together,
-            "64 messages took over 48 event-loop iterations");
+        check("a burst of small messages is not dropped", most,
+              "fewer than 16 of 64 messages arrived");
+        check("queued messages are delivered in batches", together,
+              "64 messages took over 48 event-loop iterations");
     }
 
     bool woken() {
@@ -102,7 +103,7 @@ private:
     }
     // Drains the receiver only when it is woken, as a node does. Returns true if messages were left
     // waiting without a wake-up.
-    bool sleeps_through_mail() {
+    bool misses_wake_up() {
         (void)woken();
         send_burst();
         at(b).deaf = true;
@@ -115,28 +116,28 @@ private:
         at(b).listen();
         return at(b).mail.size() != before;
     }
-    void mail_wakes() {
+    void check_messages_wake_node() {
         constexpr bool hidden = need::transport_attach<transport> && !counts_wakes;
         bool wakes = connect() && (!hidden || woken());
-        for (int round = 0; wakes && round < rounds; ++round) wakes = !sleeps_through_mail();
+        for (int round = 0; wakes && round < rounds; ++round) wakes = !misses_wake_up();
         if (hidden && !wakes) {
             RAFTKIT_NOT_CHECKED(report_, "waking the node",
                                 "no completion_port::wake(), and no wakes() to watch the poller");
             return;
         }
-        say("a message that is waiting for drain() wakes the node", wakes,
-            "the node was not woken; call completion_port::wake() after queueing a message, and "
-            "when drain() leaves messages queued");
+        check("a message that is waiting for drain() wakes the node", wakes,
+              "the node was not woken; call completion_port::wake() after queueing a message, and "
+              "when drain() leaves messages queued");
     }
-    void silence_does_not_wake() {
+    void check_idle_node_sleeps() {
         bool sleeps = false;
-        const bool met = connect();
-        for (int i = 0; met && !sleeps && i < turns_max; ++i) {
+        const bool connected = connect();
+        for (int i = 0; connected && !sleeps && i < turns_max; ++i) {
             turn();
             sleeps = !woken();
         }
-        say("an idle transport lets the node sleep", sleeps,
-            "the node was woken in every event-loop iteration");
+        check("an idle transport lets the node sleep", sleeps,
+              "the node was woken in every event-loop iteration");
     }
 
     Report& report_;
