@@ -1,6 +1,7 @@
 #pragma once
-// A node that starts for the first time waits: a founding member for all other members, and a
-// joining node for a leader to add it. Its log and the errors of its calls say what it waits for.
+// A node has to wait during its first start. A member of the bootstrap configuration waits for all
+// other members, and a joining node waits until the leader adds it. These helpers describe that
+// wait in the log and in the errors of failed calls.
 
 #include <string>
 
@@ -11,36 +12,47 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// How an application's users make a node join a cluster. The defaults name the library's calls.
+/// The phrases that tell an operator how to make a node join or found a cluster. The defaults name
+/// the library's calls, and a server can replace them with its own flags and commands.
 struct join_steps {
-    std::string option = "who.cluster = 0x";  // followed by the cluster id in hex
+    /// The option that names the cluster to join. The cluster id follows it, in hexadecimal.
+    std::string option = "who.cluster = 0x";
+    /// The instruction for adding a node to a cluster.
     std::string add = "add it as a learner with change_members() on the leader";
-    std::string found = "call reconfigure() with founds_cluster = true on";  // and "one node"
+    /// The instruction for founding a cluster. The words "one node" follow it.
+    std::string found = "call reconfigure() with founds_cluster = true on";
 };
 
-// Says what the node waits for; empty if it does not wait.
+/// Returns a message that says what the node is waiting for, or an empty string if it is not
+/// waiting.
 std::string first_start_text(const node_status& now, const join_steps& how = {});
-// Names the peer `now.differs`, and says what to do about it. Requires: there is such a peer.
+/// Returns a message that names the peer `now.differs`, which was started for a different cluster,
+/// and gives the remedy. Requires: `now.differs` is not 0.
 std::string other_cluster_text(const node_status& now, const join_steps& how);
-// Returns `why`, the error of a call. If the node waits, `where` says what it waits for.
+// Returns `why`, the error of a call. If the call found no leader because the node is still waiting
+// in its first start, the returned `where` says what the node is waiting for.
 error explain_first_start(error why, const node_status& now) noexcept;
 
-// Logs that a node starts for the first time, and one line whenever what it waits for changes.
-// Nodes that are started together wait for a moment, which is not logged.
+/// Logs that a node is starting for the first time, and logs one line whenever the reason for its
+/// wait changes. The first second of waiting is not logged, because nodes that are started together
+/// always wait briefly. Not thread-safe.
 class first_start_log {
 public:
+    /// The log to write to, or null to log nothing.
     presets::log_lines* to = nullptr;
     join_steps how;
 
-    // For a node that was just opened. Returns whether to call look() after each poll.
+    /// Call this once after opening the node. Returns whether look() must be called after each
+    /// poll.
     bool begin(const node_status& now, const std::string& directory);
-    // Returns whether the node still waits.
+    /// Logs a line if the reason for the wait has changed. Returns whether the node is still
+    /// waiting.
     bool look(const node_status& now);
 
 private:
     instant quiet_until_{};
     std::string told_;
-    bool joins_ = false;  // `told_` is about being added
+    bool joins_ = false;  // The last logged message said that the node is waiting to be added.
 };
 
 }  // namespace detail
