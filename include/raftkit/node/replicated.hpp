@@ -1,7 +1,7 @@
 #pragma once
 // The handle that open() returns. A command takes this path:
 //
-//   replicated::execute ─▶ node_handle::call ─▶ host_base::submit ─▶ mailbox ─▶ driver::begin
+//   replicated::execute ─▶ node_handle::call ─▶ host_base::submit ─▶ mailbox ─▶ request_router
 //   decode_reply ◀──────── waited::wait ◀────── operation::finish, after the command is applied
 //
 // The functions that are not templates are defined in node/impl/replicated.hpp.
@@ -62,7 +62,7 @@ struct host_calls {
 
 // The part of a host (impl/host.hpp) that the handle uses. Its members do not change after open().
 struct host_base {
-    // Queues `request` for the event loop, which passes it to driver::begin(). Thread-safe.
+    // Queues `request` for the event loop, which passes it to the request_router. Thread-safe.
     void submit(operation& request, operation::kind kind) noexcept;
     node_status status() noexcept { return calls->status(*this); }
 
