@@ -1,22 +1,33 @@
 #pragma once
-// Why a node does not talk to another. Who refuses says it in the last frame of the connection, so
-// that it can be read on both sides.
+// The reasons for rejecting a connection. The rejecting node sends the reason in the last frame of
+// the connection, so that both nodes can log it.
 
 #include <raftkit/base/ordinal.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
+/// The reason for which a node rejected a connection. The values are part of the wire format.
 enum class refusal_reason : u8 {
+    /// The peer belongs to another cluster.
     other_cluster,
+    /// The peer belongs to another Raft group.
     other_group,
+    /// The node at the dialled address has another id than the dialling node expected.
     wrong_target,
+    /// The peer has a different data directory than the one that is known for its id.
     other_incarnation,
+    /// The peer has this node's id or no id, or two running nodes share the peer's id.
     own_id,
-    garbage,        // never said: a peer that sends garbage just loses its connection
-    other_version,  // never said to one that speaks wire 1, which would take it for garbage
-    certificate     // said only inside a stream that is secured
+    /// The peer sent an invalid frame. This reason is never sent; the connection is just closed.
+    garbage,
+    /// The nodes have no protocol version in common. This reason is never sent to a peer that
+    /// supports only version 1, which would treat it as an invalid frame.
+    other_version,
+    /// The peer could not be authenticated. This reason is sent only over a secured stream.
+    certificate
 };
 
+/// Returns a static description of `reason`, in which "it" means the rejected peer. Thread-safe.
 constexpr const char* text_of(refusal_reason reason) noexcept {
     switch (reason) {
         case refusal_reason::other_cluster: return "it belongs to another cluster";

@@ -1,22 +1,33 @@
 #pragma once
-// What stands between a connection of the TCP transport and its socket. `plain_stream` is nothing;
-// adapters/tls_stream.hpp is TLS. A stream never waits, and has the meanings of io/socket.hpp:
+// A stream is the layer between a connection of the TCP transport and its socket. `plain_stream`
+// passes bytes through, and adapters/tls_stream.hpp implements TLS. The transport calls a stream on
+// its event loop, so a stream must never block. Errors have the same meanings as in io/socket.hpp.
 //
-//   write(socket, pieces)   the bytes that it took: fewer than all only if the socket is full
-//   unsent()                it took bytes that the socket did not; write() without pieces goes on
-//   read(socket, into)      `busy`: none now; `not_found`: the end
-//   unread()                read() has more, of which the poller knows nothing
+// Every stream has a type `setup`, for the settings that all connections of a transport share, a
+// constant `secures`, and these functions:
 //
-// One that `secures` has these, too. `setup` is what all connections of a transport share.
+//   write(socket, pieces)   Returns the number of bytes accepted, which is less than the total only
+//                           if the socket is full.
+//   unsent()                Returns whether the stream holds output that the socket has not
+//                           accepted. A write() without pieces continues sending that output.
+//   read(socket, into)      Returns the number of bytes read. Fails with `busy` if none are
+//                           available now, and with `not_found` at the end of the input.
+//   unread()                Returns whether the stream holds input that the poller cannot see.
 //
-//   setup.mode(), setup.secure_again()    below; how soon a plain link tries to be secured
-//   setup.validate(who)                   at open()
-//   setup.changed()                       once after whom it trusts has changed
-//   begin(setup, who, peer)               `peer`: whom it dialled; none: it was accepted
-//   secure(socket)                        a step of the handshake; `busy`: more has to come
-//   secured()                             false: it was never begun, or the caller speaks plain
-//   speaks_for(id), still_trusted()       false: failure() says why
-//   failure()                             optional: none, or none that anybody has to be told
+// If `secures` is true, the stream and its setup also have these functions:
+//
+//   setup.mode()            Returns the `mode`, which is defined below.
+//   setup.secure_again()    Returns the interval between attempts to secure a plain connection.
+//   setup.validate(who)     Checks the settings when the transport is opened.
+//   setup.changed()         Returns true once after the set of trusted peers has changed.
+//   begin(setup, who, peer) Prepares the handshake. `who` is this node's identity. `peer` is the
+//                           dialled node, or 0 for an accepted connection.
+//   secure(socket)          Runs one step of the handshake. Fails with `busy` if more are needed.
+//   secured()               Returns false if begin() was never called or the peer uses plain TCP.
+//   speaks_for(id)          Returns whether the peer may act as node `id`.
+//   still_trusted()         Returns whether the peer is trusted under the current credentials.
+//   failure()               Returns an optional `failure`, which is empty if there is nothing to
+//                           report. It explains a false result of speaks_for() or still_trusted().
 
 #include <string>
 
@@ -27,18 +38,28 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace tcp_streams {
 
+/// Selects whether connections are secured.
 enum class mode : u8 {
+    /// All connections use plain TCP.
     plain,
-    both,  // accepts either; dials secured, and plain if that fails. For the move between them
+    /// Accepts both kinds of connection. Dials a secured connection first, and a plain one if the
+    /// handshake fails. This mode is for migrating a running cluster.
+    both,
+    /// All connections must be secured.
     secure
 };
 
+/// Describes why a stream could not be secured or is no longer trusted.
 struct failure {
-    const char* place = "";  // static: the same for every failure of its kind
+    /// The `where` string of the error. It must be static, and equal for all failures of one kind.
+    const char* place = "";
+    /// True if the peer rejected this node.
     bool by_peer = false;
-    std::string text;  // why, and what to do; of the peer it says "it"
+    /// The cause and the remedy. The text refers to the peer as "it".
+    std::string text;
 };
 
+/// The stream of `tcp_transport`, which passes bytes to and from the socket unchanged.
 struct plain_stream {
     using setup = no_setup;
     static constexpr bool secures = false;

@@ -1,5 +1,5 @@
 #pragma once
-// The bodies of tcp_transport, which passes on to the state that the poller points at.
+// The member functions of the TCP transport, which forward to `detail::tcp_state`.
 
 #include <memory>
 #include <utility>

@@ -1,11 +1,13 @@
 #pragma once
-// The hellos at the start of a connection, and who may talk to us.
+// Exchanges the hellos at the start of a connection, and decides whether to accept the peer.
 
 #include <raftkit/transport/detail/tcp/state.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
-// Judges a hello that reached us. Nothing: welcome.
+/// Validates a received hello against this node's identity. `expected` is the incarnation that is
+/// known for the sender, or 0 to accept any. Returns the reason for rejecting the hello, or nothing
+/// if it is acceptable. Thread-safe.
 inline std::optional<refusal_reason> judge_hello(const hello& greeting, const identity& self,
                                                  u64 expected) noexcept {
     if (greeting.cluster != self.cluster) return refusal_reason::other_cluster;
@@ -29,7 +31,8 @@ void tcp_state<Stream>::greet(tcp_connection& which, node_id to) noexcept {
 
 template <class Stream>
 void tcp_state<Stream>::take_hello(tcp_connection& from, const hello& greeting) noexcept {
-    // First: what a hello says moves the node, also when it is refused.
+    // Authenticate the sender first, because the node acts on the content of a hello even if the
+    // hello is rejected.
     if constexpr (Stream::secures) {
         if (!from.dialled() && !from.stream.speaks_for(greeting.from))
             return refuse(from, greeting.from, refusal_reason::certificate);
@@ -67,14 +70,15 @@ void tcp_state<Stream>::take_hello(tcp_connection& from, const hello& greeting) 
             refuse(*link.accepted, greeting.from, refusal_reason::own_id, place);
         }
         if (link.accepted != nullptr)
-            end(*link.accepted);  // it would not dial again if the old one were alive
+            end(*link.accepted);  // The peer dials again only if it has lost the old connection.
         link.accepted = &from;
         greet(from, greeting.from);
         if (from.is_closed()) return;
     }
     tcp_connection* const plain = link.trial == &from ? link.dialled : nullptr;
     if (plain != nullptr) link.dialled = std::exchange(link.trial, nullptr);
-    // It is up: no need to sit out a back-off that its absence earned. Chunks would be lost to it.
+    // The peer is running again, so cancel the reconnection delay that grew while it was down.
+    // Snapshot chunks would be dropped during that delay.
     peer->bulk.retry_at = earliest(peer->bulk.retry_at, monotonic_now());
     if (!from.dialled() && !link.dropped)
         link.retry_at = earliest(link.retry_at, monotonic_now() + options_.reconnect_min);
@@ -91,8 +95,9 @@ void tcp_state<Stream>::take_hello(tcp_connection& from, const hello& greeting) 
     send_parked(link);
 }
 
-// A node that restarts, or whose network was cut, leaves one connection that seems alive. Two nodes
-// with one id take each other's place again and again.
+// Counts a displacement of the link's accepted connection, and returns whether two nodes appear to
+// share one id. A restart or a network failure leaves only one stale connection that seems alive,
+// whereas two nodes with the same id displace each other repeatedly.
 template <class Stream>
 bool tcp_state<Stream>::runs_twice(tcp_link& link, const tcp_connection& next) noexcept {
     const instant now = next.opened;
@@ -103,7 +108,8 @@ bool tcp_state<Stream>::runs_twice(tcp_link& link, const tcp_connection& next) n
     return link.taken_over > taken_over_max;
 }
 
-// Whether it comes from the machine on which the member list has that node.
+// Returns whether `which` comes from the host that this node reached by dialling the peer's
+// configured address.
 template <class Stream>
 bool tcp_state<Stream>::calls_from_listed_host(const tcp_link& link,
                                                const tcp_connection& which) const noexcept {
@@ -120,7 +126,8 @@ std::string tcp_state<Stream>::address_of(node_id id, const tcp_connection& over
                                                        : remote_host(over.socket());
 }
 
-// Tells it why, so that its operator can read it there, and closes.
+// Reports a rejection and closes the connection. The peer is sent the reason first, so that it also
+// appears in the peer's log. `place`, if not null, replaces the default `where` string.
 template <class Stream>
 void tcp_state<Stream>::refuse(tcp_connection& from, node_id who, refusal_reason reason,
                                const char* place) noexcept {

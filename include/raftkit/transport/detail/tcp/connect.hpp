@@ -1,6 +1,6 @@
 #pragma once
-// Dialling and accepting: who is dialled, when, and what becomes of a new connection until both
-// sides have said hello.
+// Dialling and accepting. This file decides which peers are dialled and when, and takes a new
+// connection as far as the exchange of hellos.
 
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/transport/detail/tcp/state.hpp>
@@ -8,13 +8,15 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-// A removed node is not dialled any more; what is connected stays, so that it can learn of its
-// removal.
+// A peer that has left the configuration is no longer dialled. Its open connections remain, so that
+// it can learn of its removal.
 template <class Stream>
 bool tcp_state<Stream>::to_be_dialled(node_id id, const tcp_peer& peer) const noexcept {
     return id != self_.self && !peer.address.empty() && (peer.listed || !configured_);
 }
 
+// Runs the work that is due: closes connections whose handshake has timed out, resumes accepting,
+// and dials peers. next_due() must cover each of these deadlines.
 template <class Stream>
 void tcp_state<Stream>::tick(instant now) noexcept {
     if (!open_) return;
@@ -83,7 +85,8 @@ void tcp_state<Stream>::dial(node_id id, tcp_peer& peer, wire_lane lane, instant
     dial_next(id, peer, lane);
 }
 
-// True if the address is known already: that of the lane beside it.
+// Starts an asynchronous lookup of the peer's host name and returns false. If the bulk lane can
+// reuse the address of the open control connection, stores that address and returns true instead.
 template <class Stream>
 bool tcp_state<Stream>::resolve(node_id id, tcp_peer& peer, wire_lane lane) noexcept {
     tcp_link& link = peer.link(lane);
@@ -106,6 +109,7 @@ bool tcp_state<Stream>::resolve(node_id id, tcp_peer& peer, wire_lane lane) noex
     return false;
 }
 
+// Handles the completed lookups of host names.
 template <class Stream>
 void tcp_state<Stream>::resolved() noexcept {
     for (const auto& each : names_.take()) {
@@ -115,7 +119,7 @@ void tcp_state<Stream>::resolved() noexcept {
         if (peer == nullptr || !peer->link(lane).resolving) continue;
         tcp_link& link = peer->link(lane);
         link.resolving = false;
-        if (each->address != peer->address) {  // it has moved since
+        if (each->address != peer->address) {  // The address changed during the lookup.
             link.retry_at = {};
         } else if (each->why) {
             link.drop_parked();
@@ -128,7 +132,8 @@ void tcp_state<Stream>::resolved() noexcept {
     rearm();
 }
 
-// A name may have several addresses, of which some lead nowhere.
+// Dials the next untried address of the peer. A host name may resolve to several addresses, some of
+// which are unreachable.
 template <class Stream>
 void tcp_state<Stream>::dial_next(node_id id, tcp_peer& peer, wire_lane lane) noexcept {
     tcp_link& link = peer.link(lane);
@@ -163,11 +168,11 @@ void tcp_state<Stream>::accept_waiting() noexcept {
     for (int share = 0; share < 16 && accept_one() != nullptr;) ++share;
 }
 
-// Null: nobody waits, or nobody can be taken now.
+// Accepts one incoming connection. Returns null if none is pending or if it cannot be accepted now.
 template <class Stream>
 auto tcp_state<Stream>::accept_one() noexcept -> tcp_connection* {
     auto taken = accept_tcp(listener_socket_);
-    if (!taken) {  // descriptors ran out
+    if (!taken) {  // The usual cause is that the process has run out of descriptors.
         ++counters_.accept_paused;
         look_away_until(monotonic_now() + accept_pause);
     }
@@ -177,7 +182,8 @@ auto tcp_state<Stream>::accept_one() noexcept -> tcp_connection* {
     return adopt(*std::move(taken), false);
 }
 
-// A connection that waits would wake us for ever.
+// Stops polling the listener until `again`. Otherwise a pending connection that is not accepted
+// would wake the event loop continuously.
 template <class Stream>
 void tcp_state<Stream>::look_away_until(instant again) noexcept {
     accept_again_ = again;
@@ -232,13 +238,14 @@ void tcp_state<Stream>::connected(tcp_connection& which) noexcept {
     greet(which, which.peer);
 }
 
-// What was dialled has not said hello in time, or something else, or hung up.
+// Records that a dialled connection failed before it opened: the attempt timed out, or the peer
+// sent invalid data or closed the connection. Does nothing for any other connection.
 template <class Stream>
 void tcp_state<Stream>::unanswered(const tcp_connection& which) noexcept {
     tcp_peer* peer = which.dialled() && !which.is_open() ? peers_.find(which.peer) : nullptr;
     if (peer == nullptr) return;
     if constexpr (Stream::secures) {
-        if (which.stream.failure()) return;  // which says more
+        if (which.stream.failure()) return;  // tell_failure() reports a more specific error.
     }
     const bool connected =
         which.phase == connection_phase::greeting || which.phase == connection_phase::securing;
@@ -249,7 +256,8 @@ void tcp_state<Stream>::unanswered(const tcp_connection& which) noexcept {
                                 address_of(which.peer, which)));
 }
 
-// Nodes start one after the other: only what lasts is reported, and then once in a while.
+// Records a failed attempt to reach a peer. Nodes rarely start at the same moment, so a failure is
+// reported only after it has lasted for `reconnect_max`, and then once per `unreached_again`.
 template <class Stream>
 void tcp_state<Stream>::unreached(node_id id, tcp_peer& peer, error why) noexcept {
     if (peer.reachable) return;

@@ -1,6 +1,7 @@
 #pragma once
-// When a process dies, its kernel closes its connections and refuses the next ones. A network that
-// fails is silent instead, so the host hears of the one long before a time-out tells of the other.
+// Detects that a peer's process has exited. The peer's kernel then closes its connections and
+// rejects new ones with ECONNREFUSED, whereas a failed network is silent. The node can therefore
+// learn of a crash long before a timeout would expire.
 
 #include <errno.h>
 
@@ -9,7 +10,9 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-// After its last connection has ended. Seldom, for a peer may hang up after each hello.
+// Schedules an immediate dial if the peer's last connection has closed, to find out whether its
+// process has exited. This happens at most once per `reconnect_max`, because a peer may close the
+// connection after every hello.
 template <class Stream>
 void tcp_state<Stream>::probe_soon(tcp_peer& peer) noexcept {
     if (peer.process == 0 || peer.has_open_connection()) return;
@@ -20,7 +23,8 @@ void tcp_state<Stream>::probe_soon(tcp_peer& peer) noexcept {
     peer.control.retry_at = now;
 }
 
-// Another of its addresses may still answer.
+// Reports that the peer's process has exited if the dial failed with ECONNREFUSED. The report waits
+// until all addresses of the peer have been tried, because another one may still answer.
 template <class Stream>
 void tcp_state<Stream>::dial_failed(node_id id, tcp_peer& peer, const error& why) noexcept {
     if (why.os != ECONNREFUSED || !peer.control.untried.empty()) return;

@@ -1,5 +1,5 @@
 #pragma once
-// How connections end, and when their memory is freed.
+// Closes connections, and frees them once no caller uses them.
 
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/transport/detail/tcp/state.hpp>
@@ -7,6 +7,7 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
+// Closes a connection, and reports the failure of its stream if there was one.
 template <class Stream>
 void tcp_state<Stream>::end(tcp_connection& which) noexcept {
     if (which.is_closed()) return;
@@ -14,8 +15,8 @@ void tcp_state<Stream>::end(tcp_connection& which) noexcept {
     close(which);
 }
 
-// The object lives until free_ended(): somebody up the stack may still hold it, or what its input
-// lent.
+// Closes the socket and detaches the connection from its peer. The object lives until free_ended(),
+// because a caller up the stack may still refer to it or to bytes borrowed from its input buffer.
 template <class Stream>
 void tcp_state<Stream>::close(tcp_connection& which) noexcept {
     tcp_peer* peer = which.peer ? peers_.find(which.peer) : nullptr;
@@ -27,12 +28,13 @@ void tcp_state<Stream>::close(tcp_connection& which) noexcept {
     tcp_link& link = peer->link(which.lane);
     if (link.dialled == &which) {
         link.dialled = nullptr;
-        // Who hangs up after each hello is dialled more and more seldom.
+        // The reconnection delay keeps growing if the peer closes the connection soon after every
+        // hello.
         const bool opened = which.opened != instant{};
         link.dropped = opened && monotonic_now() - which.opened < options_.reconnect_max;
         if (opened && !link.dropped) link.delay.reset();
         if (opened) link.untried.clear();
-        if (!link.untried.empty()) link.retry_at = {};  // the next address, at once
+        if (!link.untried.empty()) link.retry_at = {};  // Try the next address immediately.
         link.drop_parked();
     }
     if (link.accepted == &which) link.accepted = nullptr;
@@ -42,7 +44,9 @@ void tcp_state<Stream>::close(tcp_connection& which) noexcept {
     probe_soon(*peer);
 }
 
-// By the other side, or by the network.
+// Handles a connection that was closed by the peer or broken by the network. Older software
+// versions close the connection when a frame exceeds their limit, so repeated disconnections soon
+// after a large frame make the transport withhold such frames for a growing interval.
 template <class Stream>
 void tcp_state<Stream>::hung_up(tcp_connection& which) noexcept {
     unanswered(which);
@@ -63,7 +67,8 @@ void tcp_state<Stream>::hung_up(tcp_connection& which) noexcept {
     end(which);
 }
 
-// Strangers are counted only: anybody may make noise.
+// Closes a connection that delivered an invalid frame. If the connection was not yet open, the
+// event is counted but not reported as a rejection, because any host can send data to the port.
 template <class Stream>
 void tcp_state<Stream>::end_for_garbage(tcp_connection& which) noexcept {
     ++counters_.garbage;
@@ -77,13 +82,16 @@ void tcp_state<Stream>::end_for_garbage(tcp_connection& which) noexcept {
     end(which);
 }
 
-// The records of an append have checksums of their own, which only their reader looks at.
+// Closes the connection whose frame the sink is handling, if it belongs to `peer`. The records in
+// AppendEntries have their own checksums, which the core verifies and the transport does not.
 template <class Stream>
 void tcp_state<Stream>::distrust(node_id peer) noexcept {
     if (reading_ != nullptr && reading_->peer == peer && !reading_->is_closed())
         end_for_garbage(*reading_);
 }
 
+// Closes the oldest incoming connection that has not sent its hello, if there are `strangers_max`
+// such connections.
 template <class Stream>
 void tcp_state<Stream>::end_oldest_stranger() noexcept {
     std::size_t strangers = 0;
@@ -91,11 +99,13 @@ void tcp_state<Stream>::end_oldest_stranger() noexcept {
     for (const auto& each : connections_) {
         if (each->dialled() || each->is_open() || each->is_closed()) continue;
         ++strangers;
-        if (oldest == nullptr) oldest = each.get();  // they stand in the order of their arrival
+        if (oldest == nullptr) oldest = each.get();  // The list is in order of arrival.
     }
     if (strangers >= strangers_max) end(*oldest);
 }
 
+// Queues a report if the peer's reachability has changed. A peer is reachable while it has an open
+// control connection.
 template <class Stream>
 void tcp_state<Stream>::note_reachable(node_id id, tcp_peer& peer) noexcept {
     const bool reachable = peer.control.sender() != nullptr;
@@ -105,7 +115,8 @@ void tcp_state<Stream>::note_reachable(node_id id, tcp_peer& peer) noexcept {
     states_.push_back({id, reachable});
 }
 
-// Frees what ended, and peers that nobody told us about and that are gone.
+// Frees the closed connections. Also forgets each disconnected peer that is known only from its own
+// hello.
 template <class Stream>
 void tcp_state<Stream>::free_ended() noexcept {
     const auto ended = [](const auto& each) { return each->is_closed(); };

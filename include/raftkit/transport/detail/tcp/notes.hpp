@@ -1,9 +1,10 @@
 #pragma once
-// Which version a connection speaks, what the peer's program says of itself, and notes on their way
-// out. All of it belongs to one connection, so a peer that was exchanged is known at once.
+// Negotiates the protocol version, exchanges the capabilities of both nodes (`about`), and sends
+// extension messages. Each connection negotiates separately, so a node notices immediately when a
+// peer has restarted with another software version.
 //
-//   hello ─▶ marker ─▶ their first frame ─┬─ a marker: speaks 2, and `about` goes out
-//                                         └─ anything else: speaks 1
+//   hello ─▶ marker ─▶ their first frame ─┬─ a marker: use version 2 and send `about`
+//                                         └─ anything else: use version 1
 
 #include <raftkit/transport/detail/tcp/state.hpp>
 
@@ -46,7 +47,8 @@ void tcp_state<Stream>::take_about(tcp_connection& from, const core::about& thei
     report_program(from.peer, peer);
 }
 
-// The older of two connections may lead to a process that has ended since.
+// Queues a report if the peer's capabilities have changed. The newest control connection decides,
+// because an older one may lead to a process that has since exited.
 template <class Stream>
 void tcp_state<Stream>::report_program(node_id id, tcp_peer& peer) noexcept {
     const tcp_connection* newest = nullptr;
@@ -54,7 +56,7 @@ void tcp_state<Stream>::report_program(node_id id, tcp_peer& peer) noexcept {
         if (each == nullptr || !each->said) continue;
         if (newest == nullptr || each->opened > newest->opened) newest = each;
     }
-    if (!peer.reachable) {  // the host forgets what it was told
+    if (!peer.reachable) {  // The capabilities must be reported again after a reconnection.
         peer.program.reset();
         programs_.erase_if([id](const core::note_envelope& each) { return each.peer == id; });
     }
@@ -63,7 +65,9 @@ void tcp_state<Stream>::report_program(node_id id, tcp_peer& peer) noexcept {
     programs_.push_back({id, newest->incarnation, *newest->said});
 }
 
-// A question takes the way of the answers to appends, so that its own answer acknowledges it.
+// Sends an extension message, or drops it if no connection supports protocol version 2. A request
+// prefers the connection that carries the replies to AppendEntries, so that its TCP acknowledgement
+// travels with the leader's reply.
 template <class Stream>
 void tcp_state<Stream>::send_note(const core::note_envelope& mail) noexcept {
     const tcp_peer* peer = open_ ? peers_.find(mail.peer) : nullptr;
@@ -79,7 +83,8 @@ void tcp_state<Stream>::send_note(const core::note_envelope& mail) noexcept {
     ++counters_.frames_dropped;
 }
 
-// What a program says of itself is said once: if that is lost, so is the connection.
+// Writes an extension message, or counts it as dropped. `about` is never retransmitted, so dropping
+// it closes the connection, and the next connection sends it again.
 template <class Stream>
 void tcp_state<Stream>::write_note(tcp_connection& over, const core::note& body) noexcept {
     encoded_frame made;

@@ -1,6 +1,6 @@
 #pragma once
-// Why two nodes don't talk, as an error that names the other one and its address. The sentences are
-// those of base/detail/errors/transport.hpp.
+// Builds the errors that explain a rejected connection. Each error names the peer and its address.
+// The message texts are in base/detail/errors/transport.hpp.
 
 #include <string>
 #include <string_view>
@@ -15,6 +15,7 @@ namespace detail {
 
 inline constexpr const char* unknown_refusal = "transport: refused, for an unknown reason";
 
+// Returns the `where` string for a rejection. `by_peer` is true if the peer rejected this node.
 constexpr const char* place_of(refusal_reason reason, bool by_peer) noexcept {
     switch (reason) {
         case refusal_reason::other_cluster:
@@ -40,7 +41,8 @@ constexpr const char* place_of(refusal_reason reason, bool by_peer) noexcept {
     return unknown_refusal;
 }
 
-// `address`: where it is called, or the host that it called from.
+// Returns an error whose message names the peer. `address` is the address at which the peer is
+// dialled, or the host from which it connected. It may be empty.
 inline error about_peer(errc code, const char* place, node_id peer, std::string_view address) {
     std::string who = peer ? "node " + std::to_string(peer.value) : "a node";
     if (!address.empty()) who.append(" at ").append(address);

@@ -1,12 +1,13 @@
 #pragma once
-// Input: connections that the poller marked are read, and their frames go to the sink.
+// Reads the connections that the poller has marked as readable, and passes their frames to the
+// sink.
 
 #include <raftkit/transport/detail/tcp/state.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-// Control lanes first: a flood of chunks must not stand before a heartbeat.
+// Reads the control lanes first, so that a flood of snapshot chunks cannot delay a heartbeat.
 template <class Stream>
 template <class Sink>
 void tcp_state<Stream>::drain(Sink& sink) noexcept {
@@ -38,7 +39,7 @@ void tcp_state<Stream>::read_from(tcp_connection& from, Sink& sink) noexcept {
     for (;;) {
         const auto taken = from.read(body_max, options_.body_bytes_max());
         if (!taken) {
-            if (taken.why().code == errc::busy) return;  // what comes later is told by the poller
+            if (taken.why().code == errc::busy) return;  // The poller will signal more input.
             return taken.why().code == errc::too_large ? end_for_garbage(from) : hung_up(from);
         }
         reading_ = &from;
@@ -108,7 +109,8 @@ void tcp_state<Stream>::take_note(tcp_connection& from, const core::note& body,
     if constexpr (core::note_sink<Sink>) sink.take_note({from.peer, from.incarnation, body});
 }
 
-// A leader that falls back on the connection that we dialled has given up its own.
+// Records the connection that delivered an AppendEntries, so that the reply returns on it. If the
+// leader uses the connection that this node dialled, it has abandoned the one that it dialled.
 template <class Stream>
 void tcp_state<Stream>::choose_answerer(tcp_connection& from) noexcept {
     if (!from.dialled()) {
@@ -118,6 +120,7 @@ void tcp_state<Stream>::choose_answerer(tcp_connection& from) noexcept {
     }
 }
 
+// Delivers the queued reports to the sink, and discards the kinds that the sink does not accept.
 template <class Stream>
 template <class Sink>
 void tcp_state<Stream>::report(Sink& sink) noexcept {
@@ -135,7 +138,7 @@ void tcp_state<Stream>::report(Sink& sink) noexcept {
         for (std::size_t i = 0; i < refusals_.size(); ++i)
             sink(static_cast<const peer_refused&>(refusals_[i]));
         for (std::size_t i = 0; Stream::secures && i < explained_.size(); ++i) {
-            explained_refusal told = explained_[i];  // the sink may add others
+            explained_refusal told = explained_[i];  // Copied: the sink may grow the vector.
             told.what.text = told.text.c_str();
             sink(static_cast<const peer_refused&>(told.what));
         }

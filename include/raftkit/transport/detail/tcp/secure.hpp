@@ -1,17 +1,20 @@
 #pragma once
-// Streams that secure: the handshake before the hellos, what is told when it fails, and the links
-// that are plain while a cluster moves from one to the other.
+// Support for secure streams such as TLS: the handshake that precedes the hellos, the report of a
+// failed handshake, and the fallback to plain TCP while a cluster migrates (mode::both). A trial is
+// a secure connection that is dialled beside a plain one, and replaces it once it is open.
 //
 //   dial ─▶ securing ─▶ greeting ─▶ open           (mode::both)
-//              └ fails ─▶ dial plain ─▶ open ─ a while ─▶ trial beside it ─▶ open: takes over
+//              └ fails ─▶ dial plain ─▶ open ─ secure_again() ─▶ trial ─▶ open
 
 #include <raftkit/transport/detail/tcp/state.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-// To take one and to push another out is work, too. Without time they wait in the system's queue,
-// so those who are in get their steps before they are the oldest; but those can't keep all out.
+// Accepts one connection and charges the work to the time budget for unauthenticated connections.
+// While the budget is used up, new connections wait in the kernel's backlog, so that handshakes in
+// progress can finish before they are evicted. One connection is still accepted after every
+// `steps_an_accept_max` handshake steps, so that those handshakes cannot lock out new peers.
 template <class Stream>
 void tcp_state<Stream>::accept_stranger() noexcept {
     const instant now = monotonic_now();
@@ -31,15 +34,17 @@ void tcp_state<Stream>::begin_securing(tcp_connection& which) noexcept {
     which.caller = remote_host(which.socket());
 }
 
-// A server signs before it has seen a certificate, so strangers can make it work. What this node
-// dials itself never waits for them.
+// Continues the handshake of a connection that the poller has marked. A TLS server computes a
+// signature before it sees the client's certificate, so any host can make it do work. Incoming
+// handshakes therefore pause when their time budget is used up. Dialled connections never pause.
 template <class Stream>
 void tcp_state<Stream>::securing_ready(tcp_connection& which) noexcept {
     if (which.dialled()) return secure_step(which);
     if (!stranger_step(which)) which.pause(), rearm();
 }
 
-// False: strangers have used up their share of the loop's time, and no step was made.
+// Runs one handshake step of an incoming connection. Returns false and does nothing if
+// unauthenticated connections have used up their share of the event loop's time.
 template <class Stream>
 bool tcp_state<Stream>::stranger_step(tcp_connection& which) noexcept {
     const instant now = monotonic_now();
@@ -51,7 +56,8 @@ bool tcp_state<Stream>::stranger_step(tcp_connection& which) noexcept {
     return true;
 }
 
-// In turn, or one that never stops sending would have all of the time.
+// Resumes the paused handshakes in round-robin order. Otherwise a client that never stops sending
+// could use the entire time budget.
 template <class Stream>
 void tcp_state<Stream>::resume_strangers() noexcept {
     for (std::size_t left = connections_.size(); left > 0; --left, ++next_resumed_) {
@@ -68,9 +74,10 @@ void tcp_state<Stream>::secure_step(tcp_connection& which) noexcept {
     if (!done) return hung_up(which);
     which.phase = connection_phase::greeting;
     if (which.dialled()) greet(which, which.peer);
-    mark_readable(which);  // a hello may have come with the end of the handshake
+    mark_readable(which);  // A hello may have arrived with the end of the handshake.
 }
 
+// Queues a report of the stream's failure, if it has one. `who` is 0 if the peer is unidentified.
 template <class Stream>
 void tcp_state<Stream>::tell_failure(const tcp_connection& which, node_id who) noexcept {
     const std::optional<tcp_streams::failure> failed = which.stream.failure();
@@ -85,19 +92,20 @@ void tcp_state<Stream>::tell_failure(const tcp_connection& which, node_id who) n
                               failed->text});
 }
 
-// What was trusted when it opened may not be any more.
+// Closes the connections whose peers are no longer trusted after a change of credentials.
 template <class Stream>
 void tcp_state<Stream>::judge_again() noexcept {
     for (const auto& each : connections_) {
         if (!each->is_closed() && !each->stream.still_trusted()) end(*each);
     }
-    for (auto& [id, peer] : peers_) {  // the new files may mend a link: try at once
+    for (auto& [id, peer] : peers_) {  // The new credentials may fix a link, so retry now.
         for (tcp_link* link : {&peer.control, &peer.bulk}) link->trial_at = link->retry_at = {};
     }
 }
 
-// The bulk lane is plain if the control lane had to be. A name may have addresses that lead
-// nowhere: `plain_next` lasts until one has answered.
+// Returns whether the connection being dialled uses plain TCP, and schedules the next trial. In
+// mode::both, the bulk lane is plain if the control lane fell back to plain TCP. `plain_next` stays
+// set until a dial connects, because some addresses of a host name may be unreachable.
 template <class Stream>
 bool tcp_state<Stream>::dials_plain(tcp_peer& peer, wire_lane lane) noexcept {
     if (setup_.mode() != tcp_streams::mode::both) return setup_.mode() == tcp_streams::mode::plain;
@@ -118,6 +126,7 @@ instant tcp_state<Stream>::trial_due(const tcp_link& link) const noexcept {
     return wanted && is_plain(link) ? link.trial_at : never;
 }
 
+// Dials a trial connection to the address of the link's plain connection.
 template <class Stream>
 void tcp_state<Stream>::try_securing(tcp_link& link, instant now) noexcept {
     link.trial_at = now + setup_.secure_again();
@@ -131,7 +140,8 @@ void tcp_state<Stream>::try_securing(tcp_link& link, instant now) noexcept {
     link.trial->called = link.dialled->called;
 }
 
-// Before it is closed. A wrong certificate must not cut a cluster that is on its way from plain.
+// Updates the link just before `which` is closed. In mode::both, a failed handshake makes the next
+// dial use plain TCP, so that a wrong certificate cannot partition a cluster that is migrating.
 template <class Stream>
 void tcp_state<Stream>::end_secured(tcp_connection& which, tcp_link& link) noexcept {
     if (link.trial == &which) link.trial = nullptr;

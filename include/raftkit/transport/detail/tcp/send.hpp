@@ -1,5 +1,5 @@
 #pragma once
-// Output: frames go to the connection of their lane, or are dropped and counted.
+// Sends each frame on a connection of its lane. A frame that cannot be sent is dropped and counted.
 
 #include <raftkit/transport/detail/tcp/state.hpp>
 
@@ -35,13 +35,15 @@ bool tcp_state<Stream>::write(tcp_connection* over, const Mail& mail) noexcept {
     return encode(mail, made) && write_frame(*over, made);
 }
 
-// A frame that the other side would refuse for its size must not cost the connection. One may be
-// larger than the buffer: an entry that was written when, or where, larger ones were allowed.
+// Writes or queues a frame, and returns false if the frame is dropped instead. A frame above the
+// format's limit is dropped, because the peer would close the connection. A single frame may exceed
+// the buffer limit, because its entry may have been accepted under a higher limit, either earlier
+// or by another leader.
 template <class Stream>
 bool tcp_state<Stream>::write_frame(tcp_connection& over, encoded_frame& made) noexcept {
     if (made.size() > frame_body_max) return false;
     const u64 room = std::max(options_.buffer_bytes_max / 2, made.size() + small_frames_max);
-    // What only waits for the end of the turn must not cost this frame its room.
+    // Frames that are merely waiting for flush() must not cause this frame to be dropped.
     if (over.queued_bytes() + made.size() > room && !over.is_stuck() && !over.flush()) {
         hung_up(over);
         return false;
@@ -59,7 +61,8 @@ bool tcp_state<Stream>::write_frame(tcp_connection& over, encoded_frame& made) n
     return true;
 }
 
-// Not while its peer is left alone with such frames, so that it hears the rest.
+// Returns whether a large frame may be sent, and records it if so. Frames of a size that made the
+// peer disconnect are withheld until `large_again`, so that the peer still receives the others.
 template <class Stream>
 bool tcp_state<Stream>::takes_large(tcp_connection& over, u64 bytes) noexcept {
     tcp_peer& peer = peer_for(over.peer);
@@ -84,8 +87,9 @@ void tcp_state<Stream>::flush() noexcept {
     if (!draining_) free_ended();
 }
 
-// The bulk connection is dialled when there is something to send; what asked for it must not be
-// lost to that, or every transfer would begin with a time-out.
+// Dials the bulk lane if necessary, and keeps a snapshot chunk until that connection opens. Returns
+// false if the chunk cannot be kept. The lane is dialled on demand, so dropping the first chunks
+// would make every transfer begin with a timeout.
 template <class Stream>
 bool tcp_state<Stream>::park(node_id to, tcp_peer& peer, const bulk_envelope& mail) noexcept {
     const auto* piece = std::get_if<snapshot_piece>(&mail.body);
@@ -94,12 +98,12 @@ bool tcp_state<Stream>::park(node_id to, tcp_peer& peer, const bulk_envelope& ma
     if (link.parked_bytes + piece->bytes.size > options_.buffer_bytes_max / 2) return false;
     link.wanted = true;
     if (link.dialled == nullptr && !link.resolving) {
-        if (link.retry_at > monotonic_now()) return false;  // it was tried just now
+        if (link.retry_at > monotonic_now()) return false;  // The last dial was too recent.
         dial(to, peer, wire_lane::bulk, monotonic_now());
         if (link.dialled == nullptr && !link.resolving) return false;
     }
     parked_piece kept{mail, piece->bytes.keep()};
-    if (kept.keep.size() != piece->bytes.size) return false;  // no memory to copy it
+    if (kept.keep.size() != piece->bytes.size) return false;  // The copy ran out of memory.
     std::get_if<snapshot_piece>(&kept.mail.body)->bytes = bytes_view::of(kept.keep);
     link.parked_bytes += kept.keep.size();
     link.parked.push_back(std::move(kept));

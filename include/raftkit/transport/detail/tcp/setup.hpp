@@ -1,5 +1,5 @@
 #pragma once
-// How a transport begins and ends, and what it is told of its peers.
+// Opens and closes the transport, and updates the addresses and incarnations of its peers.
 
 #include <raftkit/transport/detail/tcp/state.hpp>
 
@@ -106,6 +106,7 @@ void tcp_state<Stream>::members(const configuration& now) noexcept {
     if (open_) rearm();
 }
 
+// Adopts a new incarnation, and closes all connections because their hellos carried the old one.
 template <class Stream>
 void tcp_state<Stream>::begin_again(u64 incarnation) noexcept {
     self_.incarnation = incarnation;
@@ -113,6 +114,8 @@ void tcp_state<Stream>::begin_again(u64 incarnation) noexcept {
     if (open_) rearm();
 }
 
+// Sets the incarnation that is expected of a peer, and rejects its open connections from any other
+// data directory. An incarnation of 0 removes the expectation.
 template <class Stream>
 void tcp_state<Stream>::know(node_id id, u64 incarnation) noexcept {
     if (id == self_.self) return;

@@ -1,7 +1,10 @@
 #pragma once
-// What stands behind a tcp_transport and stays in place while the poller points at it: listener,
-// timer, connections and peers. Its bodies are in the files beside this one, by what happens in
-// them.
+// The state of a TCP transport: its listener, timer, connections and peers. The transport is
+// movable, but this object keeps its address because the poller points to it. The member functions
+// are defined in the headers that are included at the end of this file.
+//
+// In these headers, a "stranger" is an incoming connection whose hello has not been accepted yet,
+// and a "link" is one lane to one peer.
 
 #include <algorithm>
 #include <memory>
@@ -73,17 +76,26 @@ private:
     struct owned_watcher : watcher {
         tcp_state* owner = nullptr;
     };
-    static constexpr std::size_t strangers_max = 64;               // accepted, hello not yet seen
-    static constexpr std::size_t peers_known_max = 2 * peers_max;  // from hellos
+    // The maximum number of incoming connections that have not sent their hello.
+    static constexpr std::size_t strangers_max = 64;
+    // A hello from an unknown node is dropped once this many peers are known.
+    static constexpr std::size_t peers_known_max = 2 * peers_max;
     static constexpr u64 control_bytes_a_drain = 4u << 20, bulk_bytes_a_drain = 1u << 20;
-    static constexpr u64 gathered_bytes_max = 1u << 20;  // for one call; more saves nothing
-    static constexpr u64 small_frames_max = 64u << 10;   // may wait before one that fills a buffer
-    static constexpr u64 steps_an_accept_max = 8;        // of handshakes; then a caller is taken
+    // The maximum number of bytes that are batched for one write. Larger batches are no faster.
+    static constexpr u64 gathered_bytes_max = 1u << 20;
+    // The allowance for small frames that are queued ahead of a frame that fills the buffer.
+    static constexpr u64 small_frames_max = 64u << 10;
+    // After this many handshake steps, a connection is accepted even if the time budget is used up.
+    static constexpr u64 steps_an_accept_max = 8;
     static constexpr u32 spare_blocks_max = 8;
     static constexpr duration accept_pause = milliseconds(100);
-    static constexpr duration twin_memory = seconds(10);  // one that restarts takes over only once
+    // Two nodes are assumed to share an id if a live connection is displaced more than
+    // `taken_over_max` times in a row, each within `twin_memory` of the previous time. A node that
+    // restarts displaces its connection only once.
+    static constexpr duration twin_memory = seconds(10);
     static constexpr u32 taken_over_max = 2;
-    static constexpr duration hang_up_soon = seconds(5);  // after a large frame: because of it
+    // A disconnection within this time after a large frame is attributed to that frame.
+    static constexpr duration hang_up_soon = seconds(5);
     static constexpr duration unreached_again = minutes(1);
 
     static u64 draw_seed(u64 wanted) noexcept { return wanted != 0 ? wanted : os_random(); }
@@ -112,7 +124,7 @@ private:
     void unreached(node_id id, tcp_peer& peer, error why) noexcept;
     void mark_readable(tcp_connection& which) noexcept;
 
-    // ---- secure.hpp: only for a stream that secures
+    // ---- secure.hpp: used only if Stream::secures is true
     void accept_stranger() noexcept;
     void begin_securing(tcp_connection& which) noexcept;
     void securing_ready(tcp_connection& which) noexcept;
@@ -127,7 +139,7 @@ private:
     void try_securing(tcp_link& link, instant now) noexcept;
     void end_secured(tcp_connection& which, tcp_link& link) noexcept;
 
-    // ---- greet.hpp
+    // ---- transport/tcp/greet.hpp
     void greet(tcp_connection& which, node_id to) noexcept;
     [[gnu::cold]] void take_hello(tcp_connection& from, const hello& greeting) noexcept;
     void refuse(tcp_connection& from, node_id who, refusal_reason reason,
@@ -189,7 +201,8 @@ private:
     timer timer_;
     instant accept_again_ = never;
     flat_map<node_id, tcp_peer> peers_;
-    block_pool blocks_{spare_blocks_max};  // of input, before those who read into them
+    // The input buffers. The pool is declared first because it must outlive the connections.
+    block_pool blocks_{spare_blocks_max};
     connection_list connections_;
     lean_vector<tcp_connection*> readable_, turn_, unflushed_;
     lean_vector<peer_state> states_;
@@ -199,11 +212,12 @@ private:
         std::string text;
     };
     lean_vector<explained_refusal> explained_;
-    time_share strangers_time_{10, microseconds(100)};  // to accept them and shake hands
+    // The time budget for accepting unauthenticated connections and running their handshakes.
+    time_share strangers_time_{10, microseconds(100)};
     u64 steps_since_accept_ = 0;
     std::size_t next_resumed_ = 0;
     lean_vector<peer_unreached> unreached_;
-    std::optional<core::about> own_program_;  // none: the host speaks wire 1
+    std::optional<core::about> own_program_;  // Empty if only protocol version 1 is offered.
     lean_vector<core::note_envelope> programs_;
     struct ended_process {
         node_id peer;
@@ -211,7 +225,7 @@ private:
     };
     lean_vector<ended_process> gone_;
     tcp_counters counters_;
-    tcp_connection* reading_ = nullptr;  // whose frame the sink looks at
+    tcp_connection* reading_ = nullptr;  // The connection whose frame the sink is handling.
 };
 
 }  // namespace detail
