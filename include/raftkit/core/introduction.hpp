@@ -14,7 +14,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace core {
 
-/// What the sender of an answer tells the directory to which it is addressed.
+/// The result of an introduction: how the answering node regards the asker's data directory.
 enum class verdict : u64 {
     /// The sender has durably bound the id to this directory.
     registered = 0,
@@ -24,7 +24,8 @@ enum class verdict : u64 {
     other_directory = u64{2} << 61,
     /// The sender is not a voter, and knows the id by another directory.
     unexpected_directory = u64{3} << 61,
-    /// The reply to either of those two: a leader has added the sender's directory to the cluster.
+    /// The reply to `other_directory` or `unexpected_directory`: a leader has added the sender's
+    /// directory to the cluster.
     sender_was_added = u64{4} << 61,
     /// The asker is a repaired learner, and may not found a cluster. Versions 0.1 and 0.2 read this
     /// as `registered`, which they need to complete a repair: the verdict is encoded in

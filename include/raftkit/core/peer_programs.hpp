@@ -1,6 +1,6 @@
 #pragma once
-// What the programs of peers have said of themselves. Volatile: a transport says it again on each
-// connection. The host fills it, also before there is a core, and lends it to that.
+// The capabilities that peers have announced, such as their protocol versions and feature levels.
+// They are not persisted, because a peer announces them again on every connection.
 
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/core/note.hpp>
@@ -9,15 +9,21 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace core {
 
+/// A bounded table of the latest `about` message from each peer. The node owns and updates the
+/// table, even before the core exists, and the core borrows it. Not thread-safe.
 class peer_programs {
 public:
+    /// The latest announcement of one peer.
     struct entry {
         node_id peer;
         about program;
-        instant since;  // connected to that process; `never`: not now, and the next may be another
+        /// The time since which this node has been connected to the peer's process. It is `never`
+        /// while the peer is disconnected, because the next connection may reach another process.
+        instant since;
     };
 
-    // Anybody who knows the cluster may speak under any id: strangers make room, the oldest first.
+    /// Records an announcement. Any sender that knows the cluster id can claim any node id, so a
+    /// full table evicts its oldest entry that is not in `members`. `members` may be null.
     void heard(node_id peer, const about& program, instant now, const configuration* members) {
         const entry* before = find(peer);
         const bool same = before != nullptr && before->program.process == program.process;
@@ -30,23 +36,26 @@ public:
         }
         known_.push_back({peer, program, since});
     }
+    /// Marks `peer` as disconnected, but keeps its last announcement.
     void disconnected(node_id peer) noexcept {
         for (entry& each : known_) each.since = each.peer == peer ? never : each.since;
     }
 
+    /// Returns true if no peer has announced its capabilities.
     bool empty() const noexcept { return known_.empty(); }
-    // Null: not heard yet.
+    /// Returns the entry of `peer`, or null if there is none. heard() invalidates the pointer.
     const entry* find(node_id peer) const noexcept {
         for (const entry& each : known_) {
             if (each.peer == peer) return &each;
         }
         return nullptr;
     }
-    // Null unless it is connected.
+    /// Returns the capabilities of `peer`, or null if they are unknown or the peer is disconnected.
     const about* running_at(node_id peer) const noexcept {
         const entry* known = find(peer);
         return known != nullptr && known->since != never ? &known->program : nullptr;
     }
+    /// Returns the highest protocol version that `peer` last announced, or 0 if it is unknown.
     u8 speaks(node_id peer) const noexcept {
         const entry* known = find(peer);
         return known != nullptr ? known->program.speaks_max : u8{0};

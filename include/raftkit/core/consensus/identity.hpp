@@ -1,8 +1,8 @@
 #pragma once
-// Member identity: when this node may vote or found a cluster, whose messages it accepts, and what
-// it answers to an introduction. To Raft, a server is an id together with one data directory; a
-// wiped node is a new server. The rules M1 to M8 are stated in node/README.md and model-checked in
-// tests/models/identity_test.cpp.
+// Member identity: when this node may vote or found (bootstrap) a cluster, whose messages it
+// accepts, and how it answers an introduction. To Raft, a server is an id together with one data
+// directory; a wiped node is a new server. The rules M1 to M8 are stated in node/README.md, and M1
+// to M7 are model-checked in tests/models/identity_test.cpp.
 
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/core/consensus.hpp>
@@ -45,8 +45,8 @@ inline bool basic_consensus<Unused>::may_vote() const noexcept {
     return before != nullptr && named_in(*before);
 }
 
-// M2. A configuration from the log says nothing about a directory that began without a bootstrap
-// list: it is older than that directory.
+// M2. Returns whether this node is a would-be founder. A node that started without a bootstrap
+// configuration never is: a configuration in its log that lists its id predates its directory.
 template <class Unused>
 inline bool basic_consensus<Unused>::waits_to_found() const noexcept {
     const configuration& now = members_.latest();
@@ -72,7 +72,8 @@ inline std::vector<node_id> basic_consensus<Unused>::waits_for() const {
     return missing;
 }
 
-// M2. A majority of answers would allow two leaders in one term.
+// M2. Makes this node a founder once all other voters have registered it. Waiting for only a
+// majority would allow two leaders in one term.
 template <class Unused>
 inline void basic_consensus<Unused>::try_join() noexcept {
     if (!waits_to_found() || !(options_.founds_cluster || founding_seen_)) return;
@@ -89,7 +90,8 @@ inline void basic_consensus<Unused>::try_join() noexcept {
     if (started_ && is_only_voter(members_.latest(), who_.self)) timer_.run_out(now_);
 }
 
-// A listed voter that campaigns or leads has been told to found the cluster, or has seen that.
+// Records that `by` is campaigning or leading. A voter does that only if it was told to found the
+// cluster or has seen another voter do so, which allows this node to join as a founder too.
 template <class Unused>
 inline void basic_consensus<Unused>::note_campaign(node_id by) noexcept {
     if (options_.founds_cluster || !members_.latest().votes(by)) return;
@@ -97,9 +99,10 @@ inline void basic_consensus<Unused>::note_campaign(node_id by) noexcept {
     try_join();
 }
 
-// A log that holds entries, or begins with a backup, is a prefix of the cluster's log and stays.
-// An empty one also drops the list, in an earlier batch than the peer book, so that 0.2 will not
-// use it after a downgrade.
+// Gives up founding the cluster and makes this node a newcomer. A log that holds entries, or begins
+// with a backup, is a prefix of the cluster's log and is kept. An empty log loses its bootstrap
+// configuration, in an earlier batch than the peer book, so that 0.2 cannot use it after a
+// downgrade.
 template <class Unused>
 inline bool basic_consensus<Unused>::forget_first_list() noexcept {
     if (!running() || may_vote() || fence_.up() || is_superseded()) return false;
@@ -113,7 +116,8 @@ inline bool basic_consensus<Unused>::forget_first_list() noexcept {
     return true;
 }
 
-// M8. The peer book has an entry for the node's own id only in this case.
+// M8. Durably marks this directory as superseded. The mark is an entry for the node's own id in the
+// peer book, which otherwise has no such entry.
 template <class Unused>
 inline void basic_consensus<Unused>::mark_superseded(node_id reported_by) noexcept {
     if (!running() || is_superseded()) return;
@@ -125,7 +129,8 @@ inline void basic_consensus<Unused>::mark_superseded(node_id reported_by) noexce
 
 // ---- whose messages count ----
 
-// M4. A leader is in contact with a quorum; a follower with a leader, and has caught up with it.
+// M4. Returns whether this node's configuration is known to be current. That holds for a leader
+// that is in contact with a quorum, and for a follower that has caught up with a live leader.
 template <class Unused>
 inline bool basic_consensus<Unused>::membership_is_current() const noexcept {
     const instant since = now_ - options_.election_timeout_min;
@@ -158,7 +163,7 @@ template <class Unused>
     const bool full = known == 0 && book_.incarnations.size() >= book_entries_max;
     if (full && !forget_stranger()) return false;
     register_directory(mail.peer, mail.incarnation);
-    // Whatever an earlier incarnation acknowledged says nothing about this one.
+    // The acknowledgements of an earlier incarnation do not hold for this one.
     progress* each = peer(mail.peer);
     if (each != nullptr && (known != 0 || each->match())) reset_progress(*each);
     return true;
@@ -178,9 +183,10 @@ inline void basic_consensus<Unused>::register_directory(node_id id, u64 incarnat
     book_changed();
 }
 
-// M4. A directory that founded a cluster is never a replacement: its log belongs to another
-// history, whose indexes and terms may coincide with ours. A node that may not vote has nothing to
-// lose, and cannot judge.
+// M4. Returns whether the sender's directory may have replaced a member's. A directory that founded
+// a cluster is never a replacement: its log belongs to another history, whose indexes and terms may
+// coincide with ours. A node that may not vote cannot tell and has nothing to lose, so it accepts
+// any sender as a possible replacement.
 template <class Unused>
 inline bool basic_consensus<Unused>::may_be_replacement(const envelope& mail) const noexcept {
     const auto declared = [&](const auto& each) {
@@ -240,23 +246,25 @@ template <class Unused>
 
 // ---- introductions ----
 
-// A founder asks the other founders to register it, and its leader whether the cluster exists
-// already. A fenced node makes itself known to its leader, and a node without a state asks the
-// leader for a snapshot.
+// Sends the introductions that are due, once per heartbeat interval. A would-be founder asks the
+// other voters to register it, and asks its leader whether the cluster already exists. A fenced
+// node makes itself known to its leader, and a node that has lost its state requests a snapshot.
 template <class Unused>
 inline void basic_consensus<Unused>::introduce_self() noexcept {
     if (now_ < introduce_at_) return;
     introduce_at_ = now_ + options_.heartbeat_interval;
     introduce asked;
     asked.term = hard_.term;
-    // The voter that it waited for may have been removed, and then no answer triggers this.
+    // A voter that this node was waiting for may have been removed. No answer would then call
+    // try_join(), so it is called here.
     if (members_.latest().index <= commit_) try_join();
     const std::vector<node_id> missing = waits_for();
     for (const node_id each : missing) send_held(each, now_stamp(), asked);
     const bool recovers = fence_.up() || flow_.machine_lost;
     const bool asks_leader = recovers || (waits_to_found() && !detail::is_among(leader(), missing));
     if (asks_leader && leader() && !leads()) {
-        // It also asks while it fetches, or the leader would stop shipping once the log caught up.
+        // Keep requesting the snapshot while it is being fetched. Otherwise the leader would stop
+        // sending it once this node's log had caught up.
         if (flow_.machine_lost && flow_.step <= install_step::fetching)
             asked.lacks = std::max(log_.base().index, index_t{1});
         send_held(leader(), now_stamp(), asked);
@@ -277,8 +285,8 @@ inline void basic_consensus<Unused>::handle_introduction(node_id from,
                             answer_introduction(book_.find(from), verdict::sender_was_added, {}));
         touch();
     }
-    // Peers of protocol version 1 answer the version marker. A removed node's term must not depose
-    // a leader either.
+    // Ignore an answer that this node does not need. Peers of protocol version 1 send one in reply
+    // to the version marker, and the term in a removed node's answer must not depose a leader.
     if (!waits_to_found() && !fence_.up() && !flow_.machine_lost) return;
     if (!outcome) return reject();
     if (who.term > hard_.term) become_follower(who.term, {});
@@ -315,7 +323,8 @@ inline void basic_consensus<Unused>::answer_introduction_of(node_id from,
     const u64 asker = book_.find(from);
     const auto answer = [&](verdict outcome) {
         introduce reply = answer_introduction(asker, outcome, hard_.term);
-        // The node that led this term before a restart may have lost what it committed.
+        // Only a current leader reports its last index. A node that led this term before a restart
+        // may have lost entries that it committed.
         if (leads()) reply.last = log_.last_index();
         send_held(from, now_stamp(), reply);
     };
@@ -329,9 +338,9 @@ inline void basic_consensus<Unused>::answer_introduction_of(node_id from,
 
 // ---- the peer book ----
 
-// Anybody who knows the cluster id may write to this node under any id, but the book is bounded, so
-// the oldest non-member makes room. Members, leaving members, the leader and the node that got the
-// vote are never dropped.
+// Evicts the oldest non-member from the peer book, and returns false if there is none. The book is
+// bounded because any sender that knows the cluster id can claim any node id. Members, leaving
+// members, the leader and the recipient of this node's vote are never evicted.
 template <class Unused>
 inline bool basic_consensus<Unused>::forget_stranger() noexcept {
     const configuration& now = members_.latest();

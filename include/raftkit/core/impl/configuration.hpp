@@ -1,5 +1,5 @@
 #pragma once
-// How a configuration is encoded, checked and decoded.
+// Encodes, validates and decodes a configuration.
 
 #include <raftkit/core/configuration.hpp>
 
