@@ -32,11 +32,11 @@ public:
         next_look_ = now + raftkit::milliseconds(100);
         return true;
     }
-    /// Returns whether the total has exceeded the limit for five seconds. Call it periodically.
-    bool is_stuck(raftkit::instant now) noexcept {
+    /// Returns whether the total has exceeded the limit for `time`. Call it periodically.
+    bool is_stuck(raftkit::instant now, raftkit::duration time) noexcept {
         if (!crowded()) crowded_since_ = raftkit::never;
         if (crowded() && crowded_since_ == raftkit::never) crowded_since_ = now;
-        return crowded() && now - crowded_since_ >= raftkit::seconds(5);
+        return crowded() && now - crowded_since_ >= time;
     }
     /// Returns freed memory to the operating system. The C library would otherwise keep it.
     void trim_heap(raftkit::instant now) noexcept {

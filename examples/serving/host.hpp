@@ -590,21 +590,23 @@ void host<Node, Server, Session>::look_after_clients(raftkit::instant now) {
             count_bytes(each);
         });
     }
-    if (memory_.is_stuck(now)) evict(now);
+    if (memory_.is_stuck(now, raftkit::seconds(5))) evict(now);
     memory_.trim_heap(now);
 }
 
 // Disconnects stalled clients, largest first, until half of the memory limit is free.
 //
 // The server itself stalls a client whose request or reply has to wait for memory. Such a client
-// has no output to read, and is spared unless sending all output would not end the shortage.
+// has no output to read, and is spared unless sending all output would not end the shortage, or the
+// shortage has lasted for 15 seconds. Some output never drains, such as that of a stalled subscriber.
 template <class Node, class Server, class Session>
 void host<Node, Server, Session>::evict(raftkit::instant now) {
     raftkit::u64 held_without_output = 0;
     each_session([&](Session& each) {
         if (!each.has_output()) held_without_output += each.counted;
     });
-    const bool deadlocked = held_without_output > options_->client_memory;
+    const bool deadlocked = held_without_output > options_->client_memory ||
+                            memory_.is_stuck(now, raftkit::seconds(15));
     std::vector<Session*> stalled;
     each_session([&](Session& each) {
         // `idle_since` is updated only once a second. `active` covers the time since then.
@@ -626,7 +628,8 @@ void host<Node, Server, Session>::evict(raftkit::instant now) {
     connections_evicted += count;
     lines().line(
         "clients disconnected=%llu, the largest held %llu bytes: these clients did not read their "
-        "replies, and the client buffers exceeded --max-client-memory %llu. Make the clients "
+        "replies or complete their requests, and the client buffers exceeded --max-client-memory "
+        "%llu. Make the clients "
         "request less at a time, or raise the limit",
         static_cast<unsigned long long>(count), static_cast<unsigned long long>(largest),
         static_cast<unsigned long long>(options_->client_memory));

@@ -51,7 +51,8 @@ public:
         if (parts_.core) parts_.core->date(parts_.now);
         event_budget_ = parts_.options.events_per_poll;
         if constexpr (need::transport_drain<typename types::transport>) {
-            if (parts_.transport_open) parts_.transport.drain(messages_);
+            typename detail::message_router<types>::sink sink{&messages_};
+            if (parts_.transport_open) parts_.transport.drain(sink);
         }
         if (parts_.inbox.take_nudge()) apply_cancellations_and_options();
         if (parts_.core) parts_.core->advance(parts_.now);
@@ -108,7 +109,8 @@ public:
         return queued;
     }
 
-    /// Thread-safe. The status is exact on the polling thread, and at most 1 ms old elsewhere.
+    /// Thread-safe. The status is exact on the polling thread. Other threads get a copy, which a
+    /// busy node refreshes every millisecond.
     node_status status() const noexcept {
         return status_.on_polling_thread() ? describe() : status_.published();
     }
@@ -221,20 +223,21 @@ private:
     void handle_event(event& next) noexcept {
         detail::dispatch(
             next,
-            detail::overloaded{[this](const persisted& done) { on_persisted(done); },
-                               [this](loaded& read) { on_loaded(read); },
-                               [this](const received& arrived) { messages_(arrived.mail); },
-                               [this](const received_bulk& arrived) { messages_(arrived.mail); },
-                               [this](peer_state peer) { messages_(peer); },
-                               [this](const applied&) {
-                                   apply_.on_step_completed();
-                                   on_apply_progress();
-                                   requests_.resume(requests_.waiting.take_put_off());
-                               },
-                               [this](const snapshot_step& step) {
-                                   if (!background_.stepped(step.job, *this) && snapshots_)
-                                       snapshots_->job_stepped(step);
-                               }});
+            detail::overloaded{
+                [this](const persisted& done) { on_persisted(done); },
+                [this](loaded& read) { on_loaded(read); },
+                [this](const received& arrived) { messages_.on_message(arrived.mail); },
+                [this](const received_bulk& arrived) { messages_.on_bulk_message(arrived.mail); },
+                [this](peer_state peer) { messages_.on_peer_state(peer); },
+                [this](const applied&) {
+                    apply_.on_step_completed();
+                    on_apply_progress();
+                    requests_.resume(requests_.waiting.take_put_off());
+                },
+                [this](const snapshot_step& step) {
+                    if (!background_.stepped(step.job, *this) && snapshots_)
+                        snapshots_->job_stepped(step);
+                }});
     }
 
     // Other threads request these by setting a flag and waking the node, without an event.
@@ -265,7 +268,7 @@ private:
             messages_.expected.announce(*todo.rare.members);
         }
         if (todo.has & effects::sending) {
-            for (const envelope& message : todo.send) parts_.transport.send(message);
+            for (const envelope& each : todo.send) parts_.transport.send(each);
         }
         peers_.flush();
         if (todo.has & effects::applying) {

@@ -32,9 +32,9 @@ struct node_parts : detail::node_state {
         is_witness = detail::keeps_no_state(machine);
         machine_needs_time = detail::needs_time(machine);
         reply_converter = detail::reply_codec_of(machine);
-        queue_completion = [](node_state& self, operation& request, error status,
+        queue_completion = [](node_state& state, operation& request, error status,
                               buffer&& reply) noexcept {
-            static_cast<node_parts&>(self).queue.finish(request, status, std::move(reply));
+            static_cast<node_parts&>(state).queue.finish(request, status, std::move(reply));
         };
     }
     // The core may hold buffers that belong to the storage or the transport.
@@ -46,7 +46,7 @@ struct node_parts : detail::node_state {
         return policies.throttle.admit({use, bounded, log_busy()}, now);
     }
     bool log_busy() const noexcept { return now - appended_at < milliseconds(50); }
-    void notify(const auto& event) noexcept { raftkit::tell(policies.observer, event); }
+    void notify(const auto& what) noexcept { raftkit::tell(policies.observer, what); }
 
     /// Validates `candidate`, including the options that depend on the state machine.
     result<void> check(const node_options& candidate) const noexcept {

@@ -43,16 +43,16 @@ constexpr u32 event_mask(event_list<Events...>) noexcept {
     return ((hears<Observer, Events> ? u32{1} << event_index<Events> : 0) | ...);
 }
 
-// Passes `event`, whose type has the given index, to the observer.
+// Passes `payload`, whose type has the given index, to the observer.
 template <class Observer, class... Events>
 void dispatch_event(event_list<Events...>, Observer& observer, u32 index,
-                    const void* event) noexcept {
+                    const void* payload) noexcept {
     const auto dispatch_if = [&]<class Event>(const Event* typed) {
         if constexpr (hears<Observer, Event>) {
             if (event_index<Event> == index) observer.on(*typed);
         }
     };
-    (dispatch_if(static_cast<const Events*>(event)), ...);
+    (dispatch_if(static_cast<const Events*>(payload)), ...);
 }
 
 // ---- The layout of the function table ----
@@ -78,7 +78,7 @@ struct policy_calls {
     bool applies_in_poll, keeps_for_ever;
     u32 event_mask;  // One bit for each event that the observer handles.
     // Each of the following pointers is null if the policies lack that optional member.
-    void (*notify)(void*, u32 index, const void* event) noexcept;
+    void (*notify)(void*, u32 index, const void* payload) noexcept;
     instant (*trigger_wakes)(const void*, const growth&) noexcept;
     instant (*compaction_wakes)(const void*, const log_shape&) noexcept;
     void (*log_synced)(void*, duration took, instant now) noexcept;
@@ -154,8 +154,8 @@ struct observer_proxy : policy_proxy {
         return (calls->event_mask >> event_index<Event> & 1) != 0;
     }
     template <class Event>
-    void on(const Event& event) noexcept {
-        if (is_heard<Event>()) calls->notify(policies, event_index<Event>, &event);
+    void on(const Event& payload) noexcept {
+        if (is_heard<Event>()) calls->notify(policies, event_index<Event>, &payload);
     }
 };
 
@@ -314,8 +314,8 @@ constexpr void policy_table<Policies>::add_refinements(policy_calls& calls) noex
     }
     calls.event_mask = event_mask<observer>(observed_events{});
     if constexpr (event_mask<observer>(observed_events{}) != 0) {
-        calls.notify = [](void* self, u32 index, const void* event) noexcept {
-            dispatch_event(observed_events{}, of(self).observer, index, event);
+        calls.notify = [](void* self, u32 index, const void* payload) noexcept {
+            dispatch_event(observed_events{}, of(self).observer, index, payload);
         };
     }
     if constexpr (policies_with_quota<Policies>) {

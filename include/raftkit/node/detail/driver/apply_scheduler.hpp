@@ -28,7 +28,7 @@ public:
     /// Runs or starts a step if one is due. Returns true if a step has completed on this thread.
     bool step(auto& executor) noexcept {
         if (!is_due()) return false;
-        if (applies_in_poll(executor)) {
+        if (detail::applies_in_poll(executor)) {
             if (unfinished_ && slice_used_) return false;
             unfinished_ = applier_.step(state_.clocks.monotonic, state_.options.apply_slice);
             slice_used_ = unfinished_;

@@ -21,10 +21,7 @@ public:
         : state_(state), storage_(storage), policies_(policies) {}
 
     /// Reserves the tickets up to `last` for the bootstrap records.
-    void reserve_bootstrap_tickets(ticket last) noexcept {
-        RAFTKIT_ASSERT(!state_.core);
-        bootstrap_ticket_ = last;
-    }
+    void reserve_bootstrap_tickets(ticket last) noexcept { bootstrap_ticket_ = last; }
     bool bootstrap_is_durable() const noexcept { return durable_ >= bootstrap_ticket_; }
     ticket to_storage_ticket(ticket id) const noexcept {
         return {id.value + bootstrap_ticket_.value};

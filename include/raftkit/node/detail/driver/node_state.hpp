@@ -4,7 +4,7 @@
 // the state machine.
 //
 // Invariant: `operations` counts the operations that have begun and have not yet been completed or
-// passed to the applier. Except for `inbox`, only the event loop may use this state.
+// passed to the applier. Only the event loop may use this state, except for `inbox` and `clocks`.
 
 #include <optional>
 #include <utility>

@@ -1,9 +1,9 @@
 #pragma once
 // Decides which phase the node is in, and reports the progress of its recovery.
 //
-//   recovering ─▶ restoring ─▶ replaying ─▶ serving
-//                                 ▲  ▲
-//        needs_install ───────────┘  └─── failed (the state machine was lost in a restore)
+//   recovering ─▶ [restoring] ─▶ replaying ─▶ serving
+//                                   ▲  ▲
+//        needs_install ─────────────┘  └─── failed (the state machine was lost in a restore)
 //
 // Invariant: the node starts serving only after it has applied every entry that was known to be
 // committed when it opened, or when its last snapshot arrived. Event loop only.
@@ -27,7 +27,7 @@ public:
     /// Begins the recovery once the core has started, with a restore of `snapshot` if there is one.
     /// `enter(phase)` must switch the node to that phase and call report_phase_change().
     void start(const std::optional<snapshot_meta>& snapshot, auto&& enter) noexcept {
-        RAFTKIT_ASSERT(state_.core && state_.phase == node_phase::recovering);
+        RAFTKIT_ASSERT(state_.core.has_value());
         serve_at_ = state_.core->status().commit;
         if (!snapshot) return enter(node_phase::replaying);
         restoring_ = bool(snapshot->id.at.index);

@@ -34,8 +34,8 @@ public:
     }
     void on_transfer_completed() noexcept { transferring_ = false; }
 
-    /// Returns true once the leadership transfer and all snapshot work are over. `snapshots` is
-    /// null if the node failed to open.
+    /// Returns true once the leadership transfer and all snapshot work are over. `snapshots` may
+    /// be null if open() has not succeeded.
     bool advance(auto* snapshots) noexcept {
         RAFTKIT_ASSERT(state_.closing);
         transferring_ = transferring_ && state_.leads() && state_.core->status().transfer_target &&

@@ -5,8 +5,8 @@
 //   Observation                                    Action
 //   An entry that followers committed an election  Transfer to the most up-to-date follower, and
 //   timeout ago is still not durable here.         step down if that transfer does not complete.
-//   The log has had no space for a proposal for    Transfer to the voter that led longest ago. This
-//   one second.                                    is rare, because all disks may be full.
+//   The log has had no space for a proposal for    Transfer to the voter that led longest ago. Do
+//   one second.                                    so rarely, because all disks may be full.
 //
 // In both cases the node delays its campaigns for a minute, so it leads again only if no other node
 // can.
@@ -129,7 +129,7 @@ private:
     }
 
     void transfer(node_id target, error why) noexcept {
-        RAFTKIT_ASSERT(state_.leads() && why);
+        RAFTKIT_ASSERT(bool(why));
         if (state_.core->hand_over(target)) reason_ = why;
     }
 

@@ -1,9 +1,10 @@
 #pragma once
 // Receives everything that the transport delivers, and passes it to the core or to the object that
-// handles it. This class is the sink of Transport::drain().
+// handles it.
 //
-// Invariants: the core never receives entries that do not fit into the log. Raft messages that
-// arrive before the core has started are dropped, and their senders retry. Event loop only.
+// Invariants: the core never receives entries that do not fit into the log or its reserve. Raft
+// messages that arrive before the core has started are dropped, and their senders retry. Event loop
+// only.
 
 #include <raftkit/base/detail/dispatch.hpp>
 #include <raftkit/base/detail/owned.hpp>
@@ -39,11 +40,33 @@ public:
           requests_(requests),
           notify_(notify) {}
 
+    message_router(message_router&&) = delete;
+
+    /// The argument of Transport::drain(). A transport may copy it.
+    struct sink {
+        message_router* router;
+        void operator()(const envelope& message) noexcept { router->on_message(message); }
+        void operator()(const bulk_envelope& message) noexcept { router->on_bulk_message(message); }
+        void operator()(peer_state peer) noexcept { router->on_peer_state(peer); }
+        void operator()(const transport_adapter::unreachable_report auto& report) noexcept {
+            router->notify_(peer_changed{report.peer, false, report.why});
+        }
+        void operator()(const transport_adapter::rejection_report auto& report) noexcept {
+            router->on_rejection(transport_adapter::read_rejection(report));
+        }
+        void take_note(const core::note_envelope& message) noexcept {
+            router->on_extension_message(message);
+        }
+        void process_ended(node_id peer, u64 process) noexcept {
+            router->peers_.on_process_exit(peer, process);
+        }
+    };
+
     expected_directories<transport_type> expected;
     directory_conflicts<transport_type, typename Types::storage, typename Types::notify> conflicts;
 
     /// Handles a Raft message, such as AppendEntries or RequestVote.
-    void operator()(const envelope& message) noexcept {
+    void on_message(const envelope& message) noexcept {
         if (!state_.core) return;
         const auto* append = std::get_if<append_request>(&message.body);
         if (append == nullptr) return pass_to_core(message);
@@ -59,7 +82,7 @@ public:
     }
 
     /// Handles a request for snapshot chunks, or a chunk, of an InstallSnapshot.
-    void operator()(const bulk_envelope& message) noexcept {
+    void on_bulk_message(const bulk_envelope& message) noexcept {
         if (!state_.core) return;
         dispatch(message.body, overloaded{[&](const snapshot_want& request) {
                                               snapshots_->handle_chunk_request(message.peer,
@@ -71,7 +94,7 @@ public:
     }
 
     /// Handles an extension message.
-    void take_note(const core::note_envelope& message) noexcept {
+    void on_extension_message(const core::note_envelope& message) noexcept {
         const node_id from = message.peer;
         if (!from || from == state_.self.self) return;
         // A different directory under a member's id is not that member, and receives no entries.
@@ -97,21 +120,12 @@ public:
                 }});
     }
 
-    void operator()(peer_state peer) noexcept {
+    void on_peer_state(peer_state peer) noexcept {
         if (peer.reachable && peer.peer == mismatch_.peer) mismatch_ = {};
         if (!peer.reachable) peers_.on_disconnected(peer.peer);
         notify_(peer_changed{peer.peer, peer.reachable});
         if (state_.core) state_.core->peer_changed(peer.peer, peer.reachable);
         if (snapshots_) snapshots_->peer_changed(peer.peer, peer.reachable);
-    }
-    void operator()(const transport_adapter::unreachable_report auto& report) noexcept {
-        notify_(peer_changed{report.peer, false, report.why});
-    }
-    void operator()(const transport_adapter::rejection_report auto& report) noexcept {
-        on_rejection(transport_adapter::read_rejection(report));
-    }
-    void process_ended(node_id peer, u64 process) noexcept {
-        peers_.on_process_exit(peer, process);
     }
 
     void describe(node_status& into) const noexcept {

@@ -27,8 +27,8 @@ public:
     /// Makes the first announcement. A witness executes nothing, so it claims to support everything.
     void introduce(const auto& machine, prng& random) noexcept {
         own_.level_max = core::level_newest;
-        own_.commands_max = state_.is_witness ? ~u32{0} : commands_known_to(machine);
-        own_.traits = takes_keys(machine) ? core::traits_of_exactly_once : u16{0};
+        own_.commands_max = state_.is_witness ? ~u32{0} : detail::commands_known_to(machine);
+        own_.traits = detail::takes_keys(machine) ? core::traits_of_exactly_once : u16{0};
         if (state_.is_witness) own_.traits = 0xffff;
         if constexpr (has_extensions) {
             own_.priority = 0;

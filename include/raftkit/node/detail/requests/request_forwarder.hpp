@@ -110,7 +110,8 @@ private:
         next.at = proposer_.propose_attempt(frame, command, next, from == state_.self.self);
     }
 
-    // Runs on the thread that applies entries. Another thread returns the result as a job.
+    // Runs on the thread that applies entries. If that is not the event loop, the result is sent
+    // back to the event loop as a job.
     static void on_applied(operation& completed, error status, byte_span reply) noexcept {
         auto& done = static_cast<attempt&>(completed);
         if (done.owner->applies_inline_)

@@ -40,7 +40,7 @@ public:
     /// Starts a transfer. It is delayed if the peer has fallen behind again after an install.
     void ship(const ship_snapshot& what) {
         // A closing node and a witness leave the transfer to the next leader.
-        if (shared_.closing() || keeps_metadata_only(parts_.snapshots)) return;
+        if (shared_.closing() || detail::keeps_metadata_only(parts_.snapshots)) return;
         const snapshot_options& options = parts_.options.for_snapshots();
         if (followers_.needs(what, parts_.now, options.snapshot_backoff_min,
                              options.snapshot_backoff_max))
@@ -257,8 +257,8 @@ public:
           receiver_(parts.snapshots, shared.install, shared.pins, parts.options.for_snapshots(),
                     parts.self.incarnation, parts.options.heartbeat_interval * 5,
                     parts.options.message_bytes_max, parts.port()),
-          slot_(quota_of(parts.policies), bulk_use::receive, parts.port()) {
-        receiver_.set_readable_check(readable_check_of(parts.machine));
+          slot_(detail::quota_of(parts.policies), bulk_use::receive, parts.port()) {
+        receiver_.set_readable_check(detail::readable_check_of(parts.machine));
     }
 
     // ---- From the offer to the store ----
@@ -586,7 +586,7 @@ private:
 
     // Starts from an older snapshot or from the log alone. Returns false if neither is possible.
     [[gnu::cold]] bool fall_back_from(snapshot_id failed) {
-        const readable_check check = readable_check_of(parts_.machine);
+        const readable_check check = detail::readable_check_of(parts_.machine);
         for (const kept_snapshots::entry& each : shared_.saves.kept().entries()) {
             const snapshot_meta& candidate = each.manifest.meta;
             if (!older(candidate.id, failed) || check(each.manifest)) continue;
@@ -595,7 +595,7 @@ private:
             return true;
         }
         // A replay of the whole log needs an empty state machine, which these kinds may not be.
-        if (is_durable(parts_.machine) || in_place()) return false;
+        if (detail::is_durable(parts_.machine) || in_place()) return false;
         if (!parts_.core->restore_instead(nullptr)) return false;
         at_startup_ = false;
         return true;

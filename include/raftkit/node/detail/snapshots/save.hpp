@@ -34,7 +34,7 @@ public:
     snapshot_saver(Parts& parts, snapshot_context<Parts>& shared)
         : parts_(parts),
           shared_(shared),
-          slot_(quota_of(parts.policies), bulk_use::save, parts.port()) {}
+          slot_(detail::quota_of(parts.policies), bulk_use::save, parts.port()) {}
 
     /// Queues a capture. If the quota is exhausted, advance() queues it later.
     void capture() {
@@ -73,7 +73,7 @@ public:
         shared_.progress.begin({bulk_use::save, {}, manifest.meta.id});
         manifest.made_from = delta_of_;
         cancel_merge();
-        manifest.schema = schema_written_by(parts_.machine);
+        manifest.schema = detail::schema_written_by(parts_.machine);
         snapshot_options options = parts_.options.for_snapshots();
         // If the log is already full, only a snapshot can free space, so the save may use the
         // reserve. A small part remains for writing votes.

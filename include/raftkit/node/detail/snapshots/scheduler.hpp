@@ -32,7 +32,7 @@ public:
 
     /// A durable state machine starts with state up to `applied`, which can be saved or compacted.
     void starts_at(index_t applied) noexcept {
-        if (!is_durable(parts_.machine)) return;
+        if (!detail::is_durable(parts_.machine)) return;
         shared_.saves.applied(applied);
         last_command_ = applied;
         (void)marks_.machine_synced(applied);
@@ -52,7 +52,7 @@ public:
             shared_.cost.applied(moved.first, moved.applied, moved.bytes, moved.took);
             shared_.saves.applied(moved.applied);
         }
-        if (is_durable(parts_.machine)) {
+        if (detail::is_durable(parts_.machine)) {
             last_command_ = moved.last_command;
             shared_.check_compaction |= marks_.machine_synced(moved.synced);
         }

@@ -3,7 +3,7 @@
 // another cluster, or nothing for a node that waits to be added.
 //
 //   import_snapshot()  read the disk ─▶ if it is empty, publish the snapshot, marked `installing`
-//   recover()          read the disk ─▶ repair, plan the start ─▶ initial_writes() ─▶ take_state()
+//   open()             read_disk() ─▶ recover() ─▶ initial_writes() ─▶ take_state()
 //
 // Invariants: the disk is read once. A failed import also fails open(), so that the node cannot
 // start without the requested state. After a crash, the next open() completes a marked import.
