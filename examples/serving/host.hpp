@@ -598,7 +598,8 @@ void host<Node, Server, Session>::look_after_clients(raftkit::instant now) {
 //
 // The server itself stalls a client whose request or reply has to wait for memory. Such a client
 // has no output to read, and is spared unless sending all output would not end the shortage, or the
-// shortage has lasted for 15 seconds. Some output never drains, such as that of a stalled subscriber.
+// shortage has lasted for 15 seconds. Some output never drains, such as that of a stalled
+// subscriber.
 template <class Node, class Server, class Session>
 void host<Node, Server, Session>::evict(raftkit::instant now) {
     raftkit::u64 held_without_output = 0;

@@ -29,8 +29,8 @@ public:
     snapshot_port() = default;
     snapshot_port(snapshot_port&&) = delete;
 
-    /// Starts listening. The node must be open, so that it has locked the directory. `read_timeout` is
-    /// the timeout for confirming leadership.
+    /// Starts listening. The node must be open, so that it has locked the directory. `read_timeout`
+    /// is the timeout for confirming leadership.
     raftkit::result<void> open(Node& node, raftkit::drive::loop<Node>& loop,
                                const std::string& directory, raftkit::duration read_timeout);
     /// Call it after each event-loop iteration. It resumes accepting after a shortage of

@@ -32,6 +32,7 @@ INDIRECT = [
     (r"io/socket\.[a-z_]+$", "io"),
     ("propose$", "busy not_leader not_member not_started invalid_option reply_lost"),
     ("propose($|: applied)|replace_member: begun|change_members: committed", "outcome_unknown"),
+    ("read: the leader speaks", "not_leader"),
     ("request$", REQUEST_CODES),
     ("sender: the peer", "timed_out"),
     ("sender$", "no_snapshot no_space"),
@@ -146,7 +147,7 @@ def scan(text, constants):
         if at is None:
             continue
         codes = CODE.findall(arguments[at])
-        if name in ("unknown_outcome", "end_all"):
+        if name in ("unknown_outcome", "end_all", "fail_proposals"):
             codes = ["outcome_unknown"]  # The first argument is the cause.
         wheres = [where for each in arguments[at + 1:] for where in wheres_in(each)]
         pairs.update((code, where) for code in codes for where in wheres)

@@ -50,6 +50,7 @@
 #include <thread>
 #include <utility>
 
+#include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/node/drive/manual.hpp>
 
@@ -145,7 +146,7 @@ public:
 
 private:
     static error cannot_wait(const asio_errors::error_code& why) noexcept {
-        return {errc::io, why.value(), "asio_drive: the io_context cannot watch the node"};
+        return {errc::io, why.value(), detail::io_errors.asio_watch};
     }
 
     void turn(std::optional<instant> close_by = {}) {

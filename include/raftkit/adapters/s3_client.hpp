@@ -126,7 +126,7 @@ inline result<void> s3_client::put(const std::string& name, byte_span bytes) {
     exchange with{.body = bytes};
     if (const error why = ask("PUT", "/" + name, with)) return why;
     if (!header(with, "ETag").empty()) return {};
-    return not_from_s3("s3_client.put: no ETag: a proxy answered, and nothing is stored", with);
+    return not_from_s3(detail::s3_errors.no_etag, with);
 }
 
 inline result<u64> s3_client::get(const std::string& name, u64 offset, mutable_byte_span into) {
@@ -140,7 +140,7 @@ inline result<u64> s3_client::get(const std::string& name, u64 offset, mutable_b
     if (with.status == 206) return part_of(with);
     // Of an empty object there is no range: some answer with all of it.
     if (with.text.empty() && !header(with, "ETag").empty()) return u64{0};
-    return not_from_s3("s3_client.get: no range: a proxy answered, or a server without them", with);
+    return not_from_s3(detail::s3_errors.proxy_get, with);
 }
 
 // Fewer bytes than were asked for are the end of the object only if the answer says so.
@@ -151,7 +151,7 @@ inline result<u64> s3_client::part_of(const exchange& answered) {
     const u64 end = answered.offset + answered.got;
     const bool asked = read && first == answered.offset && last + 1 == end;
     if (asked && (answered.got == answered.into.size() || end == whole)) return u64{answered.got};
-    return not_from_s3("s3_client.get: other bytes than were asked for (Content-Range)", answered);
+    return not_from_s3(detail::s3_errors.wrong_range, answered);
 }
 
 inline result<void> s3_client::erase(const std::string& name) {
@@ -159,7 +159,7 @@ inline result<void> s3_client::erase(const std::string& name) {
     const error why = ask("DELETE", "/" + name, with);
     if (why) return why.code == errc::not_found ? error{} : why;
     if (with.text.empty()) return {};
-    return not_from_s3("s3_client.erase: a text: a proxy answered, and nothing is erased", with);
+    return not_from_s3(detail::s3_errors.proxy_erase, with);
 }
 
 // Names are asked for as they stand in a URL, because XML can't hold all of them. A page without
@@ -174,12 +174,10 @@ inline result<std::vector<std::string>> s3_client::list(const std::string& prefi
             token.empty() ? "" : "continuation-token=" + escaped(token) + "&";
         if (const error why = ask("GET", "?" + goes_on + query, with)) return why;
         std::optional<detail::s3_page> page = detail::s3_page_of(with.text);
-        if (!page)
-            return not_from_s3("s3_client.list: no whole listing: a proxy answered, or half of it",
-                               with);
+        if (!page) return not_from_s3(detail::s3_errors.partial_listing, with);
         if (page->last || !page->names.empty()) return std::move(page->names);
         if (page->next.empty() || page->next == token)
-            return not_from_s3("s3_client.list: more names, but no way to them", with);
+            return not_from_s3(detail::s3_errors.no_continuation, with);
         token = std::move(page->next);
     }
 }
@@ -208,7 +206,7 @@ inline error s3_client::ask(const char* method, const std::string& what, exchang
             const std::optional<std::string> there =
                 detail::s3_redirected(home, header(with, "Location"));
             if (!there)
-                return from_there({errc::io, 0, "s3_client: sent elsewhere"}, "HTTP status 307");
+                return from_there({errc::io, 0, detail::s3_errors.redirected}, "HTTP status 307");
             url = *there;
         } else {
             std::this_thread::sleep_for(std::chrono::nanoseconds(pause.ns));
@@ -228,7 +226,7 @@ inline error s3_client::ask_once(const char* method, const std::string& url, exc
     // One from a file may end with its line, and would end the header.
     if ((now.access_key + now.secret_key + now.session_token).find_first_of("\r\n") !=
         std::string::npos)
-        return {errc::invalid_option, 0, "s3_client: credentials with a line break"};
+        return {errc::invalid_option, 0, detail::s3_errors.credentials_line_break};
     CURL* const curl = with.handle = handle_.get();
     const std::string login = now.access_key + ":" + now.secret_key,
                       signature = "aws:amz:" + options_.region + ":s3";
@@ -274,16 +272,18 @@ inline error s3_client::transfer(exchange& with) {
     switch (done) {
         case CURLE_OK: return refusal(with);
         case CURLE_OPERATION_TIMEDOUT:
-            return from_there({errc::timed_out, 0, "s3_client"}, curl_easy_strerror(done));
+            return from_there({errc::timed_out, 0, detail::s3_errors.timed_out},
+                              curl_easy_strerror(done));
         case CURLE_URL_MALFORMAT:
-        case CURLE_UNSUPPORTED_PROTOCOL: return {errc::invalid_option, 0, "s3_client: endpoint"};
+        case CURLE_UNSUPPORTED_PROTOCOL:
+            return {errc::invalid_option, 0, detail::s3_errors.bad_endpoint};
         case CURLE_PEER_FAILED_VERIFICATION:
-            return from_there({errc::unauthentic, 0, "s3_client: the server's certificate"},
+            return from_there({errc::unauthentic, 0, detail::s3_errors.untrusted},
                               curl_easy_strerror(done));
         default: {
             long os = 0;
             curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &os);
-            return from_there({errc::io, static_cast<int>(os), "s3_client: libcurl"},
+            return from_there({errc::io, static_cast<int>(os), detail::s3_errors.unreachable},
                               curl_easy_strerror(done));
         }
     }

@@ -110,10 +110,11 @@ private:
 static_assert(explaining_cipher<sodium_cipher>);
 
 inline result<sodium_cipher> sodium_cipher::from_file(const std::string& path) {
-    if (sodium_init() < 0) return error{errc::io, 0, "libsodium can't start: install it again"};
+    if (sodium_init() < 0) return error{errc::io, 0, detail::key_file_errors.sodium_init};
     // Reject a key that was passed instead of a path, because the error for a missing file would
     // reveal it.
-    if (key_file::parse(path, "")) return error{errc::invalid_option, 0, "key_file: a key as name"};
+    if (key_file::parse(path, ""))
+        return error{errc::invalid_option, 0, detail::key_file_errors.key_as_path};
     result<shared_ring> found = read_keys(path);
     if (!found) return found.why();
     sodium_cipher made;
@@ -149,7 +150,8 @@ inline result<void> sodium_cipher::reload() {
     const std::string& path = home_->path;
     const shared_ring before = keys();
     if (!before->repeatable)
-        return raftkit::detail::about({errc::invalid_option, 0, "key_file: a pipe"}, path);
+        return raftkit::detail::about({errc::invalid_option, 0, detail::key_file_errors.pipe},
+                                      path);
     result<shared_ring> now = read_keys(path);
     if (!now) return now.why();
     // If one id were used for two keys, no key file could decrypt all snapshots any more.
@@ -157,7 +159,7 @@ inline result<void> sodium_cipher::reload() {
         const unsigned char* const secret = (*now)->find(each);
         if (secret == nullptr || sodium_memcmp(secret, before->find(each), key_bytes) == 0)
             continue;
-        const error changed{errc::invalid_option, 0, "key_file: a changed key", each};
+        const error changed{errc::invalid_option, 0, detail::key_file_errors.changed_key, each};
         return raftkit::detail::about_numbered(changed, path);
     }
     const std::lock_guard held(home_->guard);
@@ -191,7 +193,8 @@ inline bool sodium_cipher::open(u64 with, byte_span bound, byte_span sealed,
 
 inline error sodium_cipher::refusal(u64 with) const noexcept {
     const bool known = keys()->find(with) != nullptr;
-    const char* const why = known ? "key_file: another key" : "key_file: no such key";
+    const char* const why =
+        known ? detail::key_file_errors.wrong_key : detail::key_file_errors.missing_key;
     return raftkit::detail::about_numbered({errc::unauthentic, 0, why, with}, home_->path);
 }
 

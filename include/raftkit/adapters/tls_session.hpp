@@ -14,6 +14,7 @@
 #include <raftkit/adapters/tls_alerts.hpp>
 #include <raftkit/adapters/tls_credentials.hpp>
 #include <raftkit/base/assert.hpp>
+#include <raftkit/base/detail/errors/adapters.hpp>
 #include <raftkit/io/socket.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -219,12 +220,13 @@ inline result<void> session::look_at_caller(const tcp_socket& from) noexcept {
     early_.append(as_text({more.data(), static_cast<std::size_t>(*got)}));
     // A plaintext client may send fewer than first_bytes and then wait, so check the first byte.
     const bool clearly_not = context_->source().for_clients && early_[0] != 22;
-    if (clearly_not) return error{errc::foreign, 0, "tls: not spoken by the caller"};
-    if (early_.size() < first_bytes) return error{errc::busy, 0, "tls: the handshake goes on"};
+    if (clearly_not) return error{errc::foreign, 0, detail::tls_errors.not_tls};
+    if (early_.size() < first_bytes)
+        return error{errc::busy, 0, detail::tls_errors.handshake_pending};
     const auto at = [this](std::size_t which) { return static_cast<u8>(early_[which]); };
     const bool begins = at(0) == 22 && at(1) == 3 && at(3) * 256 + at(4) >= 6 && at(5) == 1 &&
                         at(6) == 0 && at(7) < 64 && at(9) == 3;
-    return begins ? result<void>() : error{errc::foreign, 0, "tls: not spoken by the caller"};
+    return begins ? result<void>() : error{errc::foreign, 0, detail::tls_errors.not_tls};
 }
 
 inline result<void> session::secure(const tcp_socket& over) noexcept {
@@ -249,16 +251,17 @@ inline result<void> session::secure(const tcp_socket& over) noexcept {
     }
     if (failed) return failed;
     if (!sent) return sent;
-    if (shaken_bytes_ > handshake_bytes_max) return error{errc::too_large, 0, "tls: the handshake"};
-    if (waits) return error{errc::busy, 0, "tls: the handshake goes on"};
+    if (shaken_bytes_ > handshake_bytes_max)
+        return error{errc::too_large, 0, detail::tls_errors.handshake_too_large};
+    if (waits) return error{errc::busy, 0, detail::tls_errors.handshake_pending};
     shaken_ = true;
-    return still_trusted() ? result<void>() : error{errc::foreign, 0, "tls: not trusted any more"};
+    return still_trusted() ? result<void>() : error{errc::foreign, 0, detail::tls_errors.untrusted};
 }
 
 inline error session::broken() noexcept {
     verdict said = inner::verdict_of_errors(context_->source());
     fail(failure() ? going_.found : std::move(said));
-    return ended_ = {errc::io, 0, "tls: the connection is broken"};
+    return ended_ = {errc::io, 0, detail::tls_errors.broken};
 }
 
 // ---- Records
@@ -275,13 +278,13 @@ inline void session::count_new_key() noexcept {
     fail({fault::protocol,
           "it updates its TLS key more than 16 times a second. Configure it to update the key by "
           "the number of bytes sent"});
-    ended_ = {errc::io, 0, "tls: the connection is broken"};
+    ended_ = {errc::io, 0, detail::tls_errors.broken};
     input_ = {};
 }
 
 inline result<u64> session::read(const tcp_socket& from, mutable_byte_span into,
                                  std::size_t take_max) noexcept {
-    if (into.empty()) return error{errc::busy, 0, "tls: no room to read into"};
+    if (into.empty()) return error{errc::busy, 0, detail::tls_errors.buffer_full};
     if (!early_.empty() || SSL_pending(ssl_.get()) > 0) {
         input_ = early_;
         const std::size_t made = decrypt(from, into);
@@ -297,7 +300,7 @@ inline result<u64> session::read(const tcp_socket& from, mutable_byte_span into,
     const std::size_t made = decrypt(from, into);
     early_ = std::exchange(input_, {});
     if (made != 0) return u64{made};
-    return ended_ ? ended_ : error{errc::busy, EAGAIN, "tls: a part of a record"};
+    return ended_ ? ended_ : error{errc::busy, EAGAIN, detail::tls_errors.partial_record};
 }
 
 inline std::size_t session::decrypt(const tcp_socket& from, mutable_byte_span into) noexcept {
@@ -313,7 +316,7 @@ inline std::size_t session::decrypt(const tcp_socket& from, mutable_byte_span in
         const int why = SSL_get_error(ssl_.get(), 0);
         if (why == SSL_ERROR_WANT_READ) break;
         ended_ = why == SSL_ERROR_ZERO_RETURN
-                     ? error{errc::not_found, 0, "io/socket.receive: closed by the peer"}
+                     ? error{errc::not_found, 0, detail::io_errors.closed_by_peer}
                      : broken();
     }
     // OpenSSL answers each renegotiation request with a warning alert. A peer that never reads
@@ -322,7 +325,7 @@ inline std::size_t session::decrypt(const tcp_socket& from, mutable_byte_span in
         fail({fault::protocol,
               "it requested TLS renegotiation, which is not supported. Disable renegotiation on "
               "the peer"});
-        ended_ = {errc::io, 0, "tls: the connection is broken"};
+        ended_ = {errc::io, 0, detail::tls_errors.broken};
     }
     if (!ended_) return filled;
     input_ = {};

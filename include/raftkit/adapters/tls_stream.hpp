@@ -74,9 +74,9 @@ public:
         if (mode_ == mode::plain) return {};
         const auto used = keys_.in_force();
         if (used == nullptr || used->source().for_clients)
-            return error{errc::invalid_option, 0, "tls::peers: load() credentials for nodes first"};
+            return error{errc::invalid_option, 0, detail::tls_errors.credentials};
         if (used->secrets().empty() && !is_name_pattern(peer_name_))
-            return error{errc::invalid_option, 0, "tls::peers: give a name like node-{id}.orders"};
+            return error{errc::invalid_option, 0, detail::tls_errors.peer_name};
         if (try_again <= duration{}) return detail::tls_errors.try_again.with(try_again);
         keys_.set_own_name(name_of(peer_name_, who.self, who.group));
         seen_ = keys_.generation();
@@ -161,17 +161,17 @@ inline std::optional<tcp_streams::failure> stream::failure() const {
     if (tls_ == nullptr || !tls_->failure()) return std::nullopt;
     // The log suppresses repeated errors with the same `where`, so each cause has its own string.
     static constexpr const char* places[] = {"",
-                                             "transport: not proven: CA",
-                                             "transport: not proven: ended",
-                                             "transport: not proven: not begun",
-                                             "transport: not proven: name",
-                                             "transport: not proven: usage",
-                                             "transport: not proven: no certificate",
-                                             "transport: not proven: unsound",
-                                             "transport: not proven: secret",
-                                             "transport: not proven: plain",
-                                             "transport: not proven: protocol",
-                                             "transport: refused, not proven: alert"};
+                                             detail::transport_errors.unproven_ca,
+                                             detail::transport_errors.unproven_expired,
+                                             detail::transport_errors.unproven_not_yet_valid,
+                                             detail::transport_errors.unproven_name,
+                                             detail::transport_errors.unproven_usage,
+                                             detail::transport_errors.unproven_no_certificate,
+                                             detail::transport_errors.unproven_invalid,
+                                             detail::transport_errors.unproven_secret,
+                                             detail::transport_errors.unproven_plaintext,
+                                             detail::transport_errors.unproven_protocol,
+                                             detail::transport_errors.rejected_tls_alert};
     static_assert(std::size(places) == std::size(fault_names));
     const verdict& why = tls_->failure();
     const bool falls_back = dialled_ && all_->mode() == mode::both;

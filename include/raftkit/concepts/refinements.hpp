@@ -5,6 +5,7 @@
 
 #include <optional>
 
+#include <raftkit/base/detail/errors/snapshot.hpp>
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/concepts/policies.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
@@ -18,15 +19,14 @@ template <class Machine>
 error check_readable(const snapshot_manifest& of) noexcept {
     if constexpr (stateless_machine<Machine>) return {};
     if (of.codec == stateless_codec)
-        return {errc::incompatible, 0, "snapshot: a witness's, without the state"};
+        return {errc::incompatible, 0, detail::snapshot_errors.from_witness};
     if (of.codec != 0) {
-        return {errc::incompatible, 0, "snapshot: its chunks went through a codec; see coded<>",
-                of.codec};
+        return {errc::incompatible, 0, detail::snapshot_errors.needs_codec, of.codec};
     }
     bool reads = of.schema == 0;
     if constexpr (versioned_machine<Machine>) reads = Machine::reads(of.schema);
     if (reads) return {};
-    return {errc::incompatible, 0, "snapshot: the machine can't read this schema", of.schema};
+    return {errc::incompatible, 0, detail::snapshot_errors.unsupported_schema, of.schema};
 }
 
 namespace detail {

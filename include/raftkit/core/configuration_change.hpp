@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <raftkit/base/detail/errors/core.hpp>
+#include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/core/configuration.hpp>
 
@@ -14,8 +16,7 @@ namespace core {
 
 // Why change_members() refuses what it can be forced to do; `detail`: how many voters are missing.
 // An array, so that `where` can be compared with it.
-inline constexpr char no_majority_answers[] =
-    "core.change_members: the members that answer would be no majority";
+inline constexpr auto& no_majority_answers = detail::no_quorum_where;
 
 inline void sort_by_id(configuration& of) noexcept {
     for (auto* list : {&of.members, &of.away}) {
@@ -80,7 +81,7 @@ inline void settle_away(const configuration& current, configuration& next) noexc
     for (member each : next.members) {
         const member* now = current.find(each.id);
         if (now == nullptr && each.role == member_role::voter) {
-            return invalid("change_members: add a new node as a learner first, then promote it");
+            return invalid(detail::membership_errors.add_as_learner);
         }
         if (now != nullptr) {
             each.old_role = now->role;
@@ -91,7 +92,7 @@ inline void settle_away(const configuration& current, configuration& next) noexc
                    now->incarnation != each.incarnation;
         joint.members.push_back(std::move(each));
     }
-    if (!changed) return invalid("change_members: nothing changes");
+    if (!changed) return invalid(detail::membership_errors.unchanged);
     for (const member& each : current.members) {
         if (next.find(each.id) != nullptr) continue;
         member leaving = each;

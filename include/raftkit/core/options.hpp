@@ -57,7 +57,7 @@ inline result<void> options::validate() const noexcept {
         return detail::option_errors.election_timeout_max.with(election_timeout_max,
                                                                election_timeout_min);
     }
-    if (lease_reads && !check_quorum) return invalid("lease_reads: needs check_quorum");
+    if (lease_reads && !check_quorum) return invalid(detail::option_errors.lease_reads);
     if (lease_drift_max.ns < 0 || (lease_reads && lease_drift_max >= election_timeout_min)) {
         return detail::option_errors.lease_drift_max.with(lease_drift_max, election_timeout_min);
     }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include <raftkit/base/detail/errors/core.hpp>
 #include <raftkit/core/persist.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -59,37 +60,33 @@ inline start_plan reconcile(const recovered& seen) noexcept {
     const log_id at = snapshot != nullptr ? snapshot->id.at : log_id{};
 
     if (seen.last.term > seen.hard.term) {
-        return damaged(1, "the log is of a newer term than the node remembers: its vote is lost",
-                       last, last, seen.last.term, seen.hard.term);
+        return damaged(1, detail::core_errors.log_ahead_of_vote, last, last, seen.last.term,
+                       seen.hard.term);
     }
     if (snapshot != nullptr && at.term > seen.hard.term) {
-        return damaged(1,
-                       "the snapshot is of a newer term than the node remembers: its vote is lost",
-                       at.index, at.index, at.term, seen.hard.term);
+        return damaged(1, detail::core_errors.snapshot_ahead_of_vote, at.index, at.index, at.term,
+                       seen.hard.term);
     }
     if (seen.hard.commit_hint > last &&
         !(snapshot != nullptr && snapshot->installing && at.index >= seen.hard.commit_hint)) {
-        return damaged(2, "the log ends before what was committed: acknowledged entries are lost",
-                       last.next(), seen.hard.commit_hint);
+        return damaged(2, detail::core_errors.log_before_commit, last.next(),
+                       seen.hard.commit_hint);
     }
     if (snapshot == nullptr && !base) return {start_action::replay, 3, "", {}, {}};
     if (seen.machine_has_base && at.index < base) return {start_action::replay, 11, "", {}, {}};
     if (snapshot == nullptr || at.index < base) {
-        return damaged(4, "no snapshot reaches the log", at.index.next(), base);
+        return damaged(4, detail::core_errors.snapshot_gap, at.index.next(), base);
     }
     const term_t here = term_at(seen, at.index);
     if (at.index <= last && here == at.term) return {start_action::keep_log, 5, "", {}, {}};
     if (at.index <= last && here > at.term) {
-        return damaged(6, "the log has a newer term at the snapshot's index", at.index, at.index,
-                       here, at.term);
+        return damaged(6, detail::core_errors.log_term_newer, at.index, at.index, here, at.term);
     }
     if (snapshot->installing) return {start_action::reset_to_snapshot, 7, "", {}, {}};
     if (at.index <= last) {
-        return damaged(8, "the log has an older term at the snapshot's index", at.index, at.index,
-                       here, at.term);
+        return damaged(8, detail::core_errors.log_term_older, at.index, at.index, here, at.term);
     }
-    return damaged(8, "the log ends before the snapshot: acknowledged entries are lost",
-                   last.next(), at.index);
+    return damaged(8, detail::core_errors.log_before_snapshot, last.next(), at.index);
 }
 
 }  // namespace core

@@ -4,6 +4,7 @@
 // u32 sections | u32 configuration_bytes | u64 index | u64 term | u64 nonce | u64 bytes | u64
 // digest[2] | configuration.
 
+#include <raftkit/base/detail/errors/core.hpp>
 #include <raftkit/core/configuration.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -36,11 +37,10 @@ inline void encode(const snapshot_meta& of, std::vector<std::byte>& into) {
 }
 
 inline result<snapshot_meta> decode_snapshot_meta(byte_span bytes) noexcept {
-    const error damaged{errc::corrupt, 0, "core/snapshot_meta.decode"};
+    const error damaged{errc::corrupt, 0, detail::core_errors.meta_corrupt};
     byte_reader in(bytes);
     if (in.take_u16() != snapshot_meta_version) {
-        return in.ok() ? error{errc::incompatible, 0, "core/snapshot_meta.decode: version"}
-                       : damaged;
+        return in.ok() ? error{errc::incompatible, 0, detail::core_errors.meta_version} : damaged;
     }
     snapshot_meta made;
     made.format = in.take_u16();

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include <raftkit/base/detail/error_subject.hpp>
+#include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/base/result.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -46,7 +47,7 @@ struct host_and_port {
 
 inline result<host_and_port> split_address(std::string_view text) noexcept {
     const auto bad = [text] {
-        return about({errc::invalid_option, 0, "io/socket.address: expected host:port"}, text);
+        return about({errc::invalid_option, 0, io_errors.bad_address}, text);
     };
     const std::size_t colon = text.rfind(':');
     if (colon == std::string_view::npos || text.find('\0') != std::string_view::npos) return bad();
@@ -109,7 +110,7 @@ inline result<socket_address> parse_address(std::string_view text) noexcept {
     if (::inet_pton(AF_INET, host, &v4) == 1) return detail::address_v4(v4, parts->port);
     in6_addr v6{};
     if (::inet_pton(AF_INET6, host, &v6) == 1) return detail::address_v6(v6, parts->port);
-    return detail::about({errc::not_found, 0, "io/socket.address: not a numeric address"}, text);
+    return detail::about({errc::not_found, 0, detail::io_errors.address_not_numeric}, text);
 }
 
 namespace detail {
@@ -170,7 +171,7 @@ inline bool may_be_address(std::string_view text) noexcept {
         if (found != nullptr) ::freeaddrinfo(found);
     }
     if (!made.empty()) return made;
-    return about({errc::not_found, 0, "io/socket.address: the name does not resolve"}, text);
+    return about({errc::not_found, 0, io_errors.unknown_host}, text);
 }
 
 }  // namespace detail

@@ -18,6 +18,7 @@
 #include <utility>
 
 #include <raftkit/base/bytes.hpp>
+#include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/base/result.hpp>
 
 #if defined(__linux__)
@@ -67,9 +68,9 @@ public:
             const auto got = ::read(fd_, into.data(), into.size());
             if (got > 0) return static_cast<u64>(got);
             if (got < 0 && errno == EINTR) continue;
-            if (got < 0) return error{errc::io, errno, "io/child.read"};
+            if (got < 0) return error{errc::io, errno, detail::io_errors.child_read};
             if (const int how = reap(); how != 0)
-                return error{errc::io, 0, "io/child: it ended early", static_cast<u64>(how)};
+                return error{errc::io, 0, detail::io_errors.child_exited, static_cast<u64>(how)};
             return u64{0};
         }
     }
@@ -110,7 +111,7 @@ inline void close_all_but(int kept) noexcept {
 template <class Write>
 result<child_output> run_in_child(Write&& write) noexcept {
     int ends[2];
-    if (::pipe(ends) != 0) return error{errc::io, errno, "io/child.pipe"};
+    if (::pipe(ends) != 0) return error{errc::io, errno, detail::io_errors.child_pipe};
     (void)::fcntl(ends[0], F_SETFD, FD_CLOEXEC);
     (void)::fcntl(ends[1], F_SETFD, FD_CLOEXEC);
     const pid_t child = ::fork();
@@ -126,7 +127,8 @@ result<child_output> run_in_child(Write&& write) noexcept {
     ::close(ends[1]);
     if (child > 0) return child_output(ends[0], child);
     ::close(ends[0]);
-    return error{failed == EAGAIN ? errc::busy : errc::no_space, failed, "io/child.fork"};
+    return error{failed == EAGAIN ? errc::busy : errc::no_space, failed,
+                 detail::io_errors.child_fork};
 }
 
 RAFTKIT_NAMESPACE_END

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include <raftkit/base/bytes.hpp>
+#include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/io/detail/direct_io.hpp>
@@ -221,7 +222,7 @@ inline result<posix_file> posix_files::open(const std::string& path, file_mode m
             wanted = flags & ~O_EXCL;              // the refused open may have created it
             continue;
         }
-        return detail::path_error("io/files.open", errno, path);
+        return detail::path_error(detail::io_errors.open, errno, path);
     }
 }
 
@@ -232,7 +233,7 @@ inline result<u64> posix_files::read_at(handle& file, u64 offset, mutable_byte_s
                                    static_cast<off_t>(offset + done));
         if (taken < 0 && errno == EINTR) continue;
         if (taken < 0)
-            return detail::handle_error("io/files.read_at", errno, file.fd(), offset + done);
+            return detail::handle_error(detail::io_errors.read, errno, file.fd(), offset + done);
         if (taken == 0) break;
         done += static_cast<u64>(taken);
     }
@@ -248,9 +249,10 @@ inline result<void> posix_files::write_at(handle& file, u64 offset,
         const int count = cursor.fill(vectors);
         const auto taken = ::pwritev(file.fd(), vectors.data(), count, static_cast<off_t>(offset));
         if (taken < 0 && errno == EINTR) continue;
-        if (taken < 0) return detail::handle_error("io/files.write_at", errno, file.fd(), offset);
+        if (taken < 0)
+            return detail::handle_error(detail::io_errors.write, errno, file.fd(), offset);
         if (taken == 0)
-            return detail::handle_error("io/files.write_at", EIO, file.fd(),
+            return detail::handle_error(detail::io_errors.write, EIO, file.fd(),
                                         offset);  // no progress, no reason
         offset += static_cast<u64>(taken);
         cursor.advance(static_cast<u64>(taken));
@@ -262,14 +264,13 @@ inline result<void> posix_files::write_at(handle& file, u64 offset,
 // proves nothing.
 inline result<void> posix_files::sync_data(handle& file) noexcept {
     if (file.lost_ != 0)
-        return detail::handle_error("io/files.sync_data: bytes were lost before", file.lost_,
-                                    file.fd());
+        return detail::handle_error(detail::io_errors.earlier_write_lost, file.lost_, file.fd());
 #if defined(__APPLE__)
     const int failed = ::fcntl(file.fd(), F_FULLFSYNC);
 #else
     const int failed = ::fdatasync(file.fd());
 #endif
-    return failed != 0 ? lost(file, "io/files.sync_data") : error{};
+    return failed != 0 ? lost(file, detail::io_errors.sync) : error{};
 }
 
 [[gnu::cold, gnu::noinline]] inline error posix_files::lost(handle& file, const char* where,
@@ -285,12 +286,12 @@ inline result<void> posix_files::write_behind(handle& file, u64 upto, u64 behind
     // Nothing is waited for here, so no error is taken away from sync_data().
     if (::sync_file_range(file.fd(), settled, fresh, SYNC_FILE_RANGE_WRITE) != 0) {
         if (!file.behind_ && detail::says_no_such_call(errno)) return sync_data(file);
-        return lost(file, "io/files.write_behind", upto);
+        return lost(file, detail::io_errors.write_behind, upto);
     }
     file.behind_ = true;
     const auto wait = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE;
     if (settled == 0 || ::sync_file_range(file.fd(), 0, settled, wait) == 0) return {};
-    return lost(file, "io/files.write_behind", upto);
+    return lost(file, detail::io_errors.write_behind, upto);
 #else
     (void)upto, (void)behind;
     return sync_data(file);
@@ -317,14 +318,14 @@ inline void posix_files::read_ahead(handle& file, u64 offset, u64 bytes) noexcep
 inline result<u64> posix_files::size(handle& file) noexcept {
     struct stat seen {};
     if (::fstat(file.fd(), &seen) != 0)
-        return detail::handle_error("io/files.size", errno, file.fd());
+        return detail::handle_error(detail::io_errors.size, errno, file.fd());
     return static_cast<u64>(seen.st_size);
 }
 
 inline result<void> posix_files::truncate(handle& file, u64 bytes) noexcept {
     while (::ftruncate(file.fd(), static_cast<off_t>(bytes)) != 0) {
         if (errno != EINTR)
-            return detail::handle_error("io/files.truncate", errno, file.fd(), bytes);
+            return detail::handle_error(detail::io_errors.truncate, errno, file.fd(), bytes);
     }
     return {};
 }
@@ -332,7 +333,7 @@ inline result<void> posix_files::truncate(handle& file, u64 bytes) noexcept {
 inline result<void> posix_files::rename(const std::string& from, const std::string& to) noexcept {
     if (::rename(from.c_str(), to.c_str()) == 0) return {};
     const int failed = errno;
-    return detail::path_error("io/files.rename", failed, from + " to " + to);
+    return detail::path_error(detail::io_errors.rename, failed, from + " to " + to);
 }
 
 inline result<void> posix_files::remove(const std::string& path) noexcept {
@@ -340,16 +341,16 @@ inline result<void> posix_files::remove(const std::string& path) noexcept {
     const bool directory =
         errno == EISDIR || errno == EPERM;  // Linux and POSIX name it differently
     if (directory && ::rmdir(path.c_str()) == 0) return {};
-    return detail::path_error("io/files.remove", errno, path);
+    return detail::path_error(detail::io_errors.remove, errno, path);
 }
 
 inline result<std::vector<std::string>> posix_files::list(const std::string& directory) noexcept {
     const int fd = detail::open_file(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) return detail::path_error("io/files.list", errno, directory);
+    if (fd < 0) return detail::path_error(detail::io_errors.list, errno, directory);
     DIR* opened = ::fdopendir(fd);
     if (opened == nullptr) {
         const posix_file unread(fd);
-        return detail::path_error("io/files.list", errno, directory);
+        return detail::path_error(detail::io_errors.list, errno, directory);
     }
     std::vector<std::string> names;
     errno = 0;
@@ -361,7 +362,7 @@ inline result<std::vector<std::string>> posix_files::list(const std::string& dir
     const int failed = errno;
     ::closedir(opened);
     detail::descriptors_for_files.refill();
-    if (failed != 0) return detail::path_error("io/files.list", failed, directory);
+    if (failed != 0) return detail::path_error(detail::io_errors.list, failed, directory);
     detail::heap_sort(names.data(), names.size(),
                       [](const std::string& a, const std::string& b) { return a < b; });
     return names;
@@ -372,29 +373,31 @@ inline result<void> posix_files::make_directory(const std::string& path) noexcep
     const int failed = errno;
     struct stat seen {};
     if (failed == EEXIST && ::stat(path.c_str(), &seen) == 0 && S_ISDIR(seen.st_mode)) return {};
-    return detail::path_error("io/files.make_directory", failed, path);
+    return detail::path_error(detail::io_errors.make_directory, failed, path);
 }
 
 inline result<void> posix_files::sync_directory(const std::string& path) noexcept {
     const posix_file directory(detail::open_file(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    if (!directory.is_open()) return detail::path_error("io/files.sync_directory", errno, path);
+    if (!directory.is_open())
+        return detail::path_error(detail::io_errors.sync_directory, errno, path);
     if (::fsync(directory.fd()) != 0)
-        return detail::path_error("io/files.sync_directory", errno, path);
+        return detail::path_error(detail::io_errors.sync_directory, errno, path);
     return {};
 }
 
 inline result<posix_file> posix_files::lock(const std::string& path) noexcept {
     posix_file file(detail::open_file(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0640));
-    if (!file.is_open()) return detail::path_error("io/files.lock", errno, path);
+    if (!file.is_open()) return detail::path_error(detail::io_errors.lock, errno, path);
     if (::flock(file.fd(), LOCK_EX | LOCK_NB) == 0) return file;
-    if (errno == EWOULDBLOCK) return detail::about({errc::busy, errno, "io/files.lock"}, path);
-    return detail::path_error("io/files.lock", errno, path);
+    if (errno == EWOULDBLOCK)
+        return detail::about({errc::busy, errno, detail::io_errors.lock}, path);
+    return detail::path_error(detail::io_errors.lock, errno, path);
 }
 
 inline result<u64> posix_files::free_bytes(const std::string& directory) noexcept {
     struct statvfs seen {};
     if (::statvfs(directory.c_str(), &seen) != 0)
-        return detail::path_error("io/files.free_bytes", errno, directory);
+        return detail::path_error(detail::io_errors.free_bytes, errno, directory);
     return static_cast<u64>(seen.f_bavail) * static_cast<u64>(seen.f_frsize);
 }
 

@@ -12,6 +12,7 @@
 #include <limits>
 #include <utility>
 
+#include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/instant.hpp>
 #include <raftkit/base/result.hpp>
@@ -43,13 +44,15 @@ public:
     result<void> open() noexcept { return {}; }
 
     result<void> add(watcher& one, u32 events) noexcept {
-        if (find(one) != nullptr) return error{errc::invalid_option, EEXIST, "io/poller.add"};
+        if (find(one) != nullptr)
+            return error{errc::invalid_option, EEXIST, detail::io_errors.poller_add};
         watched_.push_back({&one, events});
         return {};
     }
     result<void> change(watcher& one, u32 events) noexcept {
         interest* found = find(one);
-        if (found == nullptr) return error{errc::not_found, ENOENT, "io/poller.change"};
+        if (found == nullptr)
+            return error{errc::not_found, ENOENT, detail::io_errors.poller_change};
         found->events = events;
         return {};
     }
@@ -76,7 +79,7 @@ public:
                                  detail::poll_timeout_ms(now, deadline));
         if (ready < 0) {
             if (errno == EINTR) return u32{0};
-            return error{errc::io, errno, "io/poller.wait"};
+            return error{errc::io, errno, detail::io_errors.poller_wait};
         }
         u32 called = 0;
         for (std::size_t i = 0; i < fds_.size(); ++i) {
@@ -126,15 +129,15 @@ public:
     result<void> open() noexcept {
         if (fd_ >= 0) return {};
         fd_ = ::epoll_create1(EPOLL_CLOEXEC);
-        if (fd_ < 0) return error{errc::io, errno, "io/poller.open"};
+        if (fd_ < 0) return error{errc::io, errno, detail::io_errors.poller_open};
         return {};
     }
 
     result<void> add(watcher& one, u32 events) noexcept {
-        return control(EPOLL_CTL_ADD, one, events, "io/poller.add");
+        return control(EPOLL_CTL_ADD, one, events, detail::io_errors.poller_add);
     }
     result<void> change(watcher& one, u32 events) noexcept {
-        return control(EPOLL_CTL_MOD, one, events, "io/poller.change");
+        return control(EPOLL_CTL_MOD, one, events, detail::io_errors.poller_change);
     }
     // Before the descriptor is closed. A watcher removed while a turn dispatches is not called any
     // more, even if it was ready.
@@ -154,7 +157,7 @@ public:
                                        detail::poll_timeout_ms(now, deadline));
         if (ready < 0) {
             if (errno == EINTR) return u32{0};
-            return error{errc::io, errno, "io/poller.wait"};
+            return error{errc::io, errno, detail::io_errors.poller_wait};
         }
         turn_size_ = static_cast<u32>(ready);
         u32 called = 0;

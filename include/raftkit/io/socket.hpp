@@ -74,10 +74,10 @@ namespace detail {
 inline result<tcp_socket> open_tcp(int family) noexcept {
 #if defined(SOCK_NONBLOCK)
     tcp_socket made(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-    if (!made.is_open()) return socket_error("io/socket.open", errno);
+    if (!made.is_open()) return socket_error(io_errors.socket_open, errno);
 #else
     tcp_socket made(::socket(family, SOCK_STREAM, 0));
-    if (!made.is_open()) return socket_error("io/socket.open", errno);
+    if (!made.is_open()) return socket_error(io_errors.socket_open, errno);
     ::fcntl(made.fd(), F_SETFL, O_NONBLOCK);
     ::fcntl(made.fd(), F_SETFD, FD_CLOEXEC);
 #endif
@@ -111,10 +111,10 @@ inline result<tcp_socket> listen_tcp(const socket_address& at) noexcept {
     // A restarted node must get its port back while old connections still linger.
     detail::set_number(made->fd(), SOL_SOCKET, SO_REUSEADDR, 1);
     if (::bind(made->fd(), at.get(), at.size) != 0)
-        return detail::address_error("io/socket.bind", errno, at);
+        return detail::address_error(detail::io_errors.bind, errno, at);
     // Thousands may come at once; the system cuts it to its own limit (net.core.somaxconn).
     if (::listen(made->fd(), 65535) != 0)
-        return detail::address_error("io/socket.listen", errno, at);
+        return detail::address_error(detail::io_errors.listen, errno, at);
     return made;
 }
 
@@ -141,14 +141,14 @@ inline result<tcp_socket> connect_tcp(const socket_address& to) noexcept {
     if (::connect(made->fd(), to.get(), to.size) == 0 || errno == EINPROGRESS || errno == EINTR) {
         return made;
     }
-    return detail::address_error("io/socket.connect", errno, to);
+    return detail::address_error(detail::io_errors.connect, errno, to);
 }
 
 inline result<void> connect_outcome(const tcp_socket& connecting) noexcept {
     int failed = 0;
     socklen_t size = sizeof failed;
     if (::getsockopt(connecting.fd(), SOL_SOCKET, SO_ERROR, &failed, &size) != 0) failed = errno;
-    if (failed != 0) return detail::socket_error("io/socket.connect", failed);
+    if (failed != 0) return detail::socket_error(detail::io_errors.connect, failed);
     return {};
 }
 
@@ -161,10 +161,10 @@ inline result<tcp_socket> accept_tcp(const tcp_socket& listener) noexcept {
             case EMFILE:
             case ENFILE:
             case ENOBUFS:
-            case ENOMEM: return error{errc::busy, errno, "io/socket.accept"};
+            case ENOMEM: return error{errc::busy, errno, detail::io_errors.accept};
             case EBADF:
             case EINVAL:
-            case ENOTSOCK: return detail::socket_error("io/socket.accept", errno);
+            case ENOTSOCK: return detail::socket_error(detail::io_errors.accept, errno);
             default: break;  // that one connection died while it waited: the next
         }
     }
@@ -191,7 +191,7 @@ inline result<u64> send_some(const tcp_socket& to, std::span<const byte_span> pi
         if (taken >= 0) return static_cast<u64>(taken);
         if (errno == EINTR) continue;
         if (errno == EAGAIN || errno == ENOBUFS) return u64{0};
-        return detail::socket_error("io/socket.send", errno);
+        return detail::socket_error(detail::io_errors.send, errno);
     }
 }
 
@@ -199,16 +199,16 @@ inline result<u64> receive_some(const tcp_socket& from, mutable_byte_span into) 
     for (;;) {
         const auto taken = ::recv(from.fd(), into.data(), into.size(), 0);
         if (taken > 0) return static_cast<u64>(taken);
-        if (taken == 0) return error{errc::not_found, 0, "io/socket.receive: closed by the peer"};
+        if (taken == 0) return error{errc::not_found, 0, detail::io_errors.closed_by_peer};
         if (errno == EINTR) continue;
-        if (errno == EAGAIN) return error{errc::busy, errno, "io/socket.receive"};
-        return detail::socket_error("io/socket.receive", errno);
+        if (errno == EAGAIN) return error{errc::busy, errno, detail::io_errors.receive};
+        return detail::socket_error(detail::io_errors.receive, errno);
     }
 }
 
 inline result<void> set_nodelay(const tcp_socket& on) noexcept {
     if (detail::set_number(on.fd(), IPPROTO_TCP, TCP_NODELAY, 1)) return {};
-    return detail::socket_error("io/socket.nodelay", errno);
+    return detail::socket_error(detail::io_errors.nodelay, errno);
 }
 
 inline result<void> set_silence_limit(const tcp_socket& on, u32 seconds_max) noexcept {
@@ -224,7 +224,7 @@ inline result<void> set_silence_limit(const tcp_socket& on, u32 seconds_max) noe
     (void)seconds_max;
 #endif
     if (set) return {};
-    return detail::socket_error("io/socket.silence_limit", errno);
+    return detail::socket_error(detail::io_errors.silence_limit, errno);
 }
 
 namespace detail {
@@ -240,7 +240,7 @@ inline result<socket_address> remote_address(const tcp_socket& of) noexcept {
     socket_address made;
     made.size = sizeof made.storage;
     if (::getpeername(of.fd(), reinterpret_cast<sockaddr*>(&made.storage), &made.size) != 0)
-        return socket_error("io/socket.remote_address", errno);
+        return socket_error(io_errors.remote_address, errno);
     return without_mapping(made);
 }
 // Without its port, which means nothing if it called; empty: unknown.
@@ -257,7 +257,7 @@ inline result<socket_address> local_address(const tcp_socket& of) noexcept {
     made.size = sizeof made.storage;
     auto* into = reinterpret_cast<sockaddr*>(&made.storage);
     if (::getsockname(of.fd(), into, &made.size) != 0) {
-        return detail::socket_error("io/socket.local_address", errno);
+        return detail::socket_error(detail::io_errors.local_address, errno);
     }
     return detail::without_mapping(made);
 }

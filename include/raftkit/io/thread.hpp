@@ -6,6 +6,7 @@
 #include <sched.h>
 #include <signal.h>
 
+#include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/base/result.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -17,7 +18,7 @@ RAFTKIT_NAMESPACE_BEGIN
 inline result<void> use_batch_scheduling() noexcept {
     const sched_param unused{};
     const int failure = ::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &unused);
-    if (failure != 0) return error{errc::io, failure, "io/thread.use_batch_scheduling"};
+    if (failure != 0) return error{errc::io, failure, detail::io_errors.thread_scheduling};
     return {};
 }
 
@@ -56,7 +57,7 @@ inline result<void> thread::start(void (*body)(void* with) noexcept, void* with)
     ::pthread_sigmask(SIG_SETMASK, &all, &before);  // a thread inherits the mask of its maker
     const int failure = ::pthread_create(&id_, nullptr, &thread::run, this);
     ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
-    if (failure != 0) return error{errc::io, failure, "io/thread.start"};
+    if (failure != 0) return error{errc::io, failure, detail::io_errors.thread_start};
     running_ = true;
     return {};
 }

@@ -8,6 +8,7 @@
 
 #include <utility>
 
+#include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/base/instant.hpp>
 #include <raftkit/base/result.hpp>
 
@@ -31,7 +32,7 @@ public:
 #if defined(__linux__)
         if (fd_ >= 0) return {};
         fd_ = ::timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
-        if (fd_ < 0) return error{errc::io, errno, "io/timer.open"};
+        if (fd_ < 0) return error{errc::io, errno, detail::io_errors.timer_open};
 #endif
         return {};
     }

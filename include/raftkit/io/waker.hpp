@@ -7,6 +7,7 @@
 
 #include <utility>
 
+#include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/base/result.hpp>
 
 #if defined(__linux__)
@@ -34,11 +35,11 @@ public:
         if (fd_ >= 0) return {};
 #if defined(__linux__)
         fd_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-        if (fd_ < 0) return error{errc::io, errno, "io/waker.open"};
+        if (fd_ < 0) return error{errc::io, errno, detail::io_errors.waker_open};
         write_fd_ = fd_;
 #else
         int ends[2];
-        if (::pipe(ends) != 0) return error{errc::io, errno, "io/waker.open"};
+        if (::pipe(ends) != 0) return error{errc::io, errno, detail::io_errors.waker_open};
         for (const int end : ends) {
             ::fcntl(end, F_SETFL, O_NONBLOCK);
             ::fcntl(end, F_SETFD, FD_CLOEXEC);

@@ -310,10 +310,13 @@ void applier<Machine>::apply(const item& next) noexcept {
         if (who == nullptr) continue;
         const index_t at{entries.first.value + offset};
         if (failed_) {
-            who->finish(
-                *who, {errc::outcome_unknown, failed_.os, "apply", static_cast<u64>(errc::io)}, {});
+            who->finish(*who,
+                        {errc::outcome_unknown, failed_.os, detail::request_errors.apply_failed,
+                         static_cast<u64>(errc::io)},
+                        {});
         } else if (at == log_.incoming().in_vain()) {
-            who->finish(*who, {errc::restore_failed, 0, "replace_state: parts are missing"}, {});
+            who->finish(*who, {errc::restore_failed, 0, detail::snapshot_errors.replace_incomplete},
+                        {});
         } else {
             who->finish(*who, replies_.refusal_of(at), replies_.reply_of(at));
         }
@@ -352,9 +355,10 @@ void applier<Machine>::capture_now(const item& next) noexcept {
     progress_.captured_at = applied_;
     if (failed_ || half_restored_ || incoming.open()) {
         progress_.capture_failed =
-            failed_          ? failed_
-            : half_restored_ ? error{errc::busy, 0, "capture: the machine is being restored"}
-                             : error{errc::cancelled, 0, "capture: a state is on its way"};
+            failed_ ? failed_
+            : half_restored_
+                ? error{errc::busy, 0, detail::snapshot_errors.capture_during_restore}
+                : error{errc::cancelled, 0, detail::snapshot_errors.capture_during_replace};
         return;
     }
     // Nothing is a delta of a state that was replaced.
@@ -369,7 +373,7 @@ void applier<Machine>::capture_now(const item& next) noexcept {
         // one.
         const index_t at = stands->index, from = incoming.begun().index;
         if (from < at && at < incoming.at()) {
-            progress_.capture_failed = {errc::busy, 0, "capture: an image of a replaced state"};
+            progress_.capture_failed = {errc::busy, 0, detail::snapshot_errors.capture_replaced};
             return;
         }
         progress_.captured_at = at == from ? incoming.at() : at;
@@ -394,7 +398,8 @@ void applier<Machine>::begin_restore_now(const snapshot_meta& of) noexcept {
 
 template <class Machine>
 void applier<Machine>::take_reads() noexcept {
-    const error stale = failed_ ? error{errc::stopped, 0, "read: apply failed"} : lost_;
+    const error stale =
+        failed_ ? error{errc::stopped, 0, detail::request_errors.read_after_failure} : lost_;
     for (std::size_t i = 0; i < taken_.reads.size(); ++i) {
         waiting_read each = taken_.reads[i];
         if (half_restored_ && !lost_)
@@ -409,7 +414,8 @@ void applier<Machine>::take_reads() noexcept {
 
 template <class Machine>
 void applier<Machine>::serve_reads() noexcept {
-    if (failed_) return reads_.end_all({errc::stopped, 0, "read: apply failed"});
+    if (failed_)
+        return reads_.end_all({errc::stopped, 0, detail::request_errors.read_after_failure});
     if (lost_) return reads_.end_all(lost_);
     if (!half_restored_) reads_.serve(applied_);
 }

@@ -313,7 +313,7 @@ private:
         const bool leads = now.role == role_kind::leader;
         snapshots_->role_changed(leads);
         if (!leads && parts_.options.on_leadership_lost == lost_leadership::unknown_now)
-            requests_.fail_proposals(errc::not_leader, "node: leadership lost");
+            requests_.fail_proposals(errc::not_leader, detail::node_errors.leadership_lost);
         requests_.fail_if_removed();
         duties_.on_role_change(now);
         notify_(role_changed{now.role, now.term, now.leader, duties_.take_step_down_reason()});

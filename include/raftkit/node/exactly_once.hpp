@@ -210,7 +210,7 @@ public:
         if (!part.end || foreign_) return {};
         if (!framed_) split_.table().emplace(Bounds);
         if (split_.table()) return {};
-        return error{errc::corrupt, 0, "once: the snapshot lacks its table of requests"};
+        return error{errc::corrupt, 0, detail::request_errors.table_missing};
     }
     // The tables are swapped, so the old table is freed when this writer is destroyed.
     void commit() noexcept {
@@ -246,7 +246,7 @@ error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink&
     // An unknown frame is fatal. Skipping the command would make this member's state diverge from
     // that of the members that understand the frame.
     if (!detail::read_command_frame(entry.body, key))
-        return {errc::incompatible, 0, "once: a command in an unknown frame", entry.at.index.value};
+        return {errc::incompatible, 0, detail::request_errors.unknown_header, entry.at.index.value};
     table_.pass_time(entry.unix_ns);
     until_.set(table_.latest_until());
     const command plain{entry.at, detail::behind_frame(entry.body), entry.unix_ns};

@@ -51,7 +51,7 @@ struct node_parts : detail::node_state {
     /// Validates `candidate`, including the options that depend on the state machine.
     result<void> check(const node_options& candidate) const noexcept {
         if (candidate.digest_interval.ns != 0 && !detail::can_digest(machine))
-            return error{errc::invalid_option, 0, "digest_interval: StateMachine has no digest()"};
+            return error{errc::invalid_option, 0, detail::option_errors.no_digest};
         return candidate.validate();
     }
 

@@ -18,6 +18,7 @@
 
 #include <algorithm>
 
+#include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/ring.hpp>
 #include <raftkit/core/run.hpp>
@@ -32,7 +33,7 @@ constexpr error unknown_outcome(errc cause, const char* where) noexcept {
 class pending {
 public:
     // An array, so that `where` can be compared with it.
-    static constexpr char covered_by_snapshot[] = "propose: applied by way of a snapshot";
+    static constexpr auto& covered_by_snapshot = detail::covered_by_snapshot_where;
 
     bool empty() const noexcept { return count_ == 0; }
     u64 size() const noexcept { return count_; }
@@ -178,10 +179,9 @@ void pending::covered(index_t upto, bool held, End&& end) {
         --count_;
         if (!held) {
             end(*each.asked,
-                unknown_outcome(errc::compacted, "propose: a snapshot covers its index"));
+                unknown_outcome(errc::compacted, detail::request_errors.index_in_snapshot));
         } else if (each.replaced) {
-            end(*each.asked,
-                error{errc::leader_changed, 0, "propose: another entry is committed there"});
+            end(*each.asked, error{errc::leader_changed, 0, detail::request_errors.overwritten});
         } else {
             end(*each.asked, error{errc::reply_lost, 0, covered_by_snapshot});
         }
@@ -201,7 +201,7 @@ void pending::end_where(Which&& which, End&& end) {
             return false;
         }
         --count_;
-        end(asked, unknown_outcome(cause, "propose"));
+        end(asked, unknown_outcome(cause, detail::request_errors.propose));
         return true;
     };
     for (u64 index = ring_.first(); index != ring_.end(); ++index) {

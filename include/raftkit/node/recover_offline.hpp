@@ -153,10 +153,10 @@ namespace detail {
 template <files Files>
 error offline_salvage<Files>::look() {
     const auto invalid = [](const char* why) { return error{errc::invalid_option, 0, why}; };
-    if (asked_.directory.empty()) return invalid("recover_offline: which directory?");
-    if (asked_.into.empty()) return invalid("recover_offline: into which directory?");
+    if (asked_.directory.empty()) return invalid(node_errors.recover_needs_directory);
+    if (asked_.into.empty()) return invalid(node_errors.recover_needs_into);
     if (files_.list(asked_.into).why().code != errc::not_found)
-        return about(invalid("recover_offline: the new directory must not exist"), asked_.into);
+        return about(invalid(node_errors.recover_target_exists), asked_.into);
     if (const error why = take_log()) return why;
     if (const error why = choose_state()) return why;
     return choose_members();
@@ -165,8 +165,8 @@ error offline_salvage<Files>::look() {
 // The lock stays until the end: nobody may write to what is being read.
 template <files Files>
 error offline_salvage<Files>::take_log() {
-    const error nothing = about(
-        {errc::not_found, 0, "recover_offline: there is no state to recover"}, asked_.directory);
+    const error nothing =
+        about({errc::not_found, 0, node_errors.recover_no_state}, asked_.directory);
     if (const error why = files_.list(asked_.directory).why())
         return why.code == errc::not_found ? nothing : why;
     identity_store<Files> identities(files_, asked_.directory, asked_.log.file_mode);
@@ -232,11 +232,7 @@ error offline_salvage<Files>::begin_with(std::optional<snapshot_manifest> state)
     seen.machine_has_base = asked_.state_in_machine && !state;
     const core::start_plan plan = core::reconcile(seen);
     if (plan.row == 4 && !passed_over_) {
-        return {errc::no_snapshot, 0,
-                "none that reaches its log. If the state machine cuts the log at its "
-                "durable_index(), recover with state_in_machine and copy its files; otherwise "
-                "the snapshots are lost, so recover another member",
-                plan.last.value};
+        return {errc::no_snapshot, 0, node_errors.recover_snapshot_gap, plan.last.value};
     }
     if (seen.machine_has_base) found.only_in_machine = log_.base.at.index;
     if (plan.action == core::start_action::damaged)
@@ -272,13 +268,11 @@ error offline_salvage<Files>::choose_members() {
         // Who has nothing can't vote for a log that it never saw: it learns first.
         const bool votes = each.role == member_role::voter;
         if (next.joint || votes != (each.id == self)) {
-            return {errc::invalid_option, 0,
-                    "recover_offline: this node must be the only voter, others may learn",
-                    each.id.value};
+            return {errc::invalid_option, 0, node_errors.recover_wrong_role, each.id.value};
         }
     }
     if (next.find(self) == nullptr)
-        return {errc::invalid_option, 0, "recover_offline: the members lack this node", self.value};
+        return {errc::invalid_option, 0, node_errors.recover_not_member, self.value};
     found.members_become = std::move(next);
     found.members_become.index = found.last.index.next();
     // As if it had led a term of its own. The upper half of a cluster's id is that of its name.

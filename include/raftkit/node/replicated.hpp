@@ -13,6 +13,7 @@
 #include <string>
 #include <utility>
 
+#include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/base/detail/exchange.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/node/detail/requests/reply.hpp>
@@ -40,7 +41,7 @@ result<Reply> decode_reply(error failure, byte_span bytes) {
         // The reply to a forwarded request may come from a leader that runs another version of the
         // application, whose reply type has another size.
         if (bytes.size() != sizeof(Reply))
-            return error{errc::reply_lost, 0, "propose: a reply of another type"};
+            return error{errc::reply_lost, 0, request_errors.reply_type_differs};
         unsigned char copy[sizeof(Reply)];
         std::memcpy(copy, bytes.data(), sizeof(Reply));
         return __builtin_bit_cast(Reply, copy);

@@ -142,8 +142,8 @@ void requests::sweep(Which&& which, End&& end) {
             next = earliest(next, who.deadline);
             return false;
         }
-        end(who, may_be_done ? unknown_outcome(why, "change_members: committed, not yet left")
-                             : error{why, 0, "request"});
+        end(who, may_be_done ? unknown_outcome(why, detail::membership_errors.unfinished)
+                             : error{why, 0, detail::request_errors.request});
         return true;
     };
     const auto prune = [&](operation*& chain) {
@@ -162,7 +162,7 @@ void requests::sweep(Which&& which, End&& end) {
         const errc why = which(*who);
         if (why == errc::ok || why == errc::stopped) return ends(*who, false);
         // It may be a proposal, which `timed_out` and `cancelled` never end.
-        end(*who, error{errc::not_leader, 0, "request"});
+        end(*who, error{errc::not_leader, 0, detail::request_errors.request});
         return true;
     });
     prune(collected_);

@@ -31,10 +31,10 @@ error restore_state(Store& from, snapshot_id id, Machine& into) {
     result<typename Store::reader> reader = from.open(id);
     if (!reader) return reader.why();
     const snapshot_manifest& whole = reader->manifest();
-    if (whole.sections.empty()) return {errc::corrupt, 0, "restore_to: a state without sections"};
+    if (whole.sections.empty()) return {errc::corrupt, 0, snapshot_errors.restore_to_no_sections};
     if constexpr (versioned_machine<Machine>) {
         if (!Machine::reads(whole.schema))
-            return {errc::incompatible, 0, "restore_to: a state of another schema", whole.schema};
+            return {errc::incompatible, 0, snapshot_errors.restore_to_schema, whole.schema};
     }
     if (const error why = check_commands<Machine>(whole.meta.members)) return why;
     result<restore_writer_of<Machine>> writer = into.restore(whole.meta);
@@ -62,7 +62,7 @@ error replay(Store& from, const restore_plan& plan, Machine& into, log_id& reach
             if (!some) return some.why();
             const run_view& all = some->view();
             if (all.empty()) {
-                return {errc::corrupt, 0, "archive: a piece of log is short",
+                return {errc::corrupt, 0, snapshot_errors.archive_truncated,
                         queue.applied().next().value};
             }
             const index_t first = std::max(all.first, queue.applied().next());

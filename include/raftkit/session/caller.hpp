@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/base/error.hpp>
 #include <raftkit/base/prng.hpp>
 #include <raftkit/core/types.hpp>
@@ -49,7 +50,9 @@ public:
     next answered(error how, instant now);
     /// Reports that the last attempt may have been sent but got no reply, and returns the next
     /// step.
-    next lost(instant now) { return answered({errc::outcome_unknown, 0, "caller: lost"}, now); }
+    next lost(instant now) {
+        return answered({errc::outcome_unknown, 0, detail::request_errors.no_answer}, now);
+    }
 
 private:
     static constexpr duration pause_min = milliseconds(10), pause_max = seconds(1);

@@ -17,6 +17,7 @@
 #include <utility>
 
 #include <raftkit/base/checksum.hpp>
+#include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/port/request_key.hpp>
 #include <raftkit/session/detail/record.hpp>
@@ -64,15 +65,17 @@ constexpr error error_of(verdict what) noexcept {
     switch (what) {
         case verdict::execute:
         case verdict::same_reply: return {};
-        case verdict::reply_lost: return {errc::reply_lost, 0, "once: its reply was not kept"};
-        case verdict::never: return {errc::stale_session, 0, "once: never"};
+        case verdict::reply_lost:
+            return {errc::reply_lost, 0, detail::request_errors.reply_not_kept};
+        case verdict::never: return {errc::stale_session, 0, detail::request_errors.never_executed};
         case verdict::forgotten:
-            return {errc::outcome_unknown, 0, "once: forgotten", u64(errc::stale_session)};
-        case verdict::too_early: return {errc::busy, 0, "once: its `until` is too far ahead"};
-        case verdict::out_of_order: return {errc::busy, 0, "once: the request before it is open"};
+            return {errc::outcome_unknown, 0, detail::request_errors.forgotten,
+                    u64(errc::stale_session)};
+        case verdict::too_early: return {errc::busy, 0, detail::request_errors.until_too_far};
+        case verdict::out_of_order: return {errc::busy, 0, detail::request_errors.previous_pending};
         case verdict::full: break;
     }
-    return {errc::busy, 0, "once: the table is full"};
+    return {errc::busy, 0, detail::request_errors.table_full};
 }
 
 /// Derives log time from the timestamps that leaders put on entries. Log time never decreases and

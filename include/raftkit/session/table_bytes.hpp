@@ -80,13 +80,13 @@ inline bool table::decode_record(byte_reader& from) {
 }
 
 inline result<table> table::decode(byte_span bytes, const bounds& of) {
-    const error damaged{errc::corrupt, 0, "once: the table of requests is damaged"};
+    const error damaged{errc::corrupt, 0, detail::request_errors.table_corrupt};
     byte_reader from(bytes);
     const bool ours = as_text(from.take_bytes(table_magic.size())) == table_magic;
     const u32 version = from.take_u32();
     if (!ours || !from.ok()) return damaged;
     if (version != table_version)
-        return error{errc::incompatible, 0, "once: a table of another version", version};
+        return error{errc::incompatible, 0, detail::request_errors.table_version, version};
     table made(of);
     u32 left = from.take_u32();
     made.clock_ = {{from.take<i64>()}, from.take<i64>()};
@@ -94,7 +94,8 @@ inline result<table> table::decode(byte_span bytes, const bounds& of) {
     for (; left > 0; --left) {
         const bool sound = made.decode_record(from);
         if (made.bytes_ > of.table_bytes)
-            return error{errc::incompatible, 0, "once: a table of wider bounds", of.table_bytes};
+            return error{errc::incompatible, 0, detail::request_errors.table_too_large,
+                         of.table_bytes};
         if (!sound) return damaged;
     }
     if (!from.ok() || !from.at_end()) return damaged;

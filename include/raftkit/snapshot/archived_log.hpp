@@ -93,7 +93,7 @@ public:
 private:
     static constexpr u32 run_bytes_max = 256u << 10;  // or one record
     error damaged() const noexcept {
-        return {errc::corrupt, 0, "archive: a damaged piece of log", next_.value};
+        return {errc::corrupt, 0, detail::snapshot_errors.archive_corrupt, next_.value};
     }
     result<bool> read_more() noexcept;
     result<run> take(std::size_t bytes, term_t term, u32 count) noexcept;
@@ -166,7 +166,7 @@ inline result<restore_plan> plan_restore(const archive_contents& of, index_t tar
             if (furthest < next->last.index) best = &*next;
         }
         if (best == nullptr) {
-            return error{errc::not_found, 0, "archive: entries are missing, from this one on",
+            return error{errc::not_found, 0, detail::snapshot_errors.archive_gap,
                          reached.next().value};
         }
         plan.logs.push_back(*best);
@@ -200,7 +200,7 @@ result<void> archive_writer<Store>::append(const run_view& entries) noexcept {
     if (entries.empty()) return {};
     result<void> done = empty() ? begin(entries) : result<void>();
     if (done && entries.first != piece_.last.index.next())
-        done = error{errc::invalid_option, 0, "archive_writer: not the next entry"};
+        done = error{errc::invalid_option, 0, detail::snapshot_errors.archive_not_next};
     if (done) {
         const bytes_view bytes{entries.owner, entries.data(), entries.bytes};
         done = writer_->write({0, bytes_, bytes.keep(), false, false});
@@ -317,13 +317,14 @@ result<index_t> index_at(Store& from, const archive_contents& of, i64 unix_ns) n
                 const index_t before = entry.at.index.previous();
                 if (entry.unix_ns > unix_ns && seen) return before;
                 if (entry.unix_ns > unix_ns)
-                    return error{errc::not_found, 0, "archive: begins later", before.value};
+                    return error{errc::not_found, 0, detail::snapshot_errors.archive_starts_later,
+                                 before.value};
                 seen = seen || entry.unix_ns != 0;
             }
         }
     }
     if (!stamped)
-        return error{errc::invalid_option, 0, "archive: its commands carry no time (stamp_time)"};
+        return error{errc::invalid_option, 0, detail::snapshot_errors.archive_no_timestamps};
     return reached;
 }
 

@@ -65,7 +65,7 @@ template <class Image>
 result<chunk> chunk_pump<Image>::pull(Image& image, u32 bytes_max) {
     RAFTKIT_ASSERT(!ended_ && bytes_max > 0);
     if (section_ >= manifest_sections_max)
-        return error{errc::too_large, 0, "chunk_pump: sections", section_};
+        return error{errc::too_large, 0, detail::snapshot_errors.pump_too_many_sections, section_};
 
     buffer filled = room();
     if (!filled.valid())
@@ -80,9 +80,10 @@ result<chunk> chunk_pump<Image>::pull(Image& image, u32 bytes_max) {
         step = *got;
         // A user's image is an input: what it claims must fit, and it must get on.
         if (step.bytes > room)
-            return error{errc::corrupt, 0, "image.next: more bytes than room", step.bytes};
+            return error{errc::corrupt, 0, detail::snapshot_errors.image_overflow, step.bytes};
         if (step.bytes == 0 && !step.end_of_section && !step.end) {
-            return error{errc::corrupt, 0, "image.next: neither bytes nor an end", offset_ + size};
+            return error{errc::corrupt, 0, detail::snapshot_errors.image_no_progress,
+                         offset_ + size};
         }
         size += step.bytes;
     }

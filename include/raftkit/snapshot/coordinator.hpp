@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/errors/snapshot.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/snapshot/actions.hpp>
@@ -66,9 +67,9 @@ public:
         if (!serving_)
             return refuse(errc::not_started, "snapshot_now: the node does not serve yet");
         // The install is about to replace the state that a save would capture.
-        if (install_->past_return()) return refuse(errc::busy, "snapshot_now: installing");
+        if (install_->past_return()) return refuse(errc::busy, detail::snapshot_errors.installing);
         if (phase_ != save_phase::idle && options_.snapshot_on_busy == on_busy::refuse)
-            return refuse(errc::busy, "snapshot_now: saving");
+            return refuse(errc::busy, detail::snapshot_errors.saving);
         waiting_.push_back(&waiter);
         serve_waiting(now, out);
     }
@@ -125,7 +126,8 @@ public:
         };
         if (cancelled_) return drop({errc::cancelled, 0, "coordinator.captured"});
         if (basis->at.index > applied_)
-            return drop({errc::not_applied, 0, "image.at", basis->at.index.value});
+            return drop({errc::not_applied, 0, detail::snapshot_errors.image_not_applied,
+                         basis->at.index.value});
         if (basis->at.index <= newest()) {  // A stored snapshot already covers the image.
             nothing_new_at_ = begun_at_;
             answer_nothing_new(sharing_, out);

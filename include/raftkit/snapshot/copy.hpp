@@ -37,7 +37,7 @@ result<snapshot_manifest> copy_snapshot(Reader& from, Writer into, GoesOn&& goes
     const snapshot_manifest& whole = from.manifest();
     if (const error why = check_manifest(whole)) return why;
     if (whole.sections.empty())
-        return error{errc::corrupt, 0, "copy_snapshot: a snapshot without sections"};
+        return error{errc::corrupt, 0, detail::snapshot_errors.copy_no_sections};
     u64 bytes = 0;
     for (read_place at; !at.ended;) {
         if (at.offset == 0) {

@@ -3,6 +3,7 @@
 // stands, memberships and parts of a state that replaces its own. Whoever applies a log does so by
 // this (a node's machine queue, merge_log, restore_to), so that all of them come to the same state.
 
+#include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/snapshot/replacement.hpp>
 
@@ -49,9 +50,9 @@ namespace detail {
 template <class Machine>
 error check_commands(const configuration& agreed) noexcept {
     if ((agreed.traits & ~u32{keyed_machine<Machine> ? core::traits_of_exactly_once : u16{0}}) != 0)
-        return {errc::incompatible, 0, "level: the log has requests with keys"};
+        return {errc::incompatible, 0, membership_errors.log_idempotent};
     if (agreed.commands <= commands_of<Machine>) return {};
-    return {errc::incompatible, 0, "level: the log has newer commands", agreed.commands};
+    return {errc::incompatible, 0, membership_errors.log_command_version, agreed.commands};
 }
 template <class Machine>
 error check_commands(const run_view& entries) noexcept {

@@ -16,6 +16,7 @@
 // format is told from damage: `incompatible`, never `corrupt`.
 
 #include <raftkit/base/checksum.hpp>
+#include <raftkit/base/detail/errors/snapshot.hpp>
 #include <raftkit/core/snapshot_meta.hpp>
 #include <raftkit/port/manifest.hpp>
 
@@ -60,14 +61,14 @@ inline u64 bytes_of(std::span<const section_meta> sections) noexcept {
 inline error check_section(const section_meta& of) noexcept {
     const auto too_large = [](const char* why) { return error{errc::too_large, 0, why}; };
     if (of.name.size() > section_name_bytes_max)
-        return too_large("manifest: a section's name above 255 bytes");
+        return too_large(detail::snapshot_errors.name_too_long);
     if (of.external_id.size() > section_external_bytes_max) {
-        return too_large("manifest: a section's external id above 4 KiB");
+        return too_large(detail::snapshot_errors.external_id_too_long);
     }
     if (of.user_meta.size() > section_user_meta_bytes_max) {
-        return too_large("manifest: a section's user_meta above 64 KiB");
+        return too_large(detail::snapshot_errors.user_meta_too_long);
     }
-    if (of.bytes > section_bytes_max) return too_large("manifest: a section above 2^50 bytes");
+    if (of.bytes > section_bytes_max) return too_large(detail::snapshot_errors.section_too_large);
     return {};
 }
 
@@ -75,18 +76,19 @@ inline error check_section(const section_meta& of) noexcept {
 inline error check_manifest(const snapshot_manifest& of) noexcept {
     const auto wrong = [](const char* why) { return error{errc::corrupt, 0, why}; };
     if (of.chunk_bytes == 0 || of.chunk_bytes > stored_chunk_bytes_max)
-        return wrong("manifest: chunk_bytes");
+        return wrong(detail::snapshot_errors.manifest_chunk_bytes);
     if (of.sections.size() > manifest_sections_max) {
-        return {errc::too_large, 0, "manifest: more than 4096 sections"};
+        return {errc::too_large, 0, detail::snapshot_errors.manifest_too_many_sections};
     }
     for (const section_meta& each : of.sections) {
         if (const error why = check_section(each)) return why;
     }
-    if (of.meta.sections != of.sections.size()) return wrong("manifest: the count of sections");
+    if (of.meta.sections != of.sections.size())
+        return wrong(detail::snapshot_errors.manifest_section_count);
     if (of.meta.bytes != bytes_of(of.sections))
-        return wrong("manifest: the sum of the sections' bytes");
+        return wrong(detail::snapshot_errors.manifest_total_bytes);
     if (of.meta.digest != digest_of(of.sections))
-        return wrong("manifest: the digest of the sections' digests");
+        return wrong(detail::snapshot_errors.manifest_digest);
     return {};
 }
 
@@ -162,7 +164,7 @@ inline bool take_section(byte_reader& in, section_meta& into) noexcept {
 // The frame that all versions share: whether `bytes` are one whole, undamaged manifest of this
 // version.
 inline error check_manifest_frame(byte_span bytes) noexcept {
-    const error damaged{errc::corrupt, 0, "snapshot/manifest.decode"};
+    const error damaged{errc::corrupt, 0, snapshot_errors.manifest_corrupt};
     byte_reader in(bytes);
     const u64 magic = in.take_u64();
     const u16 version = in.take_u16();
@@ -172,8 +174,7 @@ inline error check_manifest_frame(byte_span bytes) noexcept {
     if (!in.ok() || bytes.size() < manifest_frame_bytes || magic != manifest_magic) return damaged;
     if (total != bytes.size() || crc != manifest_crc(bytes)) return damaged;
     if (version != manifest_version) {
-        return {errc::incompatible, 0, "snapshot/manifest: written by another version of raftkit",
-                version};
+        return {errc::incompatible, 0, snapshot_errors.manifest_version, version};
     }
     if (zero != 0) return damaged;  // what a newer version says there, we can't know
     return {};
@@ -211,7 +212,7 @@ inline void encode(const snapshot_manifest& of, std::vector<std::byte>& into) {
 }
 
 inline result<snapshot_manifest> decode_manifest(byte_span bytes) noexcept {
-    const error damaged{errc::corrupt, 0, "snapshot/manifest.decode"};
+    const error damaged{errc::corrupt, 0, detail::snapshot_errors.manifest_corrupt};
     if (const error why = detail::check_manifest_frame(bytes)) return why;
     byte_reader in(bytes.subspan(manifest_frame_bytes));
     snapshot_manifest made;
@@ -230,8 +231,7 @@ inline result<snapshot_manifest> decode_manifest(byte_span bytes) noexcept {
     result<snapshot_meta> head = decode_snapshot_meta(meta);
     if (!head) return head.why();
     if (head->format != snapshot_format) {
-        return error{errc::incompatible, 0, "snapshot/manifest: another format of snapshots",
-                     head->format};
+        return error{errc::incompatible, 0, detail::snapshot_errors.manifest_format, head->format};
     }
     made.meta = std::move(*head);
     made.sections.resize(sections);

@@ -29,7 +29,7 @@ inline result<offered_snapshot> decode_offer(byte_span bytes) noexcept {
     const u64 first = manifest_bytes_at(bytes);
     if (first > bytes.size() || (bytes.size() - first) % 8 != 0 ||
         (bytes.size() - first) / 8 > peers_max) {
-        return error{errc::corrupt, 0, "snapshot/offer.decode"};
+        return error{errc::corrupt, 0, detail::snapshot_errors.offer_corrupt};
     }
     result<snapshot_manifest> manifest =
         decode_manifest(bytes.first(static_cast<std::size_t>(first)));

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -21,7 +22,7 @@ result<buffer> read_whole(Reader& reader, u32 section, u64 offset, u32 bytes) no
     for (u32 size = 0;;) {
         const u32 more = got->bytes.size();
         if (more == 0 || more > bytes - size)
-            return error{errc::corrupt, 0, "snapshot.read: a section is short", offset + size};
+            return error{errc::corrupt, 0, detail::store_errors.section_truncated, offset + size};
         std::memcpy(joined.data() + size, got->bytes.bytes().data(), more);
         size += more;
         if (size == bytes) return joined;
@@ -49,7 +50,7 @@ result<chunk> next_chunk(Reader& reader, read_place& at, u32 chunk_bytes) noexce
         result<chunk> read = reader.read(at.section, at.offset, asked);
         if (!read) return read.why();
         if (read->bytes.empty() || read->bytes.size() > asked)
-            return error{errc::corrupt, 0, "snapshot.read: a section is short", at.offset};
+            return error{errc::corrupt, 0, detail::store_errors.section_truncated, at.offset};
         next.bytes = std::move(read->bytes);
     }
     at.offset += next.bytes.size();

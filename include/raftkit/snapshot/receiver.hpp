@@ -285,7 +285,7 @@ public:
         if (progress_at_ + options_.snapshot_lease <= now) {
             if (!job_->running) {
                 return fail(install_status::cancelled, out,
-                            {errc::timed_out, 0, "receiver: the leader sends nothing"});
+                            {errc::timed_out, 0, detail::snapshot_errors.leader_silent});
             }
             progress_at_ = now;  // The local disk or throttle caused the stall, not the leader.
         }
@@ -418,7 +418,7 @@ private:
             case phase_t::probing: {
                 if (job_->differs) return fail(install_status::corrupt, out);
                 if (job_->stored) return report_received(false, out);
-                const error why{errc::corrupt, 0, "receiver: a listed snapshot does not open"};
+                const error why{errc::corrupt, 0, detail::snapshot_errors.listed_cannot_open};
                 out.add(order::quarantine_snapshot{id(), damage_in(id(), why, {})});
                 return create_writer(now, out);
             }

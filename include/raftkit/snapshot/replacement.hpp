@@ -59,7 +59,7 @@ inline result<replacement_part> decode_replacement(byte_span body) noexcept {
     made.section = in.take_u32();
     made.offset = in.take_u64();
     if (!in.ok() || step > u8(replace_step::abandon) || ends > 3 || zero != 0)
-        return error{errc::incompatible, 0, "replacement: written by another version of raftkit"};
+        return error{errc::incompatible, 0, detail::snapshot_errors.replace_version};
     made.bytes = in.take_bytes(in.left());
     return made;
 }
@@ -136,8 +136,7 @@ private:
 template <class Machine>
 error replacement<Machine>::take(Machine& machine, const entry_view& entry, block* owner) {
     if (detail::restores_in_place(machine) || detail::is_durable(machine)) {
-        return {errc::incompatible, 0,
-                "replacement: a machine that is restored in place, or durable"};
+        return {errc::incompatible, 0, detail::snapshot_errors.replace_unsupported};
     }
     const result<replacement_part> part = decode_replacement(entry.body);
     if (!part) return part.why();
@@ -164,8 +163,7 @@ error replacement<Machine>::begin(Machine& machine, log_id at, const replacement
     result<snapshot_meta> of = decode_snapshot_meta(part.bytes);
     if (!of) return of.why();
     if (!detail::reads_schema(machine, part.section))
-        return {errc::incompatible, 0, "replacement: the machine can't read its schema",
-                part.section};
+        return {errc::incompatible, 0, detail::snapshot_errors.replace_schema, part.section};
     of->id.at = at;
     snapshot_meta told = *of;
     told.through_log = true;

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include <raftkit/base/detail/errors/storage.hpp>
 #include <raftkit/core/persist.hpp>
 #include <raftkit/io/files.hpp>
 
@@ -55,14 +56,14 @@ inline std::vector<std::byte> encode_identity(const node_identity& of) {
 }
 
 inline result<node_identity> decode_identity(byte_span from) {
-    const error damaged{errc::corrupt, 0, "node.identity is damaged"};
+    const error damaged{errc::corrupt, 0, detail::storage_errors.identity_corrupt};
     byte_reader in(from);
     const u64 magic = in.take_u64();
     const u32 crc = in.take_u32();
     if (!in.ok() || magic != identity_magic || crc != mask_crc(crc32c(from.subspan(12))))
         return damaged;
     if (const u32 version = in.take_u32(); version != identity_version)
-        return error{errc::incompatible, 0, "node.identity: of another version", version};
+        return error{errc::incompatible, 0, detail::storage_errors.identity_version, version};
     node_identity found;
     found.self.cluster = in.take_u64();
     found.self.group = in.take_u64();
@@ -98,8 +99,8 @@ public:
         if (auto made = files_.make_directory(directory_); !made) return made.why();
         auto held = files_.lock(directory_ + "/node.lock");
         if (!held && held.why().code == errc::busy) {
-            return detail::about(
-                {errc::busy, held.why().os, "node.lock: the data directory is in use"}, directory_);
+            return detail::about({errc::busy, held.why().os, detail::storage_errors.locked},
+                                 directory_);
         }
         return held;
     }
@@ -127,8 +128,8 @@ public:
         const auto size = files_.size(*file);
         if (!size) return size.why();
         if (*size > identity_header_bytes + u64{identity_peers_max} * 16) {
-            return detail::about_numbered({errc::corrupt, 0, "node.identity is damaged", *size},
-                                          directory_);
+            return detail::about_numbered(
+                {errc::corrupt, 0, detail::storage_errors.identity_corrupt, *size}, directory_);
         }
         std::vector<std::byte> bytes(static_cast<std::size_t>(*size));
         const auto read = files_.read_at(*file, 0, bytes);
@@ -158,15 +159,13 @@ public:
             return error{errc::foreign, 0, where, found};
         };
         if (who.self && stored.self != who.self) {
-            return foreign("node.identity: the directory belongs to another node",
-                           stored.self.value);
+            return foreign(detail::storage_errors.other_node, stored.self.value);
         }
         if (who.cluster != 0 && stored.cluster != who.cluster) {
-            return foreign("node.identity: the directory belongs to another cluster",
-                           stored.cluster);
+            return foreign(detail::storage_errors.other_cluster, stored.cluster);
         }
         if (who.group != 0 && stored.group != who.group) {
-            return foreign("node.identity: the directory belongs to another group", stored.group);
+            return foreign(detail::storage_errors.other_group, stored.group);
         }
         return {};
     }

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include <raftkit/base/detail/errors/storage.hpp>
 #include <raftkit/base/ring.hpp>
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/core/configuration.hpp>
@@ -77,8 +78,7 @@ inline result<recovered_log> memory_storage::open(const identity& who,
     RAFTKIT_ASSERT(!is_open_);
     if (!self_.self) {
         if (who.cluster == 0 || who.group == 0 || !who.self) {
-            return error{errc::invalid_option, 0,
-                         "memory_storage: needs who.cluster, who.group and who.self"};
+            return error{errc::invalid_option, 0, detail::storage_errors.memory_needs_identity};
         }
         self_ = who;
         if (self_.incarnation == 0) self_.incarnation = (os_random() << 16) | u64{1} << 63;
@@ -107,7 +107,8 @@ inline result<recovered_log> memory_storage::open(const identity& who,
 
 inline persisted memory_storage::persist(const persist_batch& batch) noexcept {
     if (!is_open_)
-        return {durable_, {errc::stopped, 0, "memory_storage: not open"}, bytes_, {}, {}};
+        return {
+            durable_, {errc::stopped, 0, detail::storage_errors.memory_not_open}, bytes_, {}, {}};
     if (failed_) return watermark();
     RAFTKIT_ASSERT(batch.id > accepted_);
     if (batch.hard != nullptr) hard_ = *batch.hard;
@@ -202,7 +203,7 @@ inline error memory_storage::collect(const load_request& asked, std::vector<run>
         return {errc::compacted, 0, "memory_storage: below the base", base_.at.index.value};
     }
     if (asked.first > last_index()) {
-        return {errc::not_found, 0, "memory_storage: above the last entry", last_index().value};
+        return {errc::not_found, 0, detail::storage_errors.memory_past_end, last_index().value};
     }
     u64 bytes = 0;
     for (u64 at = runs_.first(); at != runs_.end(); ++at) {

@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include <raftkit/base/detail/errors/transport.hpp>
 #include <raftkit/core/note.hpp>
 #include <raftkit/io/poller.hpp>
 #include <raftkit/port/mailbox.hpp>
@@ -172,7 +173,7 @@ private:
     result<void> join(std::shared_ptr<detail::inproc_inbox> made) {
         const std::lock_guard<std::mutex> lock(guard_);
         if (find(made->who.group, made->who.self) != nullptr) {
-            return error{errc::busy, 0, "transport/inproc.open: the id has a seat already",
+            return error{errc::busy, 0, detail::transport_errors.inproc_id_taken,
                          made->who.self.value};
         }
         made->lane_bytes_max = lane_bytes_max_;

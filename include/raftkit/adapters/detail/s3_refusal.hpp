@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include <raftkit/adapters/detail/s3_listing.hpp>
+#include <raftkit/base/detail/errors/adapters.hpp>
 #include <raftkit/base/error.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -34,11 +35,11 @@ struct s3_reason {
     const char* where;
     s3_repeat repeat = s3_repeat::no;
 };
-inline constexpr const char* s3_refused = "s3_client: refused";
-inline constexpr const char* s3_not_now = "s3_client: not now";
+inline constexpr const char* s3_refused = s3_errors.rejected;
+inline constexpr const char* s3_not_now = s3_errors.unavailable;
 inline constexpr s3_reason s3_reasons[] = {
-    {"NoSuchBucket", errc::invalid_option, "s3_client: no such bucket"},
-    {"NoSuchKey", errc::not_found, "s3_client: no such object"},
+    {"NoSuchBucket", errc::invalid_option, s3_errors.no_bucket},
+    {"NoSuchKey", errc::not_found, s3_errors.no_object},
     {"EntityTooLarge", errc::too_large, s3_refused},
 
     {"SlowDown", errc::io, s3_not_now, s3_repeat::later},
@@ -47,23 +48,22 @@ inline constexpr s3_reason s3_reasons[] = {
     {"OperationAborted", errc::io, s3_not_now, s3_repeat::later},
     {"ConditionalRequestConflict", errc::io, s3_not_now, s3_repeat::later},
     {"RequestTimeout", errc::timed_out, s3_not_now, s3_repeat::later},
-    {"BadDigest", errc::io, "s3_client: damaged on the way", s3_repeat::later},
-    {"IncompleteBody", errc::io, "s3_client: damaged on the way", s3_repeat::later},
+    {"BadDigest", errc::io, s3_errors.corrupt_upload, s3_repeat::later},
+    {"IncompleteBody", errc::io, s3_errors.corrupt_upload, s3_repeat::later},
 
     // Clock skew is reported as a temporary error, because a host's clock is often wrong only until
     // its first synchronization.
-    {"RequestTimeTooSkewed", errc::io, "s3_client: clocks differ"},
-    {"ExpiredToken", errc::unauthentic, "s3_client: credentials ended",
+    {"RequestTimeTooSkewed", errc::io, s3_errors.clock_skew},
+    {"ExpiredToken", errc::unauthentic, s3_errors.credentials_expired, s3_repeat::with_credentials},
+    {"TokenRefreshRequired", errc::unauthentic, s3_errors.credentials_expired,
      s3_repeat::with_credentials},
-    {"TokenRefreshRequired", errc::unauthentic, "s3_client: credentials ended",
-     s3_repeat::with_credentials},
-    {"InvalidAccessKeyId", errc::unauthentic, "s3_client: credentials unknown"},
-    {"InvalidToken", errc::unauthentic, "s3_client: credentials unknown"},
-    {"SignatureDoesNotMatch", errc::unauthentic, "s3_client: credentials unknown"},
-    {"AccessDenied", errc::unauthentic, "s3_client: access denied"},
-    {"AuthorizationHeaderMalformed", errc::invalid_option, "s3_client: region"},
-    {"IllegalLocationConstraintException", errc::invalid_option, "s3_client: region"},
-    {"PermanentRedirect", errc::invalid_option, "s3_client: region"},
+    {"InvalidAccessKeyId", errc::unauthentic, s3_errors.credentials_unknown},
+    {"InvalidToken", errc::unauthentic, s3_errors.credentials_unknown},
+    {"SignatureDoesNotMatch", errc::unauthentic, s3_errors.credentials_unknown},
+    {"AccessDenied", errc::unauthentic, s3_errors.access_denied},
+    {"AuthorizationHeaderMalformed", errc::invalid_option, s3_errors.wrong_region},
+    {"IllegalLocationConstraintException", errc::invalid_option, s3_errors.wrong_region},
+    {"PermanentRedirect", errc::invalid_option, s3_errors.wrong_region},
 };
 
 // Returns the error code of a response. The result is empty unless the code has 1 to 64 letters.
@@ -90,8 +90,7 @@ inline s3_refusal s3_refusal_of(long status, std::string_view text) {
     const auto known = std::find_if(std::begin(s3_reasons), std::end(s3_reasons),
                                     [&](const s3_reason& each) { return each.code == code; });
     if (known != std::end(s3_reasons)) return because(known->means, known->where, known->repeat);
-    if (status == 404 || status == 416)
-        return because(errc::io, "s3_client: no reason: a proxy answered, not S3");
+    if (status == 404 || status == 416) return because(errc::io, s3_errors.proxy_error);
     if (status == 401 || status == 403) return because(errc::unauthentic, s3_refused);
     if (status == 413) return because(errc::too_large, s3_refused);
     if (status == 507) return because(errc::no_space, s3_refused);

@@ -42,21 +42,17 @@ inline result<log_id> basic_consensus<Unused>::propose_members(configuration nex
     // could gather disjoint majorities (known bugs 83, 84).
     if (now.joint || now.index > commit_)
         return error{errc::change_in_progress, 0, "core.change_members"};
-    if (commit_ < office.barrier)
-        return error{errc::busy, 0, "core.change_members: barrier not committed"};
+    if (commit_ < office.barrier) return error{errc::busy, 0, detail::core_errors.barrier_pending};
     // Made of a list that is outdated it would undo what came since.
     if (next.index != now.index)
-        return error{errc::invalid_change, 0,
-                     "core.change_members: the members changed since they were asked for",
+        return error{errc::invalid_change, 0, detail::core_errors.stale_configuration,
                      now.index.value};
     for (member& each : next.members) {
         const member* known = now.find(each.id);
         // A new directory has none of the entries and votes that the old one stands for.
         if (known != nullptr && each.incarnation != 0 && directory_of(*known) != 0 &&
             !same_directory(each.incarnation, directory_of(*known))) {
-            return error{errc::invalid_change, 0,
-                         "core.change_members: remove the member before another directory takes "
-                         "its place",
+            return error{errc::invalid_change, 0, detail::core_errors.directory_changed,
                          each.id.value};
         }
         const bool promoted = known != nullptr && known->role == member_role::learner &&
@@ -66,21 +62,17 @@ inline result<log_id> basic_consensus<Unused>::propose_members(configuration nex
         const u64 caught_up = learner != nullptr ? learner->match().value : 0;
         if (learner == nullptr ||
             commit_.value - std::min(commit_.value, caught_up) > options_.promotion_lag_max) {
-            return error{errc::busy, 0, "core.change_members: the learner is too far behind",
-                         each.id.value};
+            return error{errc::busy, 0, detail::core_errors.learner_behind, each.id.value};
         }
         // One that died since would count in the quorum that its own promotion needs.
         if (now_ >= learner->heard_at + options_.election_timeout_min) {
-            return error{errc::busy, 0, "core.change_members: the learner is silent",
-                         each.id.value};
+            return error{errc::busy, 0, detail::core_errors.learner_silent, each.id.value};
         }
         // A voter votes under a configuration that names its incarnation. The one that does is
         // committed, and its learner has it, before it may count: else the old voters could need
         // the vote of a node that does not know that it may give it.
         if (known->incarnation == 0 || learner->match() < now.index) {
-            return error{errc::busy, 0,
-                         "core.change_members: the learner has not introduced itself yet",
-                         each.id.value};
+            return error{errc::busy, 0, detail::core_errors.learner_without_state, each.id.value};
         }
     }
     result<configuration> joint = join(now, std::move(next));
@@ -121,8 +113,7 @@ inline error basic_consensus<Unused>::stops_cluster(const configuration& joint) 
     const u32 majority = voters / 2 + 1;
     if (answering >= majority) return {};
     if (now_ < leading()->elected_at + options_.election_timeout_min) {
-        return {errc::busy, 0,
-                "core.change_members: this leader is new and has not heard all voters yet"};
+        return {errc::busy, 0, detail::core_errors.leader_is_new};
     }
     return {errc::invalid_change, 0, no_majority_answers, majority - answering};
 }
@@ -265,7 +256,7 @@ inline result<void> basic_consensus<Unused>::transfer_to(node_id target) noexcep
     if (!running()) return error{errc::stopped, 0, "core.transfer_to"};
     leader_state* office = leading();
     if (office == nullptr) return error{errc::not_leader, 0, "core.transfer_to", leader().value};
-    if (office->transfer) return error{errc::busy, 0, "core.transfer_to: one is running"};
+    if (office->transfer) return error{errc::busy, 0, detail::core_errors.transfer_running};
     const configuration& now = members_.latest();
     const instant since = now_ - options_.election_timeout_min;
     const progress* best = nullptr;
@@ -277,7 +268,7 @@ inline result<void> basic_consensus<Unused>::transfer_to(node_id target) noexcep
     }
     if (best == nullptr) {
         return error{target == who_.self ? errc::invalid_change : errc::not_member, 0,
-                     "core.transfer_to: no such voter", target.value};
+                     detail::core_errors.no_such_voter, target.value};
     }
     office->transfer = transfer_state{best->id, now_ + options_.election_timeout_min, false};
     touch();
@@ -309,9 +300,10 @@ inline void basic_consensus<Unused>::advance_transfer() noexcept {
     leader_state* office = leading();
     if (office == nullptr || !office->transfer) return;
     transfer_state& handing = *office->transfer;
-    if (now_ >= handing.deadline) return end_transfer({errc::timed_out, 0, "core.transfer"});
+    if (now_ >= handing.deadline)
+        return end_transfer({errc::timed_out, 0, detail::core_errors.transfer});
     const progress* target = peer(handing.target);
-    if (target == nullptr) return end_transfer({errc::not_member, 0, "core.transfer"});
+    if (target == nullptr) return end_transfer({errc::not_member, 0, detail::core_errors.transfer});
     if (handing.sent || target->match() != log_.last_index()) return;
     handing.sent = true;
     let_campaign(*office, handing.target);

@@ -141,7 +141,7 @@ inline void basic_consensus<Unused>::leave_office() noexcept {
     leader_state* office = leading();
     RAFTKIT_ASSERT(office != nullptr);
     fail_reads(*office);
-    if (office->transfer) end_transfer({errc::leader_changed, 0, "core.transfer"});
+    if (office->transfer) end_transfer({errc::leader_changed, 0, detail::core_errors.transfer});
     for (progress& each : office->peers) cancel_shipment(each);
     timer_.restart(now_, options_, random_);
     verified_ = {};

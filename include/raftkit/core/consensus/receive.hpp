@@ -74,7 +74,9 @@ inline void basic_consensus<Unused>::handle_request_vote(node_id from,
     if (asked.term > hard_.term) {
         if (leader_state* office = leading(); office != nullptr && office->transfer) {
             const bool handed_over = office->transfer->target == from;
-            end_transfer(handed_over ? error{} : error{errc::leader_changed, 0, "core.transfer"});
+            end_transfer(handed_over
+                             ? error{}
+                             : error{errc::leader_changed, 0, detail::core_errors.transfer});
         }
         become_follower(asked.term, {});
     }

@@ -14,14 +14,14 @@ inline result<void> basic_consensus<Unused>::may_propose(u64 bytes) const noexce
     const leader_state* office = leading();
     if (office == nullptr) return error{errc::not_leader, 0, "core.propose", leader().value};
     if (office->transfer || office->resigning)
-        return error{errc::busy, 0, "core.propose: handing over"};
+        return error{errc::busy, 0, detail::core_errors.transferring};
     // A record that nobody reads back must not be made, whatever the option says.
     if (bytes > std::min(options_.command_bytes_max, record_payload_max - record_stamp_bytes))
-        return error{errc::too_large, 0, "core.propose: command_bytes_max", bytes};
+        return error{errc::too_large, 0, detail::core_errors.command_too_large, bytes};
     // With everything applied nothing frees the tail but the next entry: one block may be larger
     // than the limit.
     if (log_.tail().block_bytes_held() > options_.tail_bytes_max && applied_ < log_.last_index()) {
-        return error{errc::busy, 0, "core.propose: tail_bytes_max"};
+        return error{errc::busy, 0, detail::core_errors.tail_full};
     }
     return {};
 }
@@ -37,7 +37,7 @@ template <class Unused>
 [[gnu::flatten]] inline result<log_id> basic_consensus<Unused>::propose_framed(
     byte_span frame, byte_span command, i64 unix_ns) noexcept {
     if (frame.size() + command.size() > record_payload_max - record_stamp_bytes)
-        return error{errc::too_large, 0, "core.propose: command_bytes_max", command.size()};
+        return error{errc::too_large, 0, detail::core_errors.command_too_large, command.size()};
     return append_copy(entry_kind::command, frame, command, unix_ns);
 }
 
@@ -47,7 +47,7 @@ inline result<log_id> basic_consensus<Unused>::append_copy(entry_kind kind, byte
                                                            i64 unix_ns) noexcept {
     if (result<void> may = may_propose(command.size()); !may) return may.why();
     if (uncommitted_bytes_ + command.size() > options_.uncommitted_bytes_max) {
-        return error{errc::busy, 0, "core.propose: uncommitted_bytes_max"};
+        return error{errc::busy, 0, detail::core_errors.uncommitted_full};
     }
     const log_id at{log_.last_index().next(), hard_.term};
     run_view made = builder_.append(at, kind, command, unix_ns, frame);
@@ -70,7 +70,7 @@ inline result<log_id> basic_consensus<Unused>::propose(entry_kind kind, buffer c
     if (!fits) return propose(kind, command.bytes(), unix_ns);
     if (result<void> may = may_propose(command.size()); !may) return may.why();
     if (uncommitted_bytes_ + command.size() > options_.uncommitted_bytes_max) {
-        return error{errc::busy, 0, "core.propose: uncommitted_bytes_max"};
+        return error{errc::busy, 0, detail::core_errors.uncommitted_full};
     }
     const log_id at{log_.last_index().next(), hard_.term};
     block* owner = command.owner();

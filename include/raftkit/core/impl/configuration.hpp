@@ -1,6 +1,8 @@
 #pragma once
 // Encodes, validates and decodes a configuration.
 
+#include <raftkit/base/detail/errors/core.hpp>
+#include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/core/configuration.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -42,50 +44,50 @@ RAFTKIT_INLINE void encode(const configuration& of, std::vector<std::byte>& into
 RAFTKIT_INLINE error check_configuration(const configuration& of) noexcept {
     const auto invalid = [](const char* why) { return error{errc::invalid_change, 0, why}; };
     if (of.members.size() + of.away.size() > peers_max)
-        return invalid("configuration: more than 32 members");
+        return invalid(detail::core_errors.too_many_members);
     if (of.level == 0 || of.level > core::level_newest || of.traits > 0xffff)
-        return invalid("configuration: no such level");
+        return invalid(detail::core_errors.bad_level);
     if (of.level == 1 && (of.commands != 0 || of.traits != 0))
-        return invalid("configuration: commands need level 2");
+        return invalid(detail::core_errors.needs_level_2);
     bool incoming = false, outgoing = false;
     node_id before;
     for (const member& each : of.members) {
-        if (!each.id || !each.id.next()) return invalid("configuration: a member's id is none");
-        if (each.id <= before)
-            return invalid("configuration: members not sorted by id, or twice the same");
+        if (!each.id || !each.id.next()) return invalid(detail::core_errors.bad_member_id);
+        if (each.id <= before) return invalid(detail::core_errors.unsorted_members);
         if (each.address.size() > address_bytes_max)
-            return invalid("configuration: address too long");
+            return invalid(detail::core_errors.address_too_long);
         if (each.role > member_role::learner || each.old_role > member_role::learner) {
-            return invalid("configuration: witnesses are not supported");
+            return invalid(detail::core_errors.bad_role);
         }
         if (!of.joint && each.role == member_role::none) {
-            return invalid("configuration: a member without a role");
+            return invalid(detail::core_errors.no_role);
         }
         incoming |= each.role == member_role::voter;
         outgoing |= each.old_role == member_role::voter;
         before = each.id;
     }
-    if (of.level == 1 && !of.away.empty()) return invalid("level: a voter to come needs level 2");
+    if (of.level == 1 && !of.away.empty())
+        return invalid(detail::membership_errors.pending_needs_level_2);
     before = {};
     for (const member& each : of.away) {
         const bool sound = each.id > before && each.id.next() && each.role == member_role::voter &&
                            each.old_role == member_role::none &&
                            each.address.size() <= address_bytes_max;
-        if (!sound) return invalid("configuration: `away` has no voters sorted by id");
+        if (!sound) return invalid(detail::core_errors.bad_away);
         before = each.id;
     }
-    if (!incoming) return invalid("configuration: needs at least one voter");
-    if (of.joint && !outgoing) return invalid("configuration: joint without outgoing voters");
+    if (!incoming) return invalid(detail::core_errors.no_voters);
+    if (of.joint && !outgoing) return invalid(detail::core_errors.no_outgoing_voters);
     return {};
 }
 
 RAFTKIT_INLINE result<configuration> decode_configuration(byte_span bytes) noexcept {
-    const error damaged{errc::corrupt, 0, "core/configuration.decode"};
+    const error damaged{errc::corrupt, 0, detail::core_errors.configuration_corrupt};
     byte_reader in(bytes);
     const u16 version = in.take_u16();
     const bool levelled = version == core::levelled_configuration_version;
     if (version != configuration_version && !levelled) {
-        return in.ok() ? error{errc::incompatible, 0, "core/configuration.decode: version"}
+        return in.ok() ? error{errc::incompatible, 0, detail::core_errors.configuration_version}
                        : damaged;
     }
     configuration made;
@@ -98,7 +100,8 @@ RAFTKIT_INLINE result<configuration> decode_configuration(byte_span bytes) noexc
         made.level = level_and_traits & 0xffff;
         made.traits = level_and_traits >> 16;
         if (in.ok() && made.level > core::level_newest)
-            return error{errc::incompatible, 0, "core/configuration.decode: level", made.level};
+            return error{errc::incompatible, 0, detail::core_errors.configuration_level,
+                         made.level};
         made.commands = in.take_u32();
         away = in.take_u32();
         if (made.level < 2 || count == 0) return damaged;

@@ -34,11 +34,11 @@ constexpr bool is_private(u32 mode, u32 owner) noexcept {
 inline result<private_contents> read_private_file(const std::string& path, mutable_byte_span into,
                                                   readers who = readers::owner) {
     const posix_file file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY));
-    if (!file.is_open()) return path_error("io/files.open", errno, path);
+    if (!file.is_open()) return path_error(io_errors.open, errno, path);
     struct stat facts {};
-    if (::fstat(file.fd(), &facts) != 0) return path_error("io/files.open", errno, path);
+    if (::fstat(file.fd(), &facts) != 0) return path_error(io_errors.open, errno, path);
     if (S_ISDIR(facts.st_mode))
-        return about({errc::invalid_option, 0, "io/private_file: a directory"}, path);
+        return about({errc::invalid_option, 0, io_errors.is_directory}, path);
     private_contents made{0, S_ISREG(facts.st_mode)};
     // The mode does not matter for a pipe, which stores nothing, or for a file without a name
     // (memfd_create), which no path reaches.
@@ -46,14 +46,14 @@ inline result<private_contents> read_private_file(const std::string& path, mutab
     if (guarded && !is_private(facts.st_mode, facts.st_uid)) {
         std::array<char, 16> mode{};
         std::snprintf(mode.data(), mode.size(), " (mode %04o)", facts.st_mode & 0777u);
-        return about({errc::invalid_option, 0, "io/private_file: its mode"}, path + mode.data());
+        return about({errc::invalid_option, 0, io_errors.file_not_private}, path + mode.data());
     }
     while (made.bytes < into.size()) {
         const auto got = ::read(file.fd(), into.data() + made.bytes, into.size() - made.bytes);
         if (got == 0) break;
         if (got > 0) made.bytes += static_cast<std::size_t>(got);
         if (got < 0 && errno != EINTR)
-            return about_numbered(file_error("io/files.read_at", errno, made.bytes), path);
+            return about_numbered(file_error(io_errors.read, errno, made.bytes), path);
     }
     return made;
 }

@@ -76,12 +76,12 @@ private:
 inline result<void> resolver::ask(u64 key, const std::string& address) noexcept {
     if (shared_ == nullptr) {
         owned<shared_state> made(new (std::nothrow) shared_state);
-        if (!made) return error{errc::busy, ENOMEM, "io/resolver.ask"};
+        if (!made) return error{errc::busy, ENOMEM, io_errors.resolve};
         if (const auto opened = made->wakes.open(); !opened) return opened;
         shared_ = made.release();
     }
     if (shared_->users.load(std::memory_order_relaxed) > questions_max)
-        return error{errc::busy, 0, "io/resolver.ask: earlier names are still looked up"};
+        return error{errc::busy, 0, io_errors.resolver_busy};
     auto lookup = make_owned<question>(
         question{shared_, hosts_, make_owned<answer>(answer{key, address, {}, {}, nullptr})});
     shared_->users.fetch_add(1, std::memory_order_relaxed);
@@ -98,7 +98,7 @@ inline result<void> resolver::ask(u64 key, const std::string& address) noexcept 
     ::pthread_attr_destroy(&alone);
     if (failure != 0) {
         leave(shared_);
-        return error{errc::busy, failure, "io/thread.start"};
+        return error{errc::busy, failure, io_errors.thread_start};
     }
     (void)lookup.release();  // the thread owns it now
     return {};

@@ -270,7 +270,9 @@ void log_archiver<Parts>::loaded(raftkit::loaded& read) noexcept {
     loading_ = false;
     if (stopped_) return;
     if (read.status || read.entries.empty())
-        return failed(read.status ? read.status : error{errc::not_found, 0, "archive: no entries"});
+        return failed(read.status
+                          ? read.status
+                          : error{errc::not_found, 0, detail::snapshot_errors.archive_no_entries});
     job_->entries = std::move(read.entries);
     next_ = step::append;
     from_ = job_->entries.back().view().end_index();

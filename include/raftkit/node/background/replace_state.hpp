@@ -64,7 +64,7 @@ struct replace_job : work_job {
         }
         if (!status && !place.ended) return;
         if (!status && !sum.is(manifest.meta.digest))
-            status = {errc::corrupt, 0, "replace_state: the snapshot is not what its digest says"};
+            status = {errc::corrupt, 0, detail::snapshot_errors.replace_digest};
         if (!tries) return;
         trial.reset();
         place = {};
@@ -77,7 +77,7 @@ struct replace_job : work_job {
         bytes += read->bytes.size();
         const replacement_part part{replace_step::piece, read->end_of_section, read->end,
                                     read->section,       read->offset,         read->bytes.bytes()};
-        if (!sum.add(part)) return {errc::corrupt, 0, "replace_state: sections out of order"};
+        if (!sum.add(part)) return {errc::corrupt, 0, detail::snapshot_errors.replace_out_of_order};
         if (trial) return trial->write(*read).why();
         body.clear();
         encode(part, body);
@@ -184,14 +184,14 @@ template <class Parts>
 error state_replacer<Parts>::refuses(const snapshot_manifest& whole) const noexcept {
     if (!parts_.core->leads())
         return {errc::not_leader, 0, "replace_state", parts_.core->status().leader.value};
-    if (job_) return {errc::busy, 0, "replace_state: one is running"};
+    if (job_) return {errc::busy, 0, detail::snapshot_errors.replace_running};
     if (const error why = check_manifest(whole)) return why;
     if (whole.sections.empty())
-        return {errc::corrupt, 0, "replace_state: a snapshot without sections"};
+        return {errc::corrupt, 0, detail::snapshot_errors.replace_no_sections};
     if (is_delta(whole))
-        return {errc::incompatible, 0, "replace_state: a delta; its store must be chained<...>"};
+        return {errc::incompatible, 0, detail::snapshot_errors.replace_incremental};
     if (parts_.options.command_bytes_max <= replacement_header_bytes)
-        return {errc::too_large, 0, "replace_state: command_bytes_max"};
+        return {errc::too_large, 0, detail::snapshot_errors.replace_command_bytes};
     return detail::readable_check_of(parts_.machine)(whole);
 }
 

@@ -17,16 +17,17 @@ result<void> driver<Parts>::open() {
     recovery_.start_timing();
     if (const error why = bootstrap_.import_error()) return why;
     if (detail::takes_keys(parts_.machine) && parts_.clocks.unix_ns == nullptr)
-        return error{errc::invalid_option, 0, "once: no clock"};
+        return error{errc::invalid_option, 0, detail::request_errors.no_clock};
     if (!messages_.conflicts.can_rejoin && parts_.options.first_start == start_rule::returns)
-        return error{errc::invalid_option, 0, "first_start: `returns` needs"};
+        return error{errc::invalid_option, 0, detail::option_errors.returns_unsupported};
     if (const error why = bootstrap_.read_disk()) return why;
     if (const error why = messages_.conflicts.check_superseded(bootstrap_.log().peers)) return why;
     duties_.set_stored_level(bootstrap_.log().highest_level);
     result<std::vector<snapshot_manifest>> listing = bootstrap_.recover();
     if (!listing) return listing.why();
 
-    // A fixed seed is the same after a restart, but the time is not. Several members may share both.
+    // A fixed seed is the same after a restart, but the time is not. Several members may share
+    // both.
     const u64 seed = parts_.options.seed;
     prng random(seed != 0 ? seed ^ static_cast<u64>(parts_.now.ns) : os_random());
     requests_.reads.outgoing.number_from(random.next());
@@ -114,7 +115,7 @@ void driver<Parts>::fail(error why) noexcept {
     if (parts_.failure) return;
     parts_.failure = why;
     stop_core();
-    requests_.fail_proposals(errc::io, "node: stopped by a failure");
+    requests_.fail_proposals(errc::io, detail::node_errors.failed);
     requests_.fail_waiting();
     enter(node_phase::failed);
     close(parts_.now);
@@ -143,11 +144,11 @@ template <class Parts>
 void driver<Parts>::advance_close() noexcept {
     if (!shutdown_.advance(snapshots_.get()) || !apply_.is_idle() || !background_.idle()) return;
     if (snapshots_) snapshots_->release_quota();
-    requests_.fail_proposals(errc::stopped, "node: closed");
+    requests_.fail_proposals(errc::stopped, detail::node_errors.closed);
     requests_.fail_waiting();
     stop_core();
     drain_applier();
-    parts_.queue.fail_waiting_reads({errc::stopped, 0, "node: closed"});
+    parts_.queue.fail_waiting_reads({errc::stopped, 0, detail::node_errors.closed});
     shut_down();
     enter(node_phase::stopped);
     notify_(raftkit::stopped{parts_.failure});

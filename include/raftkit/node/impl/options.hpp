@@ -27,18 +27,17 @@ RAFTKIT_INLINE u64 cluster_id_of(std::string_view name, const configuration& boo
 
 RAFTKIT_INLINE result<void> node_options::validate() const noexcept {
     const auto invalid = [](const char* row) { return error{errc::invalid_option, 0, row}; };
-    if (!who.self) return invalid("who.self: not 0");
-    if (who.group == 0) return invalid("who.group: not 0");
-    if (!bootstrap && who.cluster == 0)
-        return invalid("who.cluster: needed without a bootstrap list");
+    if (!who.self) return invalid(detail::option_errors.who_self);
+    if (who.group == 0) return invalid(detail::option_errors.who_group);
+    if (!bootstrap && who.cluster == 0) return invalid(detail::option_errors.who_cluster);
     if (bootstrap) {
         if (const error why = check_configuration(*bootstrap)) return invalid(why.where);
         if (bootstrap->joint || bootstrap->index)
-            return invalid("bootstrap: must not be joint or have an index");
+            return invalid(detail::option_errors.bootstrap_joint);
         if (bootstrap->level != 1)
             return detail::option_errors.bootstrap_level.with(bootstrap->level);
         if (bootstrap->find(who.self) == nullptr)
-            return invalid("bootstrap: does not name who.self");
+            return invalid(detail::option_errors.bootstrap_lacks_self);
     }
     if (result<void> core = core::options::validate(); !core) return core.why();
     if (result<void> snapshots = snapshot_options::validate(*this); !snapshots)
@@ -64,7 +63,7 @@ RAFTKIT_INLINE result<void> node_options::validate() const noexcept {
         return detail::option_errors.care_replaces_after.with(care.replaces_after,
                                                               election_timeout_max);
     if (first_start == start_rule::returns && first_start_trusted)
-        return invalid("first_start: `returns` not together with first_start_trusted");
+        return invalid(detail::option_errors.returns_and_trusted);
     return {};
 }
 

@@ -37,7 +37,7 @@ RAFTKIT_INLINE error async_command::explain(error why) const noexcept {
 template <class Request>
 error node_handle::submit_and_wait(waited<Request>& request, operation::kind kind) noexcept {
     if (host_->calls->on_loop(*host_))
-        return {errc::invalid_option, 0, "open: a call that waits, on the loop's own thread"};
+        return {errc::invalid_option, 0, node_errors.blocking_on_loop};
     host_->submit(request, kind);
     return request.wait();
 }
@@ -102,7 +102,7 @@ RAFTKIT_INLINE error node_handle::wait_until_serving(instant deadline, node_id& 
     request.waits_for_leader = true;
     return submit_and_wait(request, operation::kind::serving, [&](byte_span) {
         leader = this->leader();
-        if (!request.how && !leader) request.how = {errc::not_leader, 0, "request"};
+        if (!request.how && !leader) request.how = {errc::not_leader, 0, request_errors.request};
     });
 }
 
@@ -116,7 +116,7 @@ RAFTKIT_INLINE result<node_id> node_handle::wait_for_leader(any_duration timeout
     // so the status decides.
     if (why.code == errc::timed_out) {
         if (now.leader && now.phase == node_phase::serving) return now.leader;
-        why = {now.leader ? errc::not_started : errc::not_leader, 0, "request"};
+        why = {now.leader ? errc::not_started : errc::not_leader, 0, request_errors.request};
     }
     return explain_first_start(why, now);
 }
@@ -152,7 +152,7 @@ RAFTKIT_INLINE result<configuration> node_handle::members(duration timeout) {
             if (const configuration* current = host_->calls->members(*host_)) {
                 copy = *current;
             } else {
-                request.how = {errc::not_started, 0, "open: no members yet"};
+                request.how = {errc::not_started, 0, node_errors.no_configuration};
             }
         });
     });

@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/core/recovered.hpp>
@@ -36,7 +37,8 @@ RAFTKIT_NAMESPACE_BEGIN
     seen.term_runs = log.term_runs;
     seen.members = log.members;
     if (!listing.empty()) seen.snapshot = listing.front().meta;
-    // A durable state machine needs no restore if it has reached both the snapshot and the log's base.
+    // A durable state machine needs no restore if it has reached both the snapshot and the log's
+    // base.
     if (durable_machine && seen.snapshot && durable_machine->index >= seen.base.at.index &&
         durable_machine->index >= seen.snapshot->id.at.index) {
         seen.restore_skipped = true;
@@ -67,23 +69,20 @@ inline core::start_plan judge_machine(const core::recovered& seen, const core::s
         return core::start_plan{core::start_action::damaged, row, why, first, last, term, known};
     };
     if (durable.term > seen.hard.term) {
-        return damaged(1,
-                       "the machine is of a newer term than the node remembers: its vote is lost",
-                       durable.index, durable.index, durable.term, seen.hard.term);
+        return damaged(1, detail::node_errors.state_ahead_of_vote, durable.index, durable.index,
+                       durable.term, seen.hard.term);
     }
     const log_id shot = seen.snapshot ? seen.snapshot->id.at : log_id{};
     const bool resets = plan.action == core::start_action::reset_to_snapshot;
     const index_t end = resets ? shot.index : seen.last.index;
     if (durable.index > end) {
-        return damaged(
-            9, "the log ends before what the machine applied: acknowledged entries are lost",
-            end.next(), durable.index);
+        return damaged(9, detail::node_errors.log_before_applied, end.next(), durable.index);
     }
     const term_t here =
         durable.index == shot.index ? shot.term : core::term_at(seen, durable.index);
     if (here && here != durable.term) {
-        return damaged(10, "the machine applied an entry of another term than the log's",
-                       durable.index, durable.index, durable.term, here);
+        return damaged(10, detail::node_errors.applied_term_differs, durable.index, durable.index,
+                       durable.term, here);
     }
     return plan;
 }
@@ -105,13 +104,11 @@ inline core::start_plan plan_start(core::recovered& seen, const found_machine& m
     core::start_plan plan = judge_machine(seen, core::reconcile(seen), durable);
     if (plan.row == 4 && machine.cuts_log) {
         plan.first = std::max(plan.first, durable.index.next());
-        plan.why =
-            "the log was cut at durable_index(), and the state machine now lacks entries before "
-            "it: put its newest files back, or start with corruption::repair to get the state "
-            "from the leader";
+        plan.why = node_errors.state_before_log;
     }
-    // A state machine records only commands, so it seems to be behind a local snapshot that ends with
-    // a no-op entry. A received snapshot is still restored: a crash may have interrupted its install.
+    // A state machine records only commands, so it seems to be behind a local snapshot that ends
+    // with a no-op entry. A received snapshot is still restored: a crash may have interrupted its
+    // install.
     if (plan.action == core::start_action::keep_log && log_goes_on &&
         seen.snapshot->origin == snapshot_origin::captured) {
         seen.restore_skipped = true;
@@ -142,8 +139,7 @@ inline bool others_vote(const configuration& members, node_id self) noexcept {
 
 // A node that may have lost its vote must not vote again (core/README.md, rule R5).
 namespace detail {
-inline constexpr const char* beyond_repair =
-    "beyond repair: remove this member, add it as a learner on an empty directory, promote it";
+inline constexpr const char* beyond_repair = node_errors.beyond_repair;
 }
 
 namespace detail {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/concepts/codec.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -23,7 +24,7 @@ struct identity {
 private:
     static result<u32> copy(byte_span from, mutable_byte_span into) noexcept {
         if (from.size() > into.size())
-            return error{errc::corrupt, 0, "codec::identity: a chunk is too long", from.size()};
+            return error{errc::corrupt, 0, detail::store_errors.chunk_too_long, from.size()};
         std::ranges::copy(from, into.begin());
         return static_cast<u32>(from.size());
     }

@@ -11,6 +11,7 @@
 #include <array>
 #include <utility>
 
+#include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/concepts/codec.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -38,17 +39,17 @@ public:
     result<u32> encode(const chunk_place& at, byte_span plain, mutable_byte_span into) noexcept {
         const std::size_t size = plain.size() + Cipher::overhead;
         if (size > into.size())
-            return error{errc::too_large, 0, "codec::sealed: no room for a chunk", size};
+            return error{errc::too_large, 0, detail::store_errors.sealed_no_space, size};
         if (!cipher_.seal(at.key, bound_to(at), plain, into.first(size)))
-            return refusal(at.key, "codec::sealed: the cipher lacks this key");
+            return refusal(at.key, detail::store_errors.sealed_no_key);
         return static_cast<u32>(size);
     }
     result<u32> decode(const chunk_place& at, byte_span coded, mutable_byte_span into) noexcept {
         const std::size_t size = coded.size() - Cipher::overhead;
         if (coded.size() < Cipher::overhead || size > into.size())
-            return error{errc::corrupt, 0, "codec::sealed: a chunk's length", coded.size()};
+            return error{errc::corrupt, 0, detail::store_errors.sealed_length, coded.size()};
         if (!cipher_.open(at.key, bound_to(at), coded, into.first(size)))
-            return refusal(at.key, "codec::sealed: another key, or a forged chunk");
+            return refusal(at.key, detail::store_errors.sealed_unauthentic);
         return static_cast<u32>(size);
     }
 

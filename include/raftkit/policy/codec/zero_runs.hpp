@@ -9,6 +9,7 @@
 
 #include <bit>
 
+#include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/concepts/codec.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -56,7 +57,7 @@ inline result<u32> zero_runs::encode(const chunk_place&, byte_span plain,
         const byte_span bytes = plain.first(find_run(plain));
         plain = plain.subspan(bytes.size());
         if (into.size() - out.position() < head_bytes + bytes.size())
-            return error{errc::too_large, 0, "codec::zero_runs: no room for a chunk"};
+            return error{errc::too_large, 0, detail::store_errors.zero_runs_no_space};
         out.put_u32(static_cast<u32>(zeros));
         out.put_u32(static_cast<u32>(bytes.size()));
         out.put_bytes(bytes);
@@ -73,7 +74,7 @@ inline result<u32> zero_runs::decode(const chunk_place&, byte_span coded,
         const byte_span bytes = in.take_bytes(count);
         const std::size_t left = into.size() - out.position();
         if (!in.ok() || zeros > left || count > left - zeros)
-            return error{errc::corrupt, 0, "codec::zero_runs: a damaged chunk", in.position()};
+            return error{errc::corrupt, 0, detail::store_errors.zero_runs_corrupt, in.position()};
         out.put_zeros(zeros);
         out.put_bytes(bytes);
     }

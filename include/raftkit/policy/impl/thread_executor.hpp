@@ -61,7 +61,7 @@ RAFTKIT_INLINE void worker::run(operation& job) noexcept {
             return;
         }
     }
-    job.finish(job, error{errc::busy, 0, "policy/thread_executor.start"}, {});
+    job.finish(job, error{errc::busy, 0, io_errors.executor_start}, {});
 }
 
 RAFTKIT_INLINE void worker::work() noexcept {
@@ -90,7 +90,7 @@ RAFTKIT_INLINE thread_executor::~thread_executor() { delete worker_; }
 RAFTKIT_INLINE void thread_executor::run(operation& job) noexcept {
     if (worker_ == nullptr) worker_ = new (std::nothrow) detail::worker;
     if (worker_ != nullptr) return worker_->run(job);
-    job.finish(job, error{errc::busy, 0, "policy/thread_executor.run"}, {});
+    job.finish(job, error{errc::busy, 0, detail::io_errors.executor_run}, {});
 }
 
 RAFTKIT_NAMESPACE_END

@@ -6,6 +6,7 @@
 
 #include <string>
 
+#include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/base/error.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -27,7 +28,7 @@ struct reply_codec {
 };
 
 /// The outcome of an executed request whose reply was dropped by a reply_codec.
-inline constexpr error reply_has_pointer{errc::reply_lost, 0, "once: the reply contains a pointer"};
+inline constexpr error reply_has_pointer{errc::reply_lost, 0, request_errors.reply_has_pointer};
 
 }  // namespace detail
 

@@ -99,7 +99,7 @@ result<void> once_splitter::write(const chunk& piece, Pass&& pass) {
     if (undecided_ || in_table_) {
         const byte_span more = piece.bytes.bytes();
         if (held_.size() > bounds_.table_bytes)
-            return error{errc::incompatible, 0, "once: a table of wider bounds",
+            return error{errc::incompatible, 0, request_errors.table_too_large,
                          bounds_.table_bytes};
         held_.insert(held_.end(), more.begin(), more.end());
         if (undecided_ && held_.size() < any_member::once::table_magic.size() && !ends) return {};
@@ -119,7 +119,7 @@ result<void> once_splitter::write(const chunk& piece, Pass&& pass) {
 }
 
 inline result<void> once_splitter::end_table(bool last) {
-    if (last) return error{errc::corrupt, 0, "once: a table without a state"};
+    if (last) return error{errc::corrupt, 0, request_errors.table_without_state};
     result<any_member::once::table> read = any_member::once::table::decode(held_, bounds_);
     if (!read) return read.why();
     table_ = std::move(*read);

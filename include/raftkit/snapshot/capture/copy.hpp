@@ -9,6 +9,7 @@
 #include <cstring>
 #include <utility>
 
+#include <raftkit/base/detail/errors/snapshot.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -40,7 +41,7 @@ public:
 
     result<void> write(const chunk& piece) noexcept {
         if (ended_ || piece.section != 0 || piece.offset != staged_.size()) {
-            return error{errc::corrupt, 0, "copy_restore: chunks out of order", piece.offset};
+            return error{errc::corrupt, 0, detail::snapshot_errors.copy_out_of_order, piece.offset};
         }
         const auto* from =
             reinterpret_cast<const typename Bytes::value_type*>(piece.bytes.bytes().data());

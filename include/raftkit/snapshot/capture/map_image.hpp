@@ -17,6 +17,7 @@
 #include <algorithm>
 #include <vector>
 
+#include <raftkit/base/detail/errors/snapshot.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/snapshot/capture/persistent_map.hpp>
 #include <raftkit/snapshot/detail/capture/map_delta.hpp>
@@ -218,7 +219,7 @@ inline result<u64> map_entry_bytes(byte_span from, bool delta) noexcept {
     const bool erased = delta && value_bytes == map_value_erased;
     const u64 size = u64{load_le<u32>(from.data())} + (erased ? 0 : value_bytes);
     if (size > map_entry_bytes_max)
-        return error{errc::corrupt, 0, "persistent_map: an entry above 1 GiB"};
+        return error{errc::corrupt, 0, snapshot_errors.map_entry_too_large};
     return map_entry_header_bytes + size;
 }
 
@@ -276,10 +277,10 @@ inline result<void> map_stream_reader::take_header(byte_span unit) noexcept {
     byte_reader in(unit);
     delta_ = in.take_u32() == map_delta_magic;
     if (delta_ != begun_ || (!delta_ && load_le<u32>(unit.data()) != map_stream_magic))
-        return damaged("persistent_map: not an image of a map, or more than one");
+        return damaged(detail::snapshot_errors.not_one_map);
     const u32 version = in.take_u32();
     if (version != map_stream_version) {
-        return error{errc::incompatible, 0, "persistent_map: an image of another version", version};
+        return error{errc::incompatible, 0, detail::snapshot_errors.map_version, version};
     }
     begun_ = true;
     entries_ = in.take_u64();
@@ -292,9 +293,9 @@ inline result<void> map_stream_reader::take_entry(byte_span unit) {
     const detail::map_entry entry = detail::map_entry_of(unit, delta_);
     --left_;
     if (entry.erased) {
-        if (!map_.erase(entry.key)) return damaged("persistent_map: a delta of another state");
+        if (!map_.erase(entry.key)) return damaged(detail::snapshot_errors.map_wrong_base);
     } else if (!map_.insert(entry.key, entry.value) && !delta_) {
-        return damaged("persistent_map: a key twice");
+        return damaged(detail::snapshot_errors.map_duplicate_key);
     }
     return {};
 }
@@ -302,7 +303,7 @@ inline result<void> map_stream_reader::take_entry(byte_span unit) {
 inline result<void> map_stream_reader::take_unit(byte_span unit) {
     const result<void> taken = left_ == 0 ? take_header(unit) : take_entry(unit);
     if (!taken || left_ != 0 || map_.size() == entries_) return taken;
-    return damaged("persistent_map: fewer or more entries than announced");
+    return damaged(detail::snapshot_errors.map_entry_count);
 }
 
 inline result<void> map_stream_reader::feed(byte_span bytes) {
@@ -332,7 +333,7 @@ inline result<void> map_stream_reader::feed(byte_span bytes) {
 
 inline result<void> map_stream_reader::finish() const noexcept {
     if (!begun_ || left_ != 0 || !held_.empty())
-        return damaged("persistent_map: the image ends early");
+        return damaged(detail::snapshot_errors.map_truncated);
     return {};
 }
 
@@ -346,7 +347,7 @@ public:
 
     result<void> write(const chunk& piece) noexcept {
         if (ended_ || piece.section != section_ || piece.offset != received_) {
-            return error{errc::corrupt, 0, "persistent_map: chunks out of order", piece.offset};
+            return error{errc::corrupt, 0, detail::snapshot_errors.map_out_of_order, piece.offset};
         }
         received_ += piece.bytes.size();
         const result<void> fed = staged_.feed(piece.bytes.bytes());

@@ -37,7 +37,9 @@ private:
         detail::map_entry entry;
     };
 
-    error damaged() const noexcept { return {errc::corrupt, 0, "merged_map_image: not a chain"}; }
+    error damaged() const noexcept {
+        return {errc::corrupt, 0, detail::snapshot_errors.maps_not_a_chain};
+    }
     error begin() noexcept;
     error need(source& of, std::size_t bytes) noexcept;
     error advance(source& of) noexcept;
@@ -104,7 +106,7 @@ error merged_map_image<Reader>::begin() noexcept {
         entries_ = in.take_u64();
         const u64 seed = in.take_u64();
         if (version != map_stream_version || (of.delta && seed != seed_))
-            return {errc::incompatible, 0, "merged_map_image: another version, or another seed"};
+            return {errc::incompatible, 0, detail::snapshot_errors.maps_differ};
         seed_ = seed;
         of.left = of.delta ? in.take_u64() : entries_;
         of.used = header;

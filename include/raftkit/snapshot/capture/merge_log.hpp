@@ -35,7 +35,7 @@ public:
     // `busy`: the last entries are parts of a state that replaces this one; more must follow.
     result<image_of<Machine>> capture() {
         if (log_.incoming().open())
-            return error{errc::busy, 0, "merge_log: in the middle of a replaced state"};
+            return error{errc::busy, 0, detail::snapshot_errors.merge_inside_replace};
         return machine_.capture();
     }
     // What a store is asked for to take it. `nonce`: no other snapshot has it (snapshot_id).
@@ -61,7 +61,7 @@ template <class Reader>
 result<void> merge_log<Machine>::restore(Reader&& from) {
     const snapshot_manifest& whole = from.manifest();
     if (whole.sections.empty())
-        return error{errc::corrupt, 0, "merge_log: a snapshot without sections"};
+        return error{errc::corrupt, 0, detail::snapshot_errors.merge_no_sections};
     if (const error why = detail::check_commands<Machine>(whole.meta.members)) return why;
     result<restore_writer_of<Machine>> writer = machine_.restore(whole.meta);
     if (!writer) return writer.why();
@@ -83,7 +83,7 @@ template <class Machine>
 result<void> merge_log<Machine>::apply(run_view entries) {
     if (entries.empty() || entries.last() <= at_.index) return {};
     if (entries.first > at_.index.next())
-        return error{errc::not_applied, 0, "merge_log: entries are missing", at_.index.value + 1};
+        return error{errc::not_applied, 0, detail::snapshot_errors.merge_gap, at_.index.value + 1};
     entries = entries.slice(at_.index.next(), entries.last());
     if (const error why = detail::check_commands<Machine>(entries)) return why;
     reply_sink replies;  // whoever waited for them had them from the live machine

@@ -82,7 +82,7 @@ private:
         if (!all.states.empty()) state_at = all.states.front().id.at.index;
         for (const archived_log& each : all.logs) {
             if (each.directory() != who.incarnation >> 16) {
-                return {errc::foreign, 0, "archive: of another data directory's log",
+                return {errc::foreign, 0, detail::snapshot_errors.archive_foreign,
                         each.id.at.index.value};
             }
             reached = std::max(reached, each.last.index);

@@ -24,11 +24,12 @@ inline error check_offer(const snapshot_meta& offered, const snapshot_manifest& 
     const snapshot_meta& meta = manifest.meta;
     if (meta.id != offered.id || meta.digest != offered.digest || meta.bytes != offered.bytes ||
         meta.members != offered.members) {
-        return {errc::corrupt, 0, "receiver: the offer and its manifest differ"};
+        return {errc::corrupt, 0, detail::snapshot_errors.offer_differs};
     }
-    if (manifest.sections.empty()) return {errc::corrupt, 0, "receiver: no sections"};
+    if (manifest.sections.empty())
+        return {errc::corrupt, 0, detail::snapshot_errors.offer_no_sections};
     if (manifest.chunk_bytes > piece_bytes_max) {
-        return {errc::too_large, 0, "receiver: chunks above message_bytes_max",
+        return {errc::too_large, 0, detail::snapshot_errors.offer_chunks_too_large,
                 manifest.chunk_bytes};
     }
     return {};

@@ -101,9 +101,9 @@ error restore_job<Writer, Store>::open() noexcept {
     reader_.emplace(std::move(*opened));
     // A state that is empty has an empty section.
     if (reader_->manifest().sections.empty())
-        return {errc::corrupt, 0, "restore_job: a snapshot without sections"};
+        return {errc::corrupt, 0, detail::snapshot_errors.restore_no_sections};
     if (is_delta(reader_->manifest()))
-        return {errc::incompatible, 0, "restore_job: a delta; its store must be chained<...>"};
+        return {errc::incompatible, 0, detail::snapshot_errors.restore_incremental};
     stage_ = stage_t::fill;
     return {};
 }

@@ -141,7 +141,8 @@ error save_job<Image, Store>::find_room() noexcept {
         if (free_min_ == 0) return {};
         const result<u64> free = store_->free_bytes();
         if (!free) return free.why();
-        if (*free < free_min_) return {errc::no_space, 0, "save_job: snapshot_free_min", *free};
+        if (*free < free_min_)
+            return {errc::no_space, 0, detail::snapshot_errors.save_no_space, *free};
     }
     return {};
 }
@@ -224,8 +225,8 @@ error save_job<Image, Store>::verify() noexcept {
             result<chunk> read = reader_->read(verify_section_, verify_offset_, chunk_bytes_);
             if (!read) return refuse(read.why());
             if (read->bytes.empty()) {
-                return refuse(
-                    {errc::corrupt, 0, "save_job.verify: a section is short", verify_offset_});
+                return refuse({errc::corrupt, 0, detail::snapshot_errors.saved_section_truncated,
+                               verify_offset_});
             }
             verify_offset_ += read->bytes.size();
             bytes += read->bytes.size();

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <vector>
 
+#include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/port/apply.hpp>
 #include <raftkit/snapshot/manifest.hpp>
 
@@ -54,7 +55,7 @@ inline result<snapshot_manifest> decode_carried(byte_span manifest,
     result<snapshot_manifest> plain = decode_manifest(manifest);
     if (!plain) return plain;
     if (plain->meta.id != stored.meta.id)
-        return error{errc::corrupt, 0, "snapshot store: the manifest of another snapshot"};
+        return error{errc::corrupt, 0, detail::store_errors.wrong_manifest};
     plain->meta.installing = stored.meta.installing;
     return plain;
 }

@@ -23,6 +23,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/snapshot/chain.hpp>
 #include <raftkit/snapshot/detail/store/inner_recovery.hpp>
 #include <raftkit/snapshot/store/decorator.hpp>
@@ -95,7 +96,7 @@ private:
     using base::home_;
 
     static error not_there(snapshot_id id) noexcept {
-        return {errc::not_found, 0, "chained: no such snapshot", id.at.index.value};
+        return {errc::not_found, 0, detail::store_errors.chain_no_snapshot, id.at.index.value};
     }
     // That one, and what is nothing without it; the oldest first.
     static std::vector<snapshot_id> family_of(const listing& stored, snapshot_id id);
@@ -232,8 +233,8 @@ result<store_report> chained<Store, Merge>::recover(const identity& who) {
             // What it was made from was found damaged: a person may be able to use both.
             if (report->quarantined != 0 && base::quarantine(id)) {
                 ++report->quarantined;
-                report->found.push_back(damage_in(
-                    id, {errc::corrupt, 0, "chained: a delta of a snapshot that is damaged"}, {}));
+                report->found.push_back(
+                    damage_in(id, {errc::corrupt, 0, detail::store_errors.chain_base_corrupt}, {}));
                 continue;
             }
         }
@@ -318,8 +319,7 @@ result<void> chained<Store, Merge>::writer::begin_section(const section_meta& of
     if ((of.origin == section_origin::delta) == made_from_one) return inner_.begin_section(told);
     drop();
     if (of.origin == section_origin::delta)
-        return error{errc::invalid_option, 0,
-                     "chained: a delta, and nothing that it was made from"};
+        return error{errc::invalid_option, 0, detail::store_errors.chain_without_base};
     // All of the state was less than what has changed: it needs no other snapshot.
     asked_.made_from = {};
     result<inner_writer> again = home_->store.create(asked_);
@@ -337,7 +337,7 @@ result<snapshot_manifest> chained<Store, Merge>::writer::publish() {
     snapshot_chain links = chain_of(*stored, asked_.made_from);
     if (links.empty()) {
         drop();
-        return error{errc::not_found, 0, "chained: what it was made from is gone"};
+        return error{errc::not_found, 0, detail::store_errors.chain_base_removed};
     }
     result<snapshot_manifest> published = inner_.publish();
     if (!published) return published;
@@ -363,7 +363,7 @@ result<chunk> chained<Store, Merge>::reader::read(u32 section, u64 offset, u32 b
     u32 there = section;
     inner_reader* const link = link_of(there);
     if (link == nullptr)
-        return error{errc::invalid_option, 0, "chained.read: no such section", section};
+        return error{errc::invalid_option, 0, detail::store_errors.chain_read_no_section, section};
     result<chunk> read = link->read(there, offset, bytes_max);
     home_->how.note(link->manifest().meta.id, read.why());
     if (!read) return read;
@@ -380,14 +380,15 @@ result<void> chained<Store, Merge>::reader::digests(u32 section, u64 first,
     u32 there = section;
     inner_reader* const link = link_of(there);
     if (link == nullptr)
-        return error{errc::invalid_option, 0, "chained.digests: no such section", section};
+        return error{errc::invalid_option, 0, detail::store_errors.chain_digests_no_section,
+                     section};
     const u32 chunk_bytes = whole_.chunk_bytes;
     if (link->manifest().chunk_bytes == chunk_bytes) return link->digests(there, first, into);
     for (digest128& each : into) {  // it was saved with other numbers
         const result<chunk> read = link->read(there, first++ * chunk_bytes, chunk_bytes);
         if (!read) return read.why();
         if (read->bytes.empty())
-            return error{errc::invalid_option, 0, "chained.digests: beyond the end", first};
+            return error{errc::invalid_option, 0, detail::store_errors.chain_past_end, first};
         each = digest_of(read->bytes.bytes());
     }
     return {};

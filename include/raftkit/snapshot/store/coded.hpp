@@ -39,8 +39,7 @@ public:
     // use(codec) -> result<T>, or `incompatible`.
     template <class T, class Use>
     result<T> with(u32 id, Use&& use) {
-        result<T> made =
-            error{errc::incompatible, 0, "coded: this program lacks the codec of a snapshot", id};
+        result<T> made = error{errc::incompatible, 0, detail::store_errors.coded_unknown_codec, id};
         const auto ask = [&](auto& codec) {
             const bool same = std::remove_cvref_t<decltype(codec)>::id == id;
             if (same) made = use(codec);
@@ -187,7 +186,7 @@ auto coded<Store, Codec, Older...>::open(snapshot_id id) -> result<reader> {
     result<typename base::reader> inner = base::open(id);
     if (!inner) return inner.why();
     if (coded_snapshot::is_staged(inner->manifest()))
-        return error{errc::not_found, 0, "coded: no such snapshot", id.at.index.value};
+        return error{errc::not_found, 0, detail::store_errors.coded_no_snapshot, id.at.index.value};
     result<snapshot_manifest> manifest = plain_of(inner->manifest());
     if (!manifest) return manifest.why();
     return reader::begin(std::move(*inner), std::move(*manifest), codecs_);

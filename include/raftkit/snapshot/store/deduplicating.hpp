@@ -115,7 +115,7 @@ result<store_report> deduplicating<Files>::recover(const identity& who) {
         const result<bool> whole = is_whole(each.meta.id);
         if (!whole) return whole.why();
         if (*whole) continue;
-        const error why{errc::corrupt, 0, "deduplicating: a snapshot lacks chunks"};
+        const error why{errc::corrupt, 0, detail::store_errors.chunks_missing};
         report->found.push_back(damage_in(each.meta.id, why, damaged.empty() ? "" : damaged[0]));
         const result<void> aside = in.recipes.quarantine(each.meta.id);
         if (!aside) return aside.why();

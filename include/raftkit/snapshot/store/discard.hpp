@@ -64,9 +64,7 @@ public:
     result<void> settle(snapshot_id) noexcept { return gone(); }
 
 private:
-    static error gone() noexcept {
-        return {errc::not_found, 0, "discard_snapshots: nothing is kept"};
-    }
+    static error gone() noexcept { return {errc::not_found, 0, detail::store_errors.discarded}; }
 };
 
 static_assert(keeping_store<discard_snapshots> && discarding_store<discard_snapshots>);

@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/flat_map.hpp>
 #include <raftkit/port/apply.hpp>
@@ -111,21 +112,19 @@ private:
 };
 
 inline result<frame_builder> frame_builder::of(snapshot_manifest wanted) noexcept {
-    if (!wanted.meta.id.at.index)
-        return error{errc::invalid_option, 0, "snapshot: an id without an index"};
+    if (!wanted.meta.id.at.index) return error{errc::invalid_option, 0, snapshot_errors.no_index};
     if (wanted.meta.format != snapshot_format) {
-        return error{errc::incompatible, 0, "snapshot: another format of snapshots",
-                     wanted.meta.format};
+        return error{errc::incompatible, 0, snapshot_errors.unsupported_format, wanted.meta.format};
     }
     if (wanted.chunk_bytes == 0) wanted.chunk_bytes = stored_chunk_bytes;
     if (wanted.chunk_bytes > stored_chunk_bytes_max) {
-        return error{errc::too_large, 0, "snapshot: chunk_bytes above 64 MiB", wanted.chunk_bytes};
+        return error{errc::too_large, 0, snapshot_errors.chunk_bytes_too_large, wanted.chunk_bytes};
     }
     wanted = without_references(std::move(wanted));
     if (!wanted.sections.empty()) {
         if (const error why = check_manifest(wanted)) return why;
         if (encoded_bytes(wanted) > manifest_bytes_max)
-            return error{errc::too_large, 0, "snapshot: the manifest"};
+            return error{errc::too_large, 0, snapshot_errors.manifest_too_large};
     }
     return frame_builder(std::move(wanted));
 }
@@ -134,10 +133,10 @@ inline result<void> frame_builder::begin_section(const section_meta& of, bool re
     if (described_) return {};  // the manifest said it already
     if (const error why = check_section(of)) return why;
     if (ended_ || (!states_.empty() && !states_.back().ended)) {
-        return error{errc::invalid_option, 0, "snapshot: a section begins inside another one"};
+        return error{errc::invalid_option, 0, snapshot_errors.nested_section};
     }
     if (states_.size() == manifest_sections_max)
-        return error{errc::too_large, 0, "snapshot: sections above 4096"};
+        return error{errc::too_large, 0, snapshot_errors.too_many_sections};
 
     manifest_.sections.push_back(of);
     section_meta& begun = manifest_.sections.back();
@@ -148,29 +147,27 @@ inline result<void> frame_builder::begin_section(const section_meta& of, bool re
         begun.external_id.clear();
     }
     if (encoded_bytes(manifest_) > manifest_bytes_max)
-        return error{errc::too_large, 0, "snapshot: the manifest"};
+        return error{errc::too_large, 0, snapshot_errors.manifest_too_large};
     states_.emplace_back();
     return {};
 }
 
 inline error frame_builder::check_piece(const chunk& piece) const noexcept {
     const auto wrong = [&](const char* why) { return error{errc::corrupt, 0, why, piece.offset}; };
-    if (piece.section >= states_.size()) return wrong("snapshot.write: no such section");
+    if (piece.section >= states_.size()) return wrong(store_errors.write_no_section);
     const u64 limit = limit_of(piece.section);
     if (piece.offset > limit || piece.bytes.size() > limit - piece.offset) {
-        return wrong("snapshot.write: beyond the end of the section");
+        return wrong(store_errors.write_past_section);
     }
     if (described_) {
         const bool at_end = piece.offset + piece.bytes.size() == limit;
-        return piece.end_of_section && !at_end ? wrong("snapshot.write: the section ends elsewhere")
-                                               : error{};
+        return piece.end_of_section && !at_end ? wrong(store_errors.wrong_section_end) : error{};
     }
-    if (ended_) return wrong("snapshot.write: after the end");
+    if (ended_) return wrong(store_errors.write_after_end);
     if (piece.section + 1 != states_.size() || states_.back().ended)
-        return wrong("snapshot.write: section");
-    if (piece.offset != states_.back().held.total())
-        return wrong("snapshot.write: not the next offset");
-    if (piece.end && !piece.end_of_section) return wrong("snapshot.write: an end inside a section");
+        return wrong(store_errors.write_wrong_section);
+    if (piece.offset != states_.back().held.total()) return wrong(store_errors.write_wrong_offset);
+    if (piece.end && !piece.end_of_section) return wrong(store_errors.end_inside_section);
     return {};
 }
 
@@ -213,8 +210,7 @@ result<void> frame_builder::put(u32 section, u64 from, byte_span part, Sink& sin
     if (gathered == nullptr) {
         const u64 size = frame_end - frame_begin;
         if (gathered_bytes_ != 0 && gathered_bytes_ + size > gathered_bytes_max) {
-            return error{errc::too_large, 0, "snapshot.write: too many pieces of chunks",
-                         gathered_bytes_};
+            return error{errc::too_large, 0, store_errors.too_many_partial, gathered_bytes_};
         }
         buffer made = buffer::allocate(static_cast<u32>(size));
         if (!made.valid())
@@ -282,7 +278,7 @@ template <class Source>
 result<void> frame_builder::read_back(u32 section, u64 offset, mutable_byte_span into,
                                       Source&& read) noexcept {
     if (!holds(section, offset, into.size()))
-        return error{errc::invalid_option, 0, "snapshot.read_back: not written yet", offset};
+        return error{errc::invalid_option, 0, store_errors.not_written_yet, offset};
     const u64 end = described_ ? limit_of(section) : states_[section].held.total();
     std::vector<std::byte> whole;
     while (!into.empty()) {
@@ -344,12 +340,12 @@ result<void> frame_builder::digest_rest(u32 section, Source& read) noexcept {
     section_state& state = states_[section];
     const section_meta& wanted = manifest_.sections[section];
     if (state.held.total() != wanted.bytes) {
-        return error{errc::corrupt, 0, "snapshot.publish: a section is not complete", section};
+        return error{errc::corrupt, 0, store_errors.section_incomplete, section};
     }
     const result<u64> rest = digest_on(section, wanted.bytes, read);
     if (!rest) return rest.why();
     if (state.digest.finish() != wanted.digest) {
-        return error{errc::corrupt, 0, "snapshot.publish: a section's digest", section};
+        return error{errc::corrupt, 0, store_errors.section_digest, section};
     }
     return {};
 }
@@ -358,7 +354,7 @@ template <class Source>
 result<snapshot_manifest> frame_builder::finish(Source&& read) noexcept {
     if (!described_) {
         if (!ended_)
-            return error{errc::corrupt, 0, "snapshot.publish: the end never came"};  // known bug 62
+            return error{errc::corrupt, 0, store_errors.publish_before_end};  // known bug 62
         manifest_.meta.sections = static_cast<u32>(manifest_.sections.size());
         manifest_.meta.bytes = bytes_of(manifest_.sections);
         manifest_.meta.digest = digest_of(manifest_.sections);

@@ -93,7 +93,7 @@ public:
 
 private:
     static error ended() noexcept {
-        return {errc::invalid_option, 0, "snapshot/store/memory: the writer ended"};
+        return {errc::invalid_option, 0, detail::store_errors.memory_writer_ended};
     }
     result<void> keep(u32 section, u64 place, byte_span bytes) noexcept;
     // Returns the callback with which the builder reads stored frames.
@@ -143,13 +143,15 @@ inline result<memory_snapshots::writer> memory_snapshots::create(
 
 inline result<memory_snapshots::reader> memory_snapshots::open(snapshot_id id) noexcept {
     catalog::entry* const found = catalog_->find(id);
-    if (found == nullptr) return error{errc::not_found, 0, "snapshot.open", id.at.index.value};
+    if (found == nullptr)
+        return error{errc::not_found, 0, detail::store_errors.open_not_found, id.at.index.value};
     return reader(*found);
 }
 
 inline result<void> memory_snapshots::remove(snapshot_id id) noexcept {
     catalog::entry* const found = catalog_->find(id);
-    if (found == nullptr) return error{errc::not_found, 0, "snapshot.remove", id.at.index.value};
+    if (found == nullptr)
+        return error{errc::not_found, 0, detail::store_errors.remove_not_found, id.at.index.value};
     catalog_->used_bytes -= found->manifest.meta.bytes;
     catalog_->erase(found);
     return {};
@@ -157,7 +159,8 @@ inline result<void> memory_snapshots::remove(snapshot_id id) noexcept {
 
 inline result<void> memory_snapshots::settle(snapshot_id id) noexcept {
     catalog::entry* const found = catalog_->find(id);
-    if (found == nullptr) return error{errc::not_found, 0, "snapshot.settle", id.at.index.value};
+    if (found == nullptr)
+        return error{errc::not_found, 0, detail::store_errors.settle_not_found, id.at.index.value};
     found->manifest.meta.installing = false;
     return {};
 }
@@ -165,10 +168,11 @@ inline result<void> memory_snapshots::settle(snapshot_id id) noexcept {
 inline result<void> memory_snapshots::writer::keep(u32 section, u64 place,
                                                    byte_span bytes) noexcept {
     if (bytes_ + bytes.size() > catalog_->capacity_bytes - catalog_->used_bytes) {
-        return error{errc::no_space, 0, "snapshot/store/memory.write", bytes_};
+        return error{errc::no_space, 0, detail::store_errors.memory_write_full, bytes_};
     }
     buffer copy = buffer::copy_of(bytes);
-    if (!copy.valid()) return error{errc::no_space, 0, "snapshot/store/memory.write", bytes_};
+    if (!copy.valid())
+        return error{errc::no_space, 0, detail::store_errors.memory_write_full, bytes_};
     sections_[section].insert_or_assign(place, std::move(copy));
     bytes_ += bytes.size();
     return {};
@@ -196,10 +200,11 @@ inline result<snapshot_manifest> memory_snapshots::writer::publish() noexcept {
     result<snapshot_manifest> whole = builder_.finish(frames_back());
     if (!whole) return whole;
     if (to->find(whole->meta.id) != nullptr) {
-        return error{errc::invalid_option, 0, "snapshot.publish: that id is stored"};
+        return error{errc::invalid_option, 0, detail::store_errors.publish_exists};
     }
     if (whole->meta.bytes > to->capacity_bytes - to->used_bytes) {  // another writer used the space
-        return error{errc::no_space, 0, "snapshot/store/memory.publish", whole->meta.bytes};
+        return error{errc::no_space, 0, detail::store_errors.memory_publish_full,
+                     whole->meta.bytes};
     }
     section_frames sections;
     sections.resize(sections_.size());

@@ -4,6 +4,7 @@
 
 #include <vector>
 
+#include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -38,7 +39,7 @@ public:
 
 private:
     static error none() noexcept {
-        return {errc::no_snapshot, 0, "no_snapshots: this node was built without a snapshot store"};
+        return {errc::no_snapshot, 0, detail::node_errors.no_snapshot_store};
     }
 };
 

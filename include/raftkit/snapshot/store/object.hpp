@@ -89,7 +89,7 @@ private:
     error unwritable() const noexcept {
         if (!catalog_->ready()) return detail::store_not_recovered();
         if (!catalog_->options.read_only) return {};
-        return {errc::invalid_option, 0, "object_snapshots: read_only"};
+        return {errc::invalid_option, 0, detail::store_errors.read_only};
     }
 
     std::shared_ptr<catalog> catalog_;

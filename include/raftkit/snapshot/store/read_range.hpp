@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/snapshot/manifest.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -17,7 +18,7 @@ struct read_range {
 inline result<read_range> read_range_of(const snapshot_manifest& in, u32 section, u64 offset,
                                         u32 bytes_max) noexcept {
     if (section >= in.sections.size() || bytes_max == 0 || offset > in.sections[section].bytes)
-        return error{errc::invalid_option, 0, "snapshot.read: outside of the snapshot", offset};
+        return error{errc::invalid_option, 0, detail::store_errors.read_out_of_range, offset};
     const u64 left = in.sections[section].bytes - offset;
     read_range made{static_cast<u32>(std::min<u64>({left, bytes_max, stored_chunk_bytes_max}))};
     made.end_of_section = made.size == left;
@@ -38,7 +39,7 @@ inline error check_digests(const snapshot_manifest& of, u32 section, u64 first,
     const bool there = section < of.sections.size() && first <= chunks_in(of, section) &&
                        count <= chunks_in(of, section) - first;
     if (there) return {};
-    return {errc::invalid_option, 0, "snapshot.digests: outside of the snapshot", first};
+    return {errc::invalid_option, 0, detail::store_errors.digests_out_of_range, first};
 }
 
 RAFTKIT_NAMESPACE_END

@@ -14,6 +14,7 @@
 #include <optional>
 
 #include <raftkit/base/detail/errors/options.hpp>
+#include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/snapshot/store/decorator.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -135,7 +136,8 @@ private:
 
     template <class Call>
     auto insist(Call&& call) -> decltype(call()) {
-        if (ended_) return error{errc::invalid_option, 0, "retrying: the writer ended"};
+        if (ended_)
+            return error{errc::invalid_option, 0, detail::store_errors.retrying_writer_ended};
         auto made = call();
         while (!made && begin_again(made.why())) made = call();
         if (made) return made;

@@ -221,7 +221,7 @@ template <class Local, class Remote>
 result<typename tiered<Local, Remote>::writer> tiered<Local, Remote>::create(
     const snapshot_manifest& asked) {
     if (open(asked.meta.id))
-        return error{errc::invalid_option, 0, "snapshot.create: that id is stored",
+        return error{errc::invalid_option, 0, detail::store_errors.create_exists,
                      asked.meta.id.at.index.value};
     const bool overflowed = std::exchange(of_->overflowed, false);
     if (asked.meta.bytes <= of_->options.local_bytes_max && !overflowed &&

@@ -23,12 +23,12 @@ result<void> verify_snapshot(Reader& from) {
             const result<chunk> read = from.read(section, offset, whole.chunk_bytes);
             if (!read) return read.why();
             if (read->bytes.empty())
-                return error{errc::corrupt, 0, "verify_snapshot: a section is short", offset};
+                return error{errc::corrupt, 0, detail::snapshot_errors.verify_truncated, offset};
             digest.update(read->bytes.bytes());
             offset += read->bytes.size();
         }
         if (digest.finish() != whole.sections[section].digest)
-            return error{errc::corrupt, 0, "verify_snapshot: a section's digest", section};
+            return error{errc::corrupt, 0, detail::snapshot_errors.verify_digest, section};
     }
     return {};
 }

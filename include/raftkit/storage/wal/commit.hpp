@@ -357,7 +357,8 @@ result<void> wal_engine<Files, Clock>::make_room(u64 frame_bytes) noexcept {
         const bool elsewhere = secured.why().code == errc::no_space && spares_.ready() > 0;
         if (!elsewhere) return secured;
     }
-    if (!begins_segment(frame_bytes)) return error{errc::no_space, 0, "wal: the next segment"};
+    if (!begins_segment(frame_bytes))
+        return error{errc::no_space, 0, detail::storage_errors.no_next_segment};
     do {  // again only if one was gone on with that had been begun for a smaller frame
         if (auto done = rotate(frame_bytes); !done) return done;
     } while (!writer_.fits(frame_bytes));

@@ -3,6 +3,7 @@
 // frame header and every record is verified again; an entry that can't be proven right is an error,
 // never a wrong entry. Answers are runs in one fresh block.
 
+#include <raftkit/base/detail/errors/storage.hpp>
 #include <raftkit/port/events.hpp>
 #include <raftkit/storage/wal/catalog.hpp>
 #include <raftkit/storage/wal/scan.hpp>
@@ -86,7 +87,7 @@ public:
         }
         const index_t last = std::min(asked.last, places.last());
         if (asked.first > last) {
-            answer.status = {errc::not_found, 0, "wal/load: above the last entry",
+            answer.status = {errc::not_found, 0, detail::storage_errors.past_end,
                              places.last().value};
             return answer;
         }
@@ -107,7 +108,7 @@ public:
 
 private:
     static error damaged(u64 offset) noexcept {
-        return {errc::corrupt, 0, "wal/load: a record is damaged", offset};
+        return {errc::corrupt, 0, detail::storage_errors.record_corrupt, offset};
     }
 
     // Takes from `point` on what the catalog says can be found by walking from it.

@@ -12,6 +12,7 @@
 #include <array>
 #include <cstring>
 
+#include <raftkit/base/detail/errors/storage.hpp>
 #include <raftkit/io/detail/direct_io.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/storage/wal/options.hpp>
@@ -115,8 +116,7 @@ result<void> page_writer<Files>::resume(file& of, u64 end, bool filled) noexcept
     const auto front = mutable_byte_span(front_).first(static_cast<std::size_t>(end % page_bytes));
     const auto read = files_.read_at(of.handle, end - front.size(), front);
     if (!read) return read.why();
-    if (*read != front.size())
-        return error{errc::io, 0, "wal: the newest segment shrank while it was opened", end};
+    if (*read != front.size()) return error{errc::io, 0, detail::storage_errors.newest_shrank, end};
     auto again = open_filled(of.name);
     if (!again) return again.why();
     of = std::move(*again);

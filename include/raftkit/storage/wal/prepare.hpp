@@ -258,7 +258,7 @@ result<void> segment_preparer<Files>::begin_fill() noexcept {
     // free.
     const auto free = files_.free_bytes(options_->directory);
     if (free && *free < 2 * options_->segment_bytes)
-        return error{errc::no_space, 0, "wal/prepare: what is left is for a snapshot", *free};
+        return error{errc::no_space, 0, detail::storage_errors.space_reserved, *free};
     const u64 number = fresh_number();
     name_file(path_, options_->directory, {file_kind::unfinished, number});
     file_mode mode{true, true, true, direct_, options_->file_mode};

@@ -152,14 +152,14 @@ error wal_recovery<Files>::owner_mistake() const {
         if (!each.header) continue;
         if (each.header->version > placeholder_version) {
             RAFTKIT_MARK(wal_row_0_incompatible);
-            return {errc::incompatible, 0, "wal-*.log: written by a newer version",
+            return {errc::incompatible, 0, detail::storage_errors.segment_version,
                     each.header->version};
         }
         const identity& found = each.header->owner;
         if (found.cluster != owner_.cluster || found.group != owner_.group ||
             found.self != owner_.self) {
             RAFTKIT_MARK(wal_row_0_foreign);
-            return {errc::foreign, 0, "wal-*.log: of another cluster, group or node", each.seq};
+            return {errc::foreign, 0, detail::storage_errors.foreign_segment, each.seq};
         }
     }
     return {};
@@ -195,21 +195,20 @@ result<wal_verdict> wal_recovery<Files>::decide() {
     if (const error mistake = owner_mistake()) return mistake;
     if (seen_.empty()) {
         RAFTKIT_MARK(wal_row_1_log_missing);
-        damaged(1, damaged_part::hard_state, 1, 0,
-                "wal: node.identity is there, the log is missing");
+        damaged(1, damaged_part::hard_state, 1, 0, detail::storage_errors.log_missing);
         return std::move(verdict_);
     }
     if (!known_) {
         RAFTKIT_MARK(wal_row_1_identity_missing);
         damaged(1, damaged_part::hard_state, seen_.back().seq, 0,
-                "wal: the log is there, node.identity is missing");
+                detail::storage_errors.identity_missing);
         return std::move(verdict_);
     }
     if (auto done = pass_placeholder(); !done) return done.why();
     if (!seen_.back().good()) {
         RAFTKIT_MARK(wal_row_2_header);
         damaged(2, damaged_part::hard_state, seen_.back().seq, 0,
-                "wal: the newest segment's header or size");
+                detail::storage_errors.newest_corrupt);
         return std::move(verdict_);
     }
     if (auto done = read_run(); !done) return done.why();
@@ -276,7 +275,7 @@ result<void> wal_recovery<Files>::read_frames(const segment_seen& of, const segm
         const auto seen = read_frame(window, header, verdict_.end);
         if (!seen) return seen.why();
         if (seen->verdict == frame_verdict::incompatible) {
-            return error{errc::incompatible, 0, "wal-*.log: a frame of a newer version",
+            return error{errc::incompatible, 0, detail::storage_errors.frame_version,
                          seen->header.flags};
         }
         if (seen->verdict == frame_verdict::invalid) break;
@@ -294,7 +293,7 @@ result<void> wal_recovery<Files>::read_frames(const segment_seen& of, const segm
         verdict_.end.chain != next->header->chain) {
         RAFTKIT_MARK(wal_row_3_predecessor);
         damaged(3, damaged_part::log, of.seq, verdict_.end.offset,
-                "wal: a frame before the newest segment", verdict_.log.last().index.next(),
+                detail::storage_errors.old_frame_corrupt, verdict_.log.last().index.next(),
                 next->header->last.index);
         return replayed_ ? result<void>() : hear_newest();
     }
@@ -310,11 +309,11 @@ void wal_recovery<Files>::next_missing() {
     if (verdict_.placeholder != 0) {  // it was begun after all
         RAFTKIT_MARK(wal_row_2_header);
         return damaged(2, damaged_part::hard_state, verdict_.placeholder, 0,
-                       "wal: the newest segment's header or size");
+                       detail::storage_errors.newest_corrupt);
     }
     RAFTKIT_MARK(wal_row_4_sealed);
     damaged(4, damaged_part::hard_state, verdict_.newest.seq + 1, 0,
-            "wal: the newest segment is missing", verdict_.log.last().index.next());
+            detail::storage_errors.newest_missing, verdict_.log.last().index.next());
 }
 
 // What the newest segment says, if it was not asked yet: damage was found before its end.
@@ -367,7 +366,7 @@ result<void> wal_recovery<Files>::judge_tail(file_window<Files>& window, const s
     if (tail->proof) {
         RAFTKIT_MARK(wal_row_6_proven);
         damaged(6, damaged_part::log, in.seq, verdict_.end.offset,
-                "wal: a frame that was durable is damaged", missing, tail->proof->last.index);
+                detail::storage_errors.durable_frame_corrupt, missing, tail->proof->last.index);
         verdict_.last_word = tail->proof;
         return {};
     }

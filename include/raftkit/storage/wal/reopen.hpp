@@ -49,8 +49,7 @@ result<recovered_log> wal_engine<Files, Clock>::open(const identity& who, comple
     spares_.adopt(verdict->spares, verdict->unfinished);
     if (!verdict->fresh) return open_found(std::move(*verdict), std::move(**stored));
     if (who.cluster == 0 || who.group == 0 || !who.self) {
-        return error{errc::invalid_option, 0,
-                     "wal: a new directory needs who.cluster, who.group and who.self"};
+        return error{errc::invalid_option, 0, detail::storage_errors.needs_identity};
     }
     if (auto done = drop_stale(*verdict); !done) return done.why();
     return open_new(who);
@@ -195,7 +194,7 @@ result<void> wal_engine<Files, Clock>::write_unproven(const wal_verdict& verdict
         if (!seen) return seen.why();
         if (seen->verdict != wal_disk::frame_verdict::valid) {
             // Its page has just been dropped, and the disk never had it. The next open() cuts it.
-            return error{errc::io, 0, "wal: a frame was in memory alone, and is gone", at.offset};
+            return error{errc::io, 0, detail::storage_errors.unsynced_frame_lost, at.offset};
         }
         if (auto done = files_.write_at(newest, at.offset, std::span(&seen->bytes, 1)); !done) {
             return done;

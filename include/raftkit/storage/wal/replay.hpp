@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/errors/storage.hpp>
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/core/configuration.hpp>
 #include <raftkit/storage/wal/catalog.hpp>
@@ -82,10 +83,10 @@ inline error log_replay::take_hard(const frame_header& header) noexcept {
     // A rotation gives the header the term and vote of the frame that is to come. If a crash took
     // that frame they were never promised, and the next life went on without them.
     if (!std::exchange(frame_seen_, true) && !from_start_) hard_ = {{}, {}, hard_.commit_hint};
-    if (header.term < hard_.term) return gap("wal/replay: the term fell", header.number);
+    if (header.term < hard_.term) return gap(detail::storage_errors.term_fell, header.number);
     const bool revoted =
         header.term == hard_.term && hard_.voted_for && header.voted_for != hard_.voted_for;
-    if (revoted) return gap("wal/replay: two votes in one term", header.number);
+    if (revoted) return gap(detail::storage_errors.two_votes, header.number);
     hard_.term = header.term;
     hard_.voted_for = header.voted_for;
     return {};
@@ -108,17 +109,15 @@ inline void log_replay::truncate_to(index_t kept) noexcept {
 
 inline error log_replay::take_entry(const entry_view& entry) {
     const index_t index = entry.at.index;
-    if (index <= base_.at.index)
-        return gap("wal/replay: an entry at or below the base", index.value);
-    if (index > last_.index.next())
-        return gap("wal/replay: entries are missing", last_.index.value + 1);
+    if (index <= base_.at.index) return gap(detail::storage_errors.entry_compacted, index.value);
+    if (index > last_.index.next()) return gap(detail::storage_errors.gap, last_.index.value + 1);
     const std::optional<term_t> before = term_at(index.previous());
     if (before && entry.at.term < *before)
-        return gap("wal/replay: an entry's term fell", index.value);
+        return gap(detail::storage_errors.entry_term_fell, index.value);
     if (index <= last_.index) truncate_to(index.previous());
     if (!present_ || index < present_) present_ = index;
     if (frame_first_ && index != frame_last_.next()) {
-        return gap("wal/replay: a frame's entries are not consecutive", index.value);
+        return gap(detail::storage_errors.frame_not_consecutive, index.value);
     }
     if (!frame_first_) frame_first_ = index;
     frame_last_ = index;
@@ -140,13 +139,13 @@ inline error log_replay::take_base(const record_header& record, byte_span payloa
     if (!decoded) return decoded.why();
     if (record.kind == static_cast<u8>(local_record::reset)) {
         if (frame_first_)
-            return gap("wal/replay: a reset behind entries of its frame", record.at.index.value);
+            return gap(detail::storage_errors.reset_after_entries, record.at.index.value);
         truncate_to({});
         present_ = {};
         last_ = record.at;
         places_.reset(record.at.index);
     } else if (record.at.index > last_.index || record.at.index < base_.at.index) {
-        return gap("wal/replay: a base outside the log", record.at.index.value);
+        return gap(detail::storage_errors.base_outside_log, record.at.index.value);
     }
     base_ = {record.at, std::move(*decoded)};
     base_seen_ = true;
@@ -161,13 +160,13 @@ inline error log_replay::take_record(const std::byte* at) {
         case static_cast<u8>(local_record::base):
         case static_cast<u8>(local_record::reset): return take_base(record, payload);
         case static_cast<u8>(local_record::fence): {
-            if (payload.size() != fence_payload_bytes) return gap("wal/replay: fence record");
+            if (payload.size() != fence_payload_bytes) return gap(detail::storage_errors.bad_fence);
             const fence_mark fence = load_fence(payload.data());
             fence_.reset();
             if (fence.at_damage) fence_ = fence;  // without a term: it was lifted
             return {};
         }
-        default: return {errc::incompatible, 0, "wal/replay: unknown kind of record", record.kind};
+        default: return {errc::incompatible, 0, detail::storage_errors.unknown_record, record.kind};
     }
 }
 
@@ -179,27 +178,24 @@ inline error log_replay::apply(const frame_header& header, byte_span body, u64 s
          at += run_view::record_stride(at)) {
         if (const error why = take_record(at)) return why;
     }
-    if (header.last != last_)
-        return gap("wal/replay: the frame ends elsewhere than it says", header.number);
+    if (header.last != last_) return gap(detail::storage_errors.frame_end_differs, header.number);
     if (frame_first_) places_.frame(frame_first_, frame_last_, segment, offset);
     return {};
 }
 
 inline error log_replay::finish() {
     const index_t base = base_.at.index;
-    if (last_.term > hard_.term)
-        return gap("wal/replay: the last entry's term is above the hard state's");
+    if (last_.term > hard_.term) return gap(detail::storage_errors.term_above_stored);
     // The record of the base holds the configuration; only a log that begins at its very start, and
     // has no base, may lack one.
     if (!base_seen_ && (!from_start_ || base_.at != log_id{}))
-        return gap("wal/replay: the record of the base is missing");
-    if (last_.index < base)
-        return gap("wal/replay: the log ends below its base", last_.index.value);
+        return gap(detail::storage_errors.base_missing);
+    if (last_.index < base) return gap(detail::storage_errors.ends_before_base, last_.index.value);
     if (last_.index == base && last_ != base_.at)
-        return gap("wal/replay: the log ends at its base with another term", base.value);
-    if (!last_.index.next()) return gap("wal/replay: no index is left", last_.index.value);
+        return gap(detail::storage_errors.base_term_differs, base.value);
+    if (!last_.index.next()) return gap(detail::storage_errors.index_exhausted, last_.index.value);
     if (last_.index > base && (!present_ || present_ > base.next())) {
-        return gap("wal/replay: entries above the base are missing", base.value + 1);
+        return gap(detail::storage_errors.gap_at_start, base.value + 1);
     }
     const std::optional<term_t> first = last_.index > base ? term_at(base.next()) : std::nullopt;
     std::size_t covered = 0;

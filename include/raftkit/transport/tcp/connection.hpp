@@ -145,9 +145,9 @@ public:
     // room. Requires: every whole frame was taken.
     result<u64> read(u32 body_bytes_max, u32 reserve_max = ~u32{0}) noexcept {
         if (!make_room(body_bytes_max, reserve_max))
-            return error{errc::too_large, 0, "transport/tcp.input"};
+            return error{errc::too_large, 0, transport_errors.input_too_large};
         if (input_ == nullptr || filled_ == input_->capacity)
-            return error{errc::busy, ENOMEM, "transport/tcp.input"};
+            return error{errc::busy, ENOMEM, transport_errors.input_too_large};
         const auto taken =
             stream.read(socket_, {input_->bytes() + filled_, input_->capacity - filled_});
         if (taken) filled_ += static_cast<u32>(*taken);
@@ -206,7 +206,7 @@ private:
     result<void> wait_for_rest(const frame_head& head, const std::byte* at) noexcept {
         if (head_checked_ || filled_ - parsed_ < head.head_bytes()) return {};
         if (!detail::head_is_sound(head, at))
-            return error{errc::corrupt, 0, "transport/wire.head_checksum"};
+            return error{errc::corrupt, 0, transport_errors.head_checksum};
         head_checked_ = true;
         return {};
     }

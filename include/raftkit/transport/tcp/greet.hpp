@@ -40,7 +40,7 @@ void tcp_state<Stream>::take_hello(tcp_connection& from, const hello& greeting) 
     const tcp_peer* known = peers_.find(greeting.from);
     const auto bad = judge_hello(greeting, self_, known == nullptr ? 0 : known->incarnation);
     if (bad == refusal_reason::other_cluster && greeting.cluster >> 32 != self_.cluster >> 32)
-        return refuse(from, greeting.from, *bad, "transport: of another cluster name");
+        return refuse(from, greeting.from, *bad, transport_errors.other_cluster_name);
     if (bad) {
         const u64 cluster = *bad == refusal_reason::other_cluster ? greeting.cluster : 0;
         refuse(from, greeting.from, *bad);
@@ -51,7 +51,7 @@ void tcp_state<Stream>::take_hello(tcp_connection& from, const hello& greeting) 
     }
     if (from.dialled() && (greeting.from != from.peer || greeting.lane != from.lane)) {
         return refuse(from, from.peer, refusal_reason::wrong_target,
-                      "transport: another node answers");
+                      transport_errors.wrong_node_answered);
     }
     if (known == nullptr && peers_.size() >= peers_known_max) return end(from);
     tcp_peer* peer = &peer_for(greeting.from);
@@ -63,7 +63,7 @@ void tcp_state<Stream>::take_hello(tcp_connection& from, const hello& greeting) 
     tcp_link& link = peer->link(greeting.lane);
     if (!from.dialled()) {
         if (link.accepted != nullptr && runs_twice(link, from)) {
-            constexpr const char* place = "transport: runs twice";
+            constexpr const char* place = transport_errors.duplicate;
             const bool better = calls_from_listed_host(link, from);
             if (!better || calls_from_listed_host(link, *link.accepted))
                 return refuse(from, greeting.from, refusal_reason::own_id, place);

@@ -6,6 +6,7 @@
 #include <concepts>
 
 #include <raftkit/base/checksum.hpp>
+#include <raftkit/base/detail/errors/transport.hpp>
 #include <raftkit/transport/wire.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -129,10 +130,10 @@ result<wire_frame> decode_body(const frame_head& head, const std::byte* at, bloc
         for_each_field(*std::get_if<Body>(&frame.body), reader);
     }
     if (head.tail_crc != reader.expected_tail_crc()) {
-        decoded = bad_frame("transport/wire.tail_checksum");
+        decoded = bad_frame(transport_errors.tail_checksum);
     } else if (!reader.complete()) {
-        decoded = std::is_same_v<Frame, Body> ? bad_frame("transport/wire.control")
-                                              : bad_frame("transport/wire.message");
+        decoded = std::is_same_v<Frame, Body> ? bad_frame(transport_errors.bad_control)
+                                              : bad_frame(transport_errors.bad_message);
     }
     return decoded;
 }
@@ -143,12 +144,12 @@ inline result<frame_head> peek_head(const std::byte* at, u32 body_bytes_max,
     const u8 kind = load_le<u8>(at + 9);
     const frame_head head{load_le<u32>(at), load_le<u32>(at + 4), static_cast<frame_kind>(kind),
                           load_le<u16>(at + 10), load_le<u32>(at + 12)};
-    if (!kind_is_known) return bad_frame("transport/wire.kind", kind);
+    if (!kind_is_known) return bad_frame(transport_errors.bad_kind, kind);
     if (head.body_bytes > body_bytes_max)
-        return error{errc::too_large, 0, "transport/wire.length", head.body_bytes};
+        return error{errc::too_large, 0, transport_errors.frame_too_large, head.body_bytes};
     if (head.fixed_bytes > frame_fixed_max || head.fixed_bytes > head.body_bytes ||
         head.fixed_bytes % 8 != 0) {
-        return bad_frame("transport/wire.fixed_length", head.fixed_bytes);
+        return bad_frame(transport_errors.bad_fixed_length, head.fixed_bytes);
     }
     return head;
 }
@@ -157,7 +158,7 @@ inline result<frame_head> peek_head(const std::byte* at, u32 body_bytes_max,
 
 inline result<frame_head> peek_frame(const std::byte* at, u32 body_bytes_max) noexcept {
     if (load_le<u8>(at + 8) != wire_version)
-        return error{errc::incompatible, 0, "transport/wire.version"};
+        return error{errc::incompatible, 0, detail::transport_errors.bad_version};
     const u8 kind = load_le<u8>(at + 9);
     const bool known = detail::has_kind<message>(kind) || detail::has_kind<bulk_message>(kind) ||
                        kind == detail::kind_of<hello> || kind == detail::kind_of<refusal>;
@@ -171,7 +172,8 @@ inline bool detail::head_is_sound(const frame_head& head, const std::byte* at) n
 inline result<wire_frame> decode_frame(const frame_head& head, block& from, u32 offset,
                                        node_id peer, u64 incarnation) noexcept {
     const std::byte* at = from.bytes() + offset;
-    if (!detail::head_is_sound(head, at)) return detail::bad_frame("transport/wire.head_checksum");
+    if (!detail::head_is_sound(head, at))
+        return detail::bad_frame(detail::transport_errors.head_checksum);
     const auto kind = static_cast<u8>(head.kind);
     if (detail::has_kind<message>(kind)) {
         return detail::dispatch_on_kind<message>(kind, [&]<class Body>(const Body&) {
@@ -184,7 +186,8 @@ inline result<wire_frame> decode_frame(const frame_head& head, block& from, u32 
         });
     }
     if (head.kind == frame_kind::hello) return detail::decode_body<hello, hello>(head, at, from);
-    if (head.kind != frame_kind::refusal) return detail::bad_frame("transport/wire.kind");
+    if (head.kind != frame_kind::refusal)
+        return detail::bad_frame(detail::transport_errors.bad_kind);
     return detail::decode_body<refusal, refusal>(head, at, from);
 }
 

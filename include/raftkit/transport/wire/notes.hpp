@@ -140,21 +140,21 @@ private:
 /// Decodes an extension message, which borrows its bytes from the frame. `head` is the result of
 /// peek_note(), and `at` must point to the whole frame. Fails with `corrupt`.
 inline result<core::note> decode_note(const frame_head& head, const std::byte* at) noexcept {
-    if (!head_is_sound(head, at)) return bad_frame("transport/wire.head_checksum");
+    if (!head_is_sound(head, at)) return bad_frame(transport_errors.head_checksum);
     core::note body = dispatch_on_kind<core::note>(static_cast<u8>(head.kind),
                                                    [](auto empty) { return core::note(empty); });
     note_reader reader(head, at, nullptr);
     for_each_field(body, reader);
     if (head.tail_crc != reader.expected_tail_crc() || !reader.tail_is_used())
-        return bad_frame("transport/wire.tail_checksum");
+        return bad_frame(transport_errors.tail_checksum);
     if (auto* m = std::get_if<core::about>(&body)) {
         m->priority = std::min(m->priority, core::about{}.priority);
         const bool ordered = m->speaks_min <= m->speaks_max && m->level_min <= m->level_max &&
                              m->commands_min <= m->commands_max;
         if (!reader.fields_are_valid() || !ordered || m->speaks_max < note_version)
-            return bad_frame("transport/wire.about");
+            return bad_frame(transport_errors.bad_about);
     }
-    if (!reader.fields_are_valid()) return bad_frame("transport/wire.message");
+    if (!reader.fields_are_valid()) return bad_frame(transport_errors.bad_message);
     return body;
 }
 

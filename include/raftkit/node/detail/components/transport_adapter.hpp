@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include <raftkit/base/detail/errors/transport.hpp>
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/concepts/transport.hpp>
 #include <raftkit/node/options.hpp>
@@ -69,12 +70,10 @@ rejection read_rejection(const rejection_report auto& report) noexcept {
         if (read.event.why) read.event.text = report.text;
     }
     if (read.event.why) return read;
-    read.event.why = read.by_peer
-                         ? error{errc::foreign, 0, "transport: the peer refuses this node"}
-                         : error{errc::foreign, 0, "transport: the peer is another than it was"};
+    read.event.why = read.by_peer ? error{errc::foreign, 0, transport_errors.rejected}
+                                  : error{errc::foreign, 0, transport_errors.unexpected_peer};
     if constexpr (requires { report.garbage(); }) {
-        if (report.garbage())
-            read.event.why = {errc::corrupt, 0, "transport: damaged, connection closed"};
+        if (report.garbage()) read.event.why = {errc::corrupt, 0, transport_errors.corrupt_closed};
     }
     return read;
 }

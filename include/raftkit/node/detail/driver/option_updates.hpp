@@ -30,11 +30,11 @@ public:
         const auto fixed = [](const char* row) { return error{errc::invalid_option, 0, row}; };
         if (next.who.self != initial_.who.self || next.who.cluster != initial_.who.cluster ||
             next.who.group != initial_.who.group)
-            return fixed("who: cannot be changed");
+            return fixed(option_errors.who_changed);
         if (next.cluster_name != initial_.cluster_name)
-            return fixed("cluster_name: cannot be changed");
+            return option_errors.cluster_name_changed.with(next.cluster_name);
         if (next.snapshot_chunk_bytes != initial_.snapshot_chunk_bytes)
-            return fixed("snapshot_chunk_bytes: cannot be changed");
+            return option_errors.chunk_bytes_changed.with(next.snapshot_chunk_bytes);
         delete queued_.exchange(copy.release(), std::memory_order_acq_rel);
         return {};
     }

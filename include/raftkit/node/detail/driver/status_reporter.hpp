@@ -45,12 +45,12 @@ public:
         published_at_ = state_.now;
         const node_id old = status.needs_upgrade;
         if (std::exchange(reported_old_member_, old) != old && old) {
-            const error why{errc::incompatible, 0, "level: a member must be upgraded", old.value};
+            const error why{errc::incompatible, 0, membership_errors.must_upgrade, old.value};
             notify_(rejected{old, why});
         }
         if (status.rejected <= reported_drops_) return;
         const u64 dropped = status.rejected - std::exchange(reported_drops_, status.rejected);
-        notify_(rejected{{}, {errc::unauthentic, 0, "core: messages dropped"}, dropped});
+        notify_(rejected{{}, {errc::unauthentic, 0, core_errors.messages_dropped}, dropped});
     }
 
     void report_commit() noexcept {

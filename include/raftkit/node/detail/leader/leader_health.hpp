@@ -84,7 +84,7 @@ private:
         }
         if (state_.now < awaited_since_ + state_.options.election_timeout_min) return;
         if (now.transfer_target) return;
-        const error why{errc::timed_out, 0, "node: the others store faster than this node's log"};
+        const error why{errc::timed_out, 0, node_errors.slow_log};
         if (transfer_begun_) {
             reason_ = why;
             return state_.core->step_aside();
@@ -108,7 +108,7 @@ private:
         if (!target) return;
         full_disk_.extend(state_.now, minutes(10), minutes(24 * 60));
         last_transfer_ = {now.last, now.term};
-        transfer(target, {errc::no_space, 0, "node: no space for the log"});
+        transfer(target, {errc::no_space, 0, node_errors.no_space});
     }
 
     // Considers only the voters that have the whole log. Returns 0 if there is none.

@@ -41,8 +41,8 @@ public:
     error check_supported(const configuration& members) const noexcept {
         if (core::can_follow(own_, members)) return {};
         if ((members.traits & ~u32{own_.traits}) != 0)
-            return {errc::incompatible, 0, "level: the cluster has requests with keys"};
-        return {errc::incompatible, 0, "level: the cluster has newer commands", members.commands};
+            return {errc::incompatible, 0, membership_errors.cluster_idempotent};
+        return {errc::incompatible, 0, membership_errors.cluster_command_version, members.commands};
     }
 
     void advance() noexcept {
@@ -60,7 +60,7 @@ public:
 
     /// Implements raise_level(). Returns index 0 if there is nothing to raise.
     result<log_id> raise_now() noexcept {
-        if (!state_.leads()) return error{errc::not_leader, 0, "raise_level"};
+        if (!state_.leads()) return error{errc::not_leader, 0, membership_errors.raise_level};
         const configuration& now = state_.core->members();
         if (now.joint || now.index > state_.core->commit())
             return error{errc::change_in_progress, 0, "core.change_members"};
@@ -69,11 +69,11 @@ public:
             return log_id{};
         const survey all = survey_members();
         if (all.unknown)
-            return error{errc::busy, 0, "level: a member is not connected", all.unknown.value};
+            return error{errc::busy, 0, membership_errors.level_not_connected, all.unknown.value};
         const bool higher = all.common.level > now.level || all.common.commands > now.commands ||
                             (all.common.traits & ~now.traits) != 0;
         if (higher) return state_.core->raise_level(all.common);
-        return error{errc::invalid_change, 0, "level: a member's program knows less",
+        return error{errc::invalid_change, 0, membership_errors.level_unsupported,
                      all.oldest.value};
     }
 

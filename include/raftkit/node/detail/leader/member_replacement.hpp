@@ -22,8 +22,8 @@ public:
         if (request_ != nullptr)
             return state_.reject(request, {errc::change_in_progress, 0, "core.change_members"});
         if (request.gone == request.fresh) {
-            return state_.reject(request, {errc::invalid_change, 0, "replace_member: the same id",
-                                           request.gone.value});
+            return state_.reject(
+                request, {errc::invalid_change, 0, membership_errors.same_id, request.gone.value});
         }
         request_ = &request;
         term_ = state_.core->term();
@@ -35,7 +35,7 @@ public:
         if (request_ != nullptr) advance_request();
     }
     void fail_requests(errc why) noexcept {
-        if (request_ != nullptr) complete({why, 0, "request"});
+        if (request_ != nullptr) complete({why, 0, request_errors.request});
     }
     instant deadline() const noexcept { return request_ != nullptr ? request_->deadline : never; }
 
@@ -56,10 +56,10 @@ private:
         const bool committed = is_done(latest) && latest.index <= state_.core->commit();
         if (committed && latest.index <= state_.core->applied()) return complete({});
         if (request_->cancel_asked.load(std::memory_order_relaxed))
-            return complete({errc::cancelled, 0, "request"});
+            return complete({errc::cancelled, 0, request_errors.request});
         if (request_->deadline <= state_.now)
-            return complete(
-                {errc::timed_out, 0, "replace_member: too late", request_->fresh.value});
+            return complete({errc::timed_out, 0, membership_errors.replacement_timed_out,
+                             request_->fresh.value});
         if (committed) return;
         if (!state_.leads() || state_.core->term() != term_)
             return complete({errc::not_leader, 0, "replace_member", state_.leader().value});
@@ -74,17 +74,16 @@ private:
         const member_care::replacement& request = *request_;
         const member* fresh = latest.find(request.fresh);
         if (!is_listed(latest, request.gone))
-            return {errc::invalid_change, 0, "replace_member: no member", request.gone.value};
+            return {errc::invalid_change, 0, membership_errors.not_member, request.gone.value};
         if (fresh != nullptr && fresh->role == member_role::voter)
-            return {errc::invalid_change, 0, "replace_member: a voter already",
-                    request.fresh.value};
+            return {errc::invalid_change, 0, membership_errors.already_voter, request.fresh.value};
         configuration next = latest;
         if (fresh == nullptr) {
             next.members.push_back({request.fresh, member_role::learner, {}, 0, request.address});
         } else if (!request.address.empty() && request.address != fresh->address) {
             // A mistyped address must not disconnect a learner that has already answered.
             if (fresh->incarnation != 0)
-                return about({errc::invalid_change, 0, "replace_member: elsewhere"},
+                return about({errc::invalid_change, 0, membership_errors.other_address},
                              fresh->address);
             for (member& each : next.members) {
                 if (each.id == request.fresh) each.address = request.address;
@@ -101,7 +100,8 @@ private:
 
     void complete(error status) noexcept {
         RAFTKIT_ASSERT(request_ != nullptr);
-        if (status && appended_) status = unknown_outcome(status.code, "replace_member: begun");
+        if (status && appended_)
+            status = unknown_outcome(status.code, membership_errors.replacement_begun);
         state_.complete(*std::exchange(request_, nullptr), status);
     }
 

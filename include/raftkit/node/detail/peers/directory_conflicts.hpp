@@ -7,6 +7,7 @@
 // decision is durable. After a crash in between, the next rejection repeats both steps. Event loop
 // only.
 
+#include <raftkit/base/detail/errors/storage.hpp>
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/concepts/transport.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
@@ -29,7 +30,7 @@ public:
     error check_superseded(const peer_book& book) const noexcept {
         const u64 reported_by = book.find(state_.self.self);
         if (reported_by == 0) return {};
-        return {errc::foreign, 0, "node.identity: superseded", reported_by};
+        return {errc::foreign, 0, storage_errors.superseded, reported_by};
     }
 
     void on_rejected_by(node_id peer) noexcept {
@@ -63,8 +64,9 @@ public:
 private:
     // A cluster that has named only the members of its bootstrap list cannot have told `peer` about
     // any directory. A peer inside the list proves nothing: it may itself be wiped, and have met a
-    // node that was started on an empty disk by mistake. Version 0.2 left a directory that was added
-    // again looking like a founder, so `joined` needs further proof: the log, or else the options.
+    // node that was started on an empty disk by mistake. Version 0.2 left a directory that was
+    // added again looking like a founder, so `joined` needs further proof: the log, or else the
+    // options.
     bool founded_apart_from(node_id peer) const noexcept {
         const configuration* list = state_.core->stored_bootstrap_list();
         const std::optional<configuration>& given = initial_.bootstrap;

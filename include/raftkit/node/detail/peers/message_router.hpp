@@ -158,7 +158,7 @@ private:
         if (check_run(entries.span(), entries.first, entries.term, entries.count).sound) return;
         // A transport that closes the connection also reports the corruption.
         if (transport_adapter::distrust(transport_, dropped.peer)) return;
-        notify_(rejected{dropped.peer, {errc::corrupt, 0, "node: a peer's entries are damaged"}});
+        notify_(rejected{dropped.peer, {errc::corrupt, 0, node_errors.corrupt_entries}});
     }
 
     void on_announcement(node_id from, const core::about& announced) noexcept {
@@ -177,8 +177,8 @@ private:
             mismatch_.record(peer, report.cluster, state_.self.cluster, state_.options,
                              state_.imported_state);
         }
-        // A running cluster never connects to a node that it does not list, so such a node only gets
-        // this rejection, which does not carry the cluster's id.
+        // A running cluster never connects to a node that it does not list, so such a node only
+        // gets this rejection, which does not carry the cluster's id.
         if (report.other_cluster && report.by_peer && !mismatch_.peer) mismatch_.peer = peer;
         if (report.other_directory && report.by_peer) on_directory_rejected(peer);
         if (report.other_directory && !report.by_peer) {

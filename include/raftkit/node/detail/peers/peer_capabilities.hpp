@@ -24,7 +24,8 @@ public:
     const core::about& own() const noexcept { return own_; }
     const core::peer_programs& others() const noexcept { return others_; }
 
-    /// Makes the first announcement. A witness executes nothing, so it claims to support everything.
+    /// Makes the first announcement. A witness executes nothing, so it claims to support
+    /// everything.
     void introduce(const auto& machine, prng& random) noexcept {
         own_.level_max = core::level_newest;
         own_.commands_max = state_.is_witness ? ~u32{0} : detail::commands_known_to(machine);
@@ -63,8 +64,8 @@ public:
         if (!state_.core || last == nullptr || last->program.process != process) return;
         if (last->program.takes_no_lease) state_.core->peer_crashed(peer);
     }
-    /// Lets the core see the announcements, but only once there is one. Until then, something in the
-    /// transport may be dropping extension messages, and the core would wait for them forever.
+    /// Lets the core see the announcements, but only once there is one. Until then, something in
+    /// the transport may be dropping extension messages, and the core would wait for them forever.
     void share_with_core() noexcept {
         if (state_.core && !others_.empty()) state_.core->programs_are(others_);
     }

@@ -2,7 +2,7 @@
 // Retries the idempotent requests that were submitted to this node until the session table has
 // decided them. Each attempt goes to the current leader, which may be this node.
 //
-//   begin ─▶ wait for a leader ─▶ send an attempt ─▶ result ─▶ its index is applied here ─▶ complete
+//   begin ─▶ wait for a leader ─▶ send an attempt ─▶ result ─▶ apply its index ─▶ complete
 //                   ▲                   │
 //                   └───────────────────┘ timeout, new leader, or temporary rejection
 //
@@ -43,7 +43,7 @@ public:
     void begin(proposal& submitted) {
         const bool own_id = submitted.what == operation::kind::propose_once;
         if (!own_id && !is_sound(static_cast<any_member::write&>(submitted).key))
-            return state_.complete(submitted, {errc::invalid_option, 0, "once: no such key"});
+            return state_.complete(submitted, {errc::invalid_option, 0, request_errors.bad_id});
         advance();
         if (!leader_) return state_.complete(submitted, {errc::not_leader, 0, "core.propose"});
         const u64 number = open_.end();
@@ -91,13 +91,14 @@ public:
             }
             request.reply = reply.empty() ? buffer() : buffer::copy_of(reply);
             if (request.reply.size() != reply.size())
-                status = {errc::reply_lost, 0, "once: no memory for it"};
+                status = {errc::reply_lost, 0, request_errors.no_memory_for_reply};
             request.status = status;
             request.decided_at = at;
             advance_request(number, request);
             return pop_completed();
         }
-        // If a snapshot or a leader change has hidden the outcome, a retry learns it from the table.
+        // If a snapshot or a leader change has hidden the outcome, a retry learns it from the
+        // table.
         const bool rejected = outcome_of(status.code) == outcome::not_done;
         request.may_have_executed |= !rejected;
         request.status = rejected ? status : error{};
@@ -119,7 +120,8 @@ public:
     void check_cancellations() noexcept { due_ = earliest(due_, state_.now); }
     void fail_all(errc why) {
         for (; !open_.empty(); open_.pop_front()) {
-            if (open_.front().submitted != nullptr) fail(open_.front(), {why, 0, "request"});
+            if (open_.front().submitted != nullptr)
+                fail(open_.front(), {why, 0, request_errors.request});
         }
         RAFTKIT_ASSERT(forwarded_bytes_ == 0);
     }
@@ -177,17 +179,17 @@ private:
         if (request.decided_at && request.decided_at <= state_.core->applied())
             return state_.complete(release(request), request.status, std::move(request.reply));
         if (request.submitted->cancel_asked.load(std::memory_order_relaxed))
-            return fail(request, {errc::busy, 0, "propose: cancelled", u64(errc::cancelled)});
+            return fail(request, {errc::busy, 0, request_errors.cancelled, u64(errc::cancelled)});
         if (deadline <= state_.now) {
             if (request.status && !request.may_have_executed && request.local_attempts == 0)
                 return fail(request, request.status);
-            if (!leader_) return fail(request, {errc::not_leader, 0, "request"});
-            return fail(request, {errc::busy, 0, "propose: too late", u64(errc::timed_out)});
+            if (!leader_) return fail(request, {errc::not_leader, 0, request_errors.request});
+            return fail(request, {errc::busy, 0, request_errors.timed_out, u64(errc::timed_out)});
         }
         // A removed node receives no more entries, and no leader accepts its requests.
         if (leader_ != state_.self.self && !members.members.empty() &&
             members.find(state_.self.self) == nullptr)
-            return fail(request, {errc::not_member, 0, "node: removed from the cluster"});
+            return fail(request, {errc::not_member, 0, node_errors.removed});
         const bool enabled = (members.traits & core::trait_keyed) != 0;
         if (request.decided_at) {
             awaited_ = std::min(awaited_, request.decided_at);
@@ -209,16 +211,17 @@ private:
             due_ = earliest(due_, request.retry_at);
     }
 
-    // The cluster has not enabled request ids. A newly founded cluster enables them within a moment.
-    // In any other cluster, a command without a client's id becomes an ordinary proposal.
+    // The cluster has not enabled request ids. A newly founded cluster enables them within a
+    // moment. In any other cluster, a command without a client's id becomes an ordinary proposal.
     void wait_or_fall_back(open_request& request) {
         if (leader_) disabled_since_ = earliest(disabled_since_, state_.now);
         const bool in_time =
             !leader_ || state_.now - disabled_since_ < state_.options.election_timeout_max;
         if (levels_.request_traits() && in_time) return;
-        // An earlier attempt used a configuration that is overwritten here but may survive elsewhere.
+        // An earlier attempt used a configuration that is overwritten here but may survive
+        // elsewhere.
         if (!has_own_id(request) || request.expiry != never)
-            return fail(request, {errc::busy, 0, "once: the cluster has not agreed"});
+            return fail(request, {errc::busy, 0, request_errors.not_enabled});
         proposal& plain = release(request);
         plain.what = operation::kind::propose;
         proposer_.submit(plain);
@@ -230,7 +233,7 @@ private:
             submitted.large.valid() ? submitted.large.bytes() : submitted.command;
         if (command.size() > state_.options.command_bytes_max) {
             return fail(request,
-                        {errc::too_large, 0, "core.propose: command_bytes_max", command.size()});
+                        {errc::too_large, 0, core_errors.command_too_large, command.size()});
         }
         pop_completed();  // id_of() reads the oldest open request.
         const command_frame frame(id_of(request));
@@ -240,8 +243,8 @@ private:
         } else {
             const u64 bytes = frame.bytes().size() + command.size();
             if (bytes > core::passed_bytes_max) {
-                return fail(request,
-                            {errc::not_leader, 0, "once: too large to pass on", leader_.value});
+                return fail(request, {errc::not_leader, 0, request_errors.too_large_to_forward,
+                                      leader_.value});
             }
             forwarded_bytes_ -= std::exchange(request.forwarded_bytes, 0);
             if (forwarded_bytes_ + bytes > forwarded_bytes_max) return;
@@ -269,7 +272,7 @@ private:
             const bool has_cause =
                 why.detail == u64(errc::timed_out) || why.detail == u64(errc::cancelled);
             if (why.code == errc::busy && has_cause) cause = errc(why.detail);
-            why = unknown_outcome(cause, "propose");
+            why = unknown_outcome(cause, request_errors.propose);
         }
         request.reply.reset();
         state_.complete(release(request), why);

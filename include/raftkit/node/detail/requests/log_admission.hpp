@@ -56,8 +56,8 @@ public:
         return space_shortage::resolved;
     }
 
-    /// Returns nothing if the entries of an AppendEntries fit. Otherwise returns the request to pass
-    /// to the core instead, which lacks those entries but still counts as a heartbeat.
+    /// Returns nothing if the entries of an AppendEntries fit. Otherwise returns the request to
+    /// pass to the core instead, which lacks those entries but still counts as a heartbeat.
     std::optional<append_request> trim_if_full(const append_request& request) noexcept {
         if (request.entries.bytes == 0) return std::nullopt;
         const bool was_full = state_.now < full_until_;
@@ -90,9 +90,9 @@ private:
                (compacted || state_.core->term_at(previous.index) == previous.term);
     }
 
-    // Two kinds of small entries may use the space that a full log reserves for votes. Without a new
-    // leader's first entry, the cluster cannot even serve reads. Without the entry that concludes a
-    // replace_state(), no snapshot can be taken, so the log would never shrink.
+    // Two kinds of small entries may use the space that a full log reserves for votes. Without a
+    // new leader's first entry, the cluster cannot even serve reads. Without the entry that
+    // concludes a replace_state(), no snapshot can be taken, so the log would never shrink.
     bool may_use_reserve(const append_request& request) const noexcept {
         if (request.previous.index > state_.core->status().last) return false;
         const entry_view first = *request.entries.begin();

@@ -30,27 +30,27 @@ public:
         const operation::kind kind = request.what;
         if (state_.closing || state_.failure) return {errc::stopped, 0, "node: closing"};
         if (!state_.core && kind != serving && kind != wait_applied)
-            return {errc::not_started, 0, "node: recovering"};
+            return {errc::not_started, 0, node_errors.recovering};
         const bool idempotent = kind == propose_once || kind == propose_keyed;
         const bool appends = idempotent || kind == propose || kind == replace_member ||
                              kind == change || kind == raise_level;
         const bool reads = kind == read || kind == read_stale || kind == read_anywhere;
         if (state_.is_witness && (appends || reads)) {
             const node_id other = state_.leads() ? node_id{} : state_.leader();
-            return {errc::not_leader, 0, "node: a witness", other.value};
+            return {errc::not_leader, 0, node_errors.witness, other.value};
         }
         if (state_.operations > state_.options.operations_max && !over_limit_allowed)
-            return {errc::busy, 0, "node: operations_max"};
+            return {errc::busy, 0, node_errors.too_many_operations};
         if (request.cancel_asked.load(std::memory_order_relaxed)) {
-            return {appends ? errc::busy : errc::cancelled, 0,
-                    "node: cancelled before it was begun", u64(errc::cancelled)};
+            return {appends ? errc::busy : errc::cancelled, 0, node_errors.cancelled,
+                    u64(errc::cancelled)};
         }
         if (request.deadline <= state_.now) {
-            return {appends ? errc::busy : errc::timed_out, 0, "node: too late before it was begun",
+            return {appends ? errc::busy : errc::timed_out, 0, node_errors.timed_out,
                     u64(errc::timed_out)};
         }
         if (appends && !idempotent && state_.leads() && !admission_.has_space_for(bytes))
-            return {errc::busy, 0, "propose: no space for the log", u64(errc::no_space)};
+            return {errc::busy, 0, request_errors.no_space, u64(errc::no_space)};
         if (reads && state_.phase != node_phase::serving)
             return {errc::not_started, 0, "node: not serving yet"};
         return {};
@@ -99,7 +99,7 @@ public:
     /// for votes, because no snapshot can free space until then.
     result<log_id> append_state_chunk(byte_span chunk) noexcept {
         if (chunk.size() > replacement_header_bytes && !admission_.has_space_for(chunk.size()))
-            return error{errc::busy, 0, "replace_state: no space for the log", u64(errc::no_space)};
+            return error{errc::busy, 0, snapshot_errors.replace_no_space, u64(errc::no_space)};
         admission_.add_to_batch(record_bytes(static_cast<u32>(chunk.size())));
         // The timestamp keeps a point-in-time restore to an earlier time from including this state.
         return state_.core->propose(entry_kind::replacement, chunk, timestamp());
@@ -111,8 +111,9 @@ public:
         state_.reject(request, at.why());
     }
 
-    /// Queues committed entries in `applier`, together with the operations that proposed them. Those
-    /// operations leave `in_flight_`, which the thread that applies entries therefore never uses.
+    /// Queues committed entries in `applier`, together with the operations that proposed them.
+    /// Those operations leave `in_flight_`, which the thread that applies entries therefore never
+    /// uses.
     void pass_to_applier(const run_view& entries, auto& applier) noexcept {
         const bool has_proposals = in_flight_.concerns(entries.last(), entries.term);
         const bool digests = state_.options.digest_interval.ns != 0;
@@ -124,21 +125,21 @@ public:
             slots[at.value - entries.first.value] = &request;
         };
         const auto on_overwritten = [&](operation& request) {
-            state_.complete(request,
-                            {errc::leader_changed, 0, "propose: another entry is committed there"});
+            state_.complete(request, {errc::leader_changed, 0, request_errors.overwritten});
         };
         in_flight_.take(entries.first, entries.last(), entries.term, on_committed, on_overwritten);
     }
 
     /// Returns true if commands carry a frame for a request id. The latest configuration decides,
-    /// committed or not, because each state machine parses a command by the configuration before it.
+    /// committed or not, because each state machine parses a command by the configuration before
+    /// it.
     bool frames_commands() const noexcept {
         return MayFrame && (state_.core->members().traits & core::trait_keyed) != 0;
     }
 
 private:
-    // Returns false after rejecting `request`. Within reserved space, the conditions that hold for a
-    // whole batch have already been checked with an earlier proposal.
+    // Returns false after rejecting `request`. Within reserved space, the conditions that hold for
+    // a whole batch have already been checked with an earlier proposal.
     bool admit(operation& request, u64 bytes, bool over_limit_allowed = false) noexcept {
         const bool fast = admission_.is_reserved(bytes) && request.deadline > state_.now &&
                           state_.operations <= state_.options.operations_max && !state_.closing &&

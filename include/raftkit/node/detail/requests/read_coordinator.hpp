@@ -80,9 +80,8 @@ public:
             deposed && state_.now - deposed_since_ >= state_.options.election_timeout_max;
         if (!no_successor && reply.status != errc::not_member) return;
         deposed_leader_ = {};
-        const error why = no_successor
-                              ? error{errc::not_leader, 0, "core.read", reply.leader.value}
-                              : error{errc::not_member, 0, "read: not among the leader's members"};
+        const error why = no_successor ? error{errc::not_leader, 0, "core.read", reply.leader.value}
+                                       : error{errc::not_member, 0, request_errors.read_not_member};
         outgoing.close(reply.number, {}, [&](operation& reads) {
             unlink_each(reads, [&](operation& read) { state_.complete(read, why); });
         });
@@ -145,12 +144,12 @@ private:
         const bool remote = leader != state_.self.self;
         if (remote && !may_support_read_index(leader)) {
             const char* where =
-                Peers::has_extensions ? "read: the leader speaks wire 1" : "core.read";
+                Peers::has_extensions ? request_errors.read_needs_protocol_2 : "core.read";
             return fail_outgoing({errc::not_leader, 0, where, leader.value});
         }
         // Members may reject a removed node's connection, so their `not_member` may never arrive.
         if (remote && outgoing.has_lost(state_.now) && removal_is_applied())
-            return fail_outgoing({errc::not_member, 0, "node: removed from the cluster"});
+            return fail_outgoing({errc::not_member, 0, node_errors.removed});
         const auto number =
             outgoing.next(leader, state_.now, state_.options.heartbeat_interval * 2);
         if (!number) return;

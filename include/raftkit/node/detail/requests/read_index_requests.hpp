@@ -57,8 +57,8 @@ public:
         renewed_at_ = long_ago;
     }
 
-    /// Returns the number of a request to send to `leader` now, if one is needed. A request counts as
-    /// lost after `timeout` without a reply.
+    /// Returns the number of a request to send to `leader` now, if one is needed. A request counts
+    /// as lost after `timeout` without a reply.
     std::optional<u64> next(node_id leader, instant now, duration timeout);
     /// Marks the requests to `peer` as lost, because its connection has been re-established.
     void mark_lost(node_id peer) noexcept {

@@ -67,11 +67,11 @@ public:
     }
 
     void on_forwarded_reply(node_id from, const core::pass_tell& message) noexcept {
-        error status{message.status, 0, "propose"};
+        error status{message.status, 0, request_errors.propose};
         if (status.code == errc::not_leader) status.detail = message.leader.value;
         if (status.code == errc::outcome_unknown && message.index)
-            status = unknown_outcome(errc::stale_session, "once: forgotten");
-        if (status.code == errc::stale_session) status.where = "once: never";
+            status = unknown_outcome(errc::stale_session, request_errors.forgotten);
+        if (status.code == errc::stale_session) status.where = request_errors.never_executed;
         byte_span reply = message.reply.bytes();
         std::string converted;
         if (state_.reply_converter != nullptr && !status) {
@@ -118,7 +118,8 @@ private:
             return done.owner->report_result(done, status, reply, true);
         done.reply = reply.empty() ? buffer() : buffer::copy_of(reply);
         const bool copied = done.reply.size() == reply.size();
-        done.status = copied ? status : unknown_outcome(errc::busy, "once: no memory for it");
+        done.status =
+            copied ? status : unknown_outcome(errc::busy, request_errors.no_memory_for_reply);
         done.what = operation::kind::job;
         done.finish = [](operation& job, error, byte_span) noexcept {
             auto& returned = static_cast<attempt&>(job);

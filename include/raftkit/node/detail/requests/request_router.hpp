@@ -102,7 +102,7 @@ public:
         const configuration& members = state_.core->members();
         if (members.joint || members.find(state_.core->who().self) != nullptr) return;
         if (applier_.applied() < std::max(members.index, state_.core->status().commit)) return;
-        fail_proposals(errc::not_member, "node: removed from the cluster");
+        fail_proposals(errc::not_member, node_errors.removed);
         if (saves_wait)
             snapshots_->fail_waiting_requests(
                 {errc::not_member, 0, "snapshot_now: removed in a replacement"});
@@ -117,7 +117,7 @@ public:
         waiting.end_all(errc::stopped, state_.completer());
         duties_.fail_requests(errc::stopped);
         idempotent.fail_all(errc::stopped);
-        reads.fail_outgoing({errc::stopped, 0, "request"});
+        reads.fail_outgoing({errc::stopped, 0, request_errors.request});
     }
 
     void complete_cancelled() noexcept {
@@ -194,7 +194,7 @@ private:
     void begin_transfer(leadership_transfer& request) noexcept {
         // The core may have finished the last transfer in this iteration, before its request knows.
         if (waiting.transfers())
-            return state_.complete(request, {errc::busy, 0, "transfer: one is running"});
+            return state_.complete(request, {errc::busy, 0, membership_errors.transfer_running});
         const result<void> begun = state_.core->transfer_to(request.to);
         begun ? waiting.transferring(request) : state_.complete(request, begun.why());
     }

@@ -46,7 +46,7 @@ public:
                              options.snapshot_backoff_max))
             return start_transfer(what);
         if (followers_.in_vain(what.to) < 2) return;  // A single burst of writes is not reported.
-        const error why{errc::timed_out, 0, "a peer takes entries more slowly than they come"};
+        const error why{errc::timed_out, 0, node_errors.slow_peer};
         parts_.notify(snapshot_failed{bulk_use::send, {}, why, {}, what.to});
     }
 
@@ -83,7 +83,7 @@ public:
         const bool current = sent != nullptr && sent->id == done.id;
         if (done.status == install_status::busy && current) {
             progress.waiting({bulk_use::send, from, done.id, 0, sent->bytes_total},
-                             {errc::busy, 0, "sender: the peer is busy"});
+                             {errc::busy, 0, snapshot_errors.receiver_busy});
         }
         // These two responses are not final. The transfer continues, and the offer is repeated.
         if (done.status == install_status::installing || done.status == install_status::busy)
@@ -113,7 +113,8 @@ public:
     }
     void transfer_failed(node_id to, snapshot_id id, errc why) {
         shared_.progress.end(bulk_use::send, to);
-        const char* where = why == errc::timed_out ? "sender: the peer asks for nothing" : "sender";
+        const char* where =
+            why == errc::timed_out ? snapshot_errors.receiver_silent : snapshot_errors.sender;
         parts_.notify(snapshot_failed{bulk_use::send, id.at, {why, 0, where}, {}, to});
         parts_.core->ship_ended(to, id, why);
         shared_.check_compaction = true;
@@ -131,7 +132,7 @@ public:
         sender_.each_queued([this](node_id to, const snapshot_meta& meta) {
             shared_.progress.waiting(
                 {bulk_use::send, to, meta.id, 0, meta.bytes},
-                {errc::busy, 0, "sender: snapshot_sends_max", parts_.options.snapshot_sends_max});
+                {errc::busy, 0, snapshot_errors.too_many_sends, parts_.options.snapshot_sends_max});
         });
     }
     instant deadline() const noexcept {
@@ -284,14 +285,14 @@ public:
         };
         // The node keeps its place in the quota's queue for twice the longest gap between offers.
         if (!slot_.take(parts_.now, parts_.now + parts_.options.heartbeat_interval * 20))
-            return refuse("receiver: installs_max");
+            return refuse(snapshot_errors.too_many_installs);
         const install_clash clash{shared_.saves.saving(), meta.id.at};
         // Cancelling a save that has not started loses no work.
         const clash_verdict verdict = save_waits_for_quota ? clash_verdict::cancel_save
                                                            : parts_.policies.conflict.decide(clash);
         if (!shared_.saves.install_began(verdict, shared_.actions)) {
             slot_.give();
-            return refuse("receiver: the conflict policy");
+            return refuse(snapshot_errors.install_waits_for_save);
         }
         shared_.progress.begin(transfer);
         receiver_.start_transfer(parts_.now, shared_.actions);

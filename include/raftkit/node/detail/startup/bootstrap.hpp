@@ -27,15 +27,16 @@ public:
 
     /// Implements node::bootstrap_from().
     result<bool> import_snapshot(auto& snapshot) {
-        const error no_list{errc::invalid_option, 0, "bootstrap: needed by bootstrap_from()"};
-        if (parts_.storage_open) return error{errc::busy, 0, "bootstrap_from: once, before open()"};
+        const error no_list{errc::invalid_option, 0, option_errors.bootstrap_missing};
+        if (parts_.storage_open) return error{errc::busy, 0, node_errors.late_bootstrap};
         parts_.imported_state = snapshot.manifest().meta.digest;
         import_error_ = parts_.options.bootstrap ? read_disk() : no_list;
         return import_error_ ? import_error_ : import_if_empty(snapshot);
     }
 
     /// Implements node::bootstrap_if_new(). A directory without an identity is new, and its cluster
-    /// id depends on the snapshot. An interrupted first start may have left an identity but no state.
+    /// id depends on the snapshot. An interrupted first start may have left an identity but no
+    /// state.
     result<bool> import_snapshot_if_new(auto& open_snapshot) {
         if (!parts_.storage_open && parts_.options.bootstrap &&
             storage_adapter::stored_identity(parts_.storage).why().code != errc::not_found) {

@@ -33,8 +33,8 @@ error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& du
         }
         log_base sound;
         bool saved = corrupt.size() < listing.size();
-        // If the log is compacted at the state machine's position, a snapshot before the log's start
-        // may be arbitrarily old, and so may its configuration.
+        // If the log is compacted at the state machine's position, a snapshot before the log's
+        // start may be arbitrarily old, and so may its configuration.
         if (saved && cuts_log(parts_.machine))
             saved = listing[corrupt.size()].meta.id.at.index >= log.base.at.index;
         if (saved) {
@@ -45,15 +45,15 @@ error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& du
                                        : saved              ? sound.members
                                                             : log.base.members;
         if (!others_vote(members, parts_.self.self))
-            return corruption_.reject(seen, "beyond repair: no other voter has what is damaged");
+            return corruption_.reject(seen, node_errors.no_copy_to_repair);
         // Quarantine the corrupt snapshots first. A log that restarts at the intact snapshot would
         // end before them, and the next start would mistake that for lost entries.
         report_damage(parts_, corrupt);
         const result<bool> another = set_aside_first(parts_.snapshots, listing, corrupt.size());
         if (!another) return another.why();
         if (*another) return repair_log(found, durable);
-        // A node that keeps no snapshots cannot receive one, so its log must retain every entry that
-        // the state machine has applied.
+        // A node that keeps no snapshots cannot receive one, so its log must retain every entry
+        // that the state machine has applied.
         const bool fetches = keeping_store<typename Parts::store_type>;
         const index_t reaches = durable && !fetches ? durable->index : index_t{};
         if (reaches && superseded(log, *durable)) return corruption_.reject(seen, beyond_repair);
@@ -71,8 +71,8 @@ error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& du
 }
 
 // Handles a start for which no plan exists. The leader can help only if the log is intact and just
-// the snapshot is missing. Returns true if quarantining a snapshot has uncovered an older one of its
-// chain, so that the caller must plan again.
+// the snapshot is missing. Returns true if quarantining a snapshot has uncovered an older one of
+// its chain, so that the caller must plan again.
 template <class Parts>
 result<bool> startup<Parts>::start_without_state(chosen_start& start,
                                                  std::vector<snapshot_manifest>& listing) {
@@ -82,7 +82,7 @@ result<bool> startup<Parts>::start_without_state(chosen_start& start,
     const core::recovered& log = start.seen;
     const configuration& members = log.members.empty() ? log.base.members : log.members.back();
     if (!others_vote(members, parts_.self.self))
-        return corruption_.reject(seen, "beyond repair: no other voter has a snapshot");
+        return corruption_.reject(seen, node_errors.no_snapshot_to_repair);
     const result<bool> another = set_aside_first(parts_.snapshots, listing, start.corrupt.size());
     if (!another) return another.why();
     if (*another) {

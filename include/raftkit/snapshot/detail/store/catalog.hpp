@@ -19,10 +19,10 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 inline error store_not_recovered() noexcept {
-    return {errc::not_started, 0, "snapshot store: recover() comes first"};
+    return {errc::not_started, 0, store_errors.not_recovered};
 }
 inline error no_such_snapshot(snapshot_id id) noexcept {
-    return {errc::not_found, 0, "snapshot store: no such snapshot", id.at.index.value};
+    return {errc::not_found, 0, store_errors.no_snapshot, id.at.index.value};
 }
 
 // `Place` locates the data of one snapshot. Readers share it, so it can outlive its entry.
@@ -67,9 +67,9 @@ public:
         const snapshot_id id = wanted.meta.id;
         const u64 index = id.at.index.value;
         if (find(id) != nullptr)
-            return error{errc::invalid_option, 0, "snapshot.create: that id is stored", index};
+            return error{errc::invalid_option, 0, store_errors.create_exists, index};
         if (is_among(id, reserved_))
-            return error{errc::busy, 0, "snapshot.create: that id is being written", index};
+            return error{errc::busy, 0, store_errors.create_in_progress, index};
         return frame_builder::of(wanted);
     }
     // A writer reserves its id while it is open, so that no second writer uses the same names.

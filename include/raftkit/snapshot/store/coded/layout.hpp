@@ -62,14 +62,13 @@ inline std::vector<std::byte> encode(const head& of) {
 }
 
 inline result<head> head_of(const snapshot_manifest& stored) noexcept {
-    const error damaged{errc::corrupt, 0, "coded: the head of a snapshot"};
+    const error damaged{errc::corrupt, 0, detail::store_errors.coded_header};
     if (stored.sections.size() <= own_sections) return damaged;
     byte_reader in(stored.sections[0].user_meta);
     const u16 written = in.take_u16(), zero = in.take_u16();
     const head made{in.take_u32(), in.take_u64()};
     if (in.ok() && written != version)
-        return error{errc::incompatible, 0, "coded: written by another version of raftkit",
-                     written};
+        return error{errc::incompatible, 0, detail::store_errors.coded_version, written};
     if (!in.ok() || !in.at_end() || zero != 0 || made.slot_bytes < 4) return damaged;
     return made;
 }
@@ -87,7 +86,7 @@ template <class Codec>
 result<std::vector<std::byte>> encode_manifest(Codec& codec, u64 key,
                                                const snapshot_manifest& plain) {
     if (encoded_bytes(plain) > manifest_bytes_max)
-        return error{errc::too_large, 0, "snapshot: the manifest"};
+        return error{errc::too_large, 0, detail::snapshot_errors.manifest_too_large};
     std::vector<std::byte> bytes;
     raftkit::encode(plain, bytes);
     const u32 size = static_cast<u32>(bytes.size());
@@ -105,7 +104,7 @@ result<snapshot_manifest> manifest_in(Codec& codec, const snapshot_manifest& sto
     const result<head> begin = head_of(stored);
     if (!begin) return begin.why();
     const std::vector<std::byte> coded = carried_in(stored, own_sections);
-    const error damaged{errc::corrupt, 0, "coded: the manifest of a snapshot"};
+    const error damaged{errc::corrupt, 0, detail::store_errors.coded_manifest};
     if (coded.size() < 4 || load_le<u32>(coded.data()) > manifest_bytes_max) return damaged;
     std::vector<std::byte> bytes(load_le<u32>(coded.data()));
     const result<u32> size = codec.decode({stored.meta.id, manifest_section, 0, begin->key},

@@ -99,7 +99,7 @@ result<void> coded_reader<Inner, Codecs>::digests(u32 section, u64 first,
     if (const error why = check_digests(manifest_, section, first, into.size())) return why;
     if (codec_id() == 0) {
         if constexpr (digesting_reader<Inner>) return inner_.digests(section, first, into);
-        return error{errc::not_found, 0, "snapshot.digests: this store has none"};
+        return error{errc::not_found, 0, detail::store_errors.no_digests};
     }
     for (digest128& each : into) {
         const result<coded_snapshot::entry> entry = find({section, first++});
@@ -116,7 +116,8 @@ result<void> coded_reader<Inner, Codecs>::decode(const chunk_place& at, u32 sect
     if (!coded) return coded.why();
     const result<u32> size = codecs_.decode(codec_id(), at, coded->bytes(), into);
     if (!size) return size.why();
-    if (*size != into.size()) return error{errc::corrupt, 0, "coded: a chunk's length", *size};
+    if (*size != into.size())
+        return error{errc::corrupt, 0, detail::store_errors.coded_length, *size};
     return {};
 }
 
@@ -126,7 +127,7 @@ result<void> coded_reader<Inner, Codecs>::fetch_slot(u64 number) {
     if (!slot_.empty() && slot_number_ == number) return {};
     const u64 entries = chunk_number(manifest_, static_cast<u32>(manifest_.sections.size()), 0);
     const u64 begin = number * head_.slot_bytes, count = entries - number * slot_entries;
-    const error damaged{errc::corrupt, 0, "coded: the index", begin};
+    const error damaged{errc::corrupt, 0, detail::store_errors.coded_index, begin};
     const u64 stored = inner_.manifest().sections[1].bytes;
     if (begin > stored || stored - begin < 4) return damaged;
     const result<buffer> size = read_whole(inner_, 1, begin, 4);
@@ -150,7 +151,7 @@ result<coded_snapshot::entry> coded_reader<Inner, Codecs>::find(chunk_at which) 
     const entry found = entry_at(slot_.data() + number % slot_entries * entry_bytes);
     const u64 stored = inner_.manifest().sections[0].bytes;
     if (found.place > stored || found.bytes > stored - found.place)
-        return error{errc::corrupt, 0, "coded: the index", number};
+        return error{errc::corrupt, 0, detail::store_errors.coded_index, number};
     return found;
 }
 

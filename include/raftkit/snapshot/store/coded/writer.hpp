@@ -76,7 +76,7 @@ private:
     static constexpr bool rereads = rereading_writer<Inner>;
 
     static error over() noexcept {
-        return {errc::invalid_option, 0, "snapshot/store/coded: the writer ended"};
+        return {errc::invalid_option, 0, detail::store_errors.coded_writer_ended};
     }
     // The first error is a writer's end.
     result<void> ended_with(result<void> how) noexcept {
@@ -153,8 +153,7 @@ template <class Inner, class Codec, class Reader>
 result<void> coded_writer<Inner, Codec, Reader>::hold(chunk_key of, byte_span coded) {
     held_bytes_ += coded.size();
     if (held_bytes_ > gathered_bytes_max) {
-        return error{errc::too_large, 0, "snapshot.write: too many chunks out of order",
-                     held_bytes_};
+        return error{errc::too_large, 0, detail::store_errors.too_many_unordered, held_bytes_};
     }
     buffer copy = buffer::copy_of(coded);
     if (!copy.valid()) return error{errc::no_space, 0, "snapshot.write: no memory for a chunk"};
@@ -181,7 +180,8 @@ result<void> coded_writer<Inner, Codec, Reader>::read_back(u32 section, u64 numb
     }
     const result<u32> size = codec_.decode(place_of(section, number), coded, into);
     if (!size) return size.why();
-    if (*size != into.size()) return error{errc::corrupt, 0, "coded: a chunk's length", *size};
+    if (*size != into.size())
+        return error{errc::corrupt, 0, detail::store_errors.coded_length, *size};
     return {};
 }
 
@@ -218,7 +218,7 @@ result<void> coded_writer<Inner, Codec, Reader>::finish(const snapshot_manifest&
 template <class Inner, class Codec, class Reader>
 result<void> coded_writer<Inner, Codec, Reader>::suspend() {
     if (!inner_) return over();
-    const error save{errc::invalid_option, 0, "snapshot.suspend: a save begins anew"};
+    const error save{errc::invalid_option, 0, detail::store_errors.cannot_suspend};
     if (!builder_.described()) return ended_with(save);
     const snapshot_manifest& whole = builder_.manifest();
     flat_map<chunk_key, coded_snapshot::entry> all;

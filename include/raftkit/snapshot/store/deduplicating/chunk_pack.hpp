@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/snapshot/store/durable_files.hpp>
 #include <raftkit/snapshot/store/frames.hpp>
@@ -72,7 +73,7 @@ inline std::vector<std::byte> encode_end(const std::vector<entry>& table, u64 by
 // `corrupt`, or `incompatible` for what a newer version wrote. Reads the table alone.
 template <class Files>
 result<std::vector<entry>> load_table(Files& files, typename Files::handle& pack) noexcept {
-    const error damaged{errc::corrupt, 0, "chunk_pool: a damaged pack"};
+    const error damaged{errc::corrupt, 0, detail::store_errors.pack_corrupt};
     const result<u64> size = files.size(pack);
     if (!size) return size.why();
     if (*size < end_bytes) return damaged;
@@ -93,8 +94,7 @@ result<std::vector<entry>> load_table(Files& files, typename Files::handle& pack
     if (*read != tail || load_le<u32>(all.data() + summed.size()) != mask_crc(crc32c(summed)))
         return damaged;
     if (written != version)
-        return error{errc::incompatible, 0, "chunk_pool: written by another version of raftkit",
-                     written};
+        return error{errc::incompatible, 0, detail::store_errors.pack_version, written};
     std::vector<entry> table(static_cast<std::size_t>(count));
     byte_reader entries(all);
     u64 sum = 0;

@@ -48,7 +48,7 @@ inline std::vector<std::byte> encode(const std::vector<named_chunk>& chunks) {
 
 // `corrupt` unless the chunks are exactly the sections.
 inline result<recipe> decode_recipe(snapshot_manifest plain, byte_span bytes) noexcept {
-    const error damaged{errc::corrupt, 0, "deduplicating: a damaged recipe"};
+    const error damaged{errc::corrupt, 0, detail::store_errors.recipe_corrupt};
     recipe made;
     made.chunks.resize(bytes.size() / recipe_entry_bytes);
     made.ends.reserve(made.chunks.size());
@@ -72,15 +72,15 @@ template <class Reader>
 result<recipe> load_recipe(Reader& from) noexcept {
     const snapshot_manifest& stored = from.manifest();
     if (stored.codec != recipe_codec)
-        return error{errc::incompatible, 0, "deduplicating: a snapshot of another store",
-                     stored.codec};
+        return error{errc::incompatible, 0, detail::store_errors.not_deduplicated, stored.codec};
     result<snapshot_manifest> plain = decode_carried(carried_in(stored, recipe_sections), stored);
     if (!plain) return plain.why();
     std::vector<std::byte> bytes;
     while (bytes.size() < stored.sections[0].bytes) {
         const result<chunk> more = from.read(0, bytes.size(), stored.chunk_bytes);
         if (!more) return more.why();
-        if (more->bytes.empty()) return error{errc::corrupt, 0, "deduplicating: a recipe is short"};
+        if (more->bytes.empty())
+            return error{errc::corrupt, 0, detail::store_errors.recipe_truncated};
         const byte_span part = more->bytes.bytes();
         bytes.insert(bytes.end(), part.begin(), part.end());
     }

@@ -112,13 +112,13 @@ result<snapshot_manifest> recipe_writer<Files>::publish(const snapshot_manifest*
     });
     if (!whole) return whole;
     if (wanted != nullptr && whole->sections != wanted->sections)
-        return error{errc::corrupt, 0, "snapshot.publish: a section's digest"};
+        return error{errc::corrupt, 0, detail::store_errors.section_digest};
     if (wanted != nullptr) whole = *wanted;
     const result<void> synced = catalog_->pool.sync();
     if (!synced) return synced.why();
     for (const named_chunk& each : *chunks_) {
         if (!catalog_->pool.has(each.id))
-            return error{errc::io, 0, "deduplicating: a chunk was lost before it was durable"};
+            return error{errc::io, 0, detail::store_errors.chunk_lost};
     }
     std::vector<std::byte> manifest;
     encode(*whole, manifest);
@@ -192,7 +192,7 @@ public:
 
 private:
     static error ended() noexcept {
-        return {errc::invalid_option, 0, "snapshot/store/deduplicating: the writer ended"};
+        return {errc::invalid_option, 0, detail::store_errors.dedup_writer_ended};
     }
     // The first error is a writer's end.
     result<void> ended_with(result<void> how) noexcept {
@@ -256,7 +256,7 @@ result<snapshot_manifest> deduplicating_writer<Files>::publish() {
     while (left && *left != 0) left = recheck();
     if (!left) return left.why();
     result<snapshot_manifest> whole =
-        error{errc::corrupt, 0, "snapshot.publish: a section is not complete", place_.section};
+        error{errc::corrupt, 0, detail::store_errors.section_incomplete, place_.section};
     if (!staged_ || place_.ended) whole = to_->publish(staged_ ? &wanted_ : nullptr);
     (void)ended_with(ended());
     return whole;

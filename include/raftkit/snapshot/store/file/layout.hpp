@@ -19,6 +19,7 @@
 #include <string>
 #include <string_view>
 
+#include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/snapshot/store/frames.hpp>
 
@@ -57,7 +58,7 @@ result<void> read_frame(Files& files, typename Files::handle& file, snapshot_id 
     const result<u64> got = files.read_at(file, at, into);
     if (!got) return got.why();
     if (*got != into.size() || !is_frame(id, section, frame, into))
-        return error{errc::corrupt, 0, "snapshot/store/file: a damaged chunk", at};
+        return error{errc::corrupt, 0, detail::store_errors.file_chunk_corrupt, at};
     return {};
 }
 

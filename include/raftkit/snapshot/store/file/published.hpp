@@ -29,12 +29,13 @@ result<snapshot_manifest> load_published(Files& files, const std::string& direct
     };
     const result<std::vector<std::string>> names = files.list(directory);
     if (!names) {  // a file under a snapshot's name is not a snapshot
-        return names.why().os != ENOTDIR ? names.why() : damaged("snapshot store: not a directory");
+        return names.why().os != ENOTDIR ? names.why()
+                                         : damaged(detail::store_errors.not_directory);
     }
     const auto has = [&](const char* name) { return detail::is_among(name, *names); };
-    if (!has(manifest_name)) return damaged("snapshot store: no manifest");
+    if (!has(manifest_name)) return damaged(detail::store_errors.no_manifest);
     const result<std::vector<std::byte>> bytes = load_manifest_bytes(files, directory, false);
-    if (bytes.why().os == EISDIR) return damaged("snapshot store: no manifest");
+    if (bytes.why().os == EISDIR) return damaged(detail::store_errors.no_manifest);
     if (!bytes) return bytes.why();
     result<snapshot_manifest> manifest = decode_manifest(*bytes);
     if (!manifest) return manifest;
@@ -45,11 +46,11 @@ result<snapshot_manifest> load_published(Files& files, const std::string& direct
         const result<u64> size = files.size(file->own);
         if (!size) return size.why();
         if (*size != stored_bytes(of, manifest->chunk_bytes))
-            return damaged("snapshot store: a section of a wrong length", *size);
+            return damaged(detail::store_errors.section_length, *size);
         const result<u64> referenced = file->referenced ? files.size(*file->referenced) : of.bytes;
         if (!referenced) return referenced.why();
         if (*referenced != of.bytes)
-            return damaged("snapshot store: a referenced file of a wrong length", *referenced);
+            return damaged(detail::store_errors.reference_length, *referenced);
     }
     manifest->meta.installing = manifest->meta.installing && has(installing_name);
     return manifest;
@@ -63,7 +64,8 @@ error why_no_snapshot(Files& files, const std::string& path) noexcept {
     };
     if (published_id(path.substr(path.rfind('/') + 1))) return {};
     const result<std::vector<std::string>> names = files.list(path);
-    if (!names) return names.why().os == ENOTDIR ? wrong("open_published: a file", path) : error{};
+    if (!names)
+        return names.why().os == ENOTDIR ? wrong(detail::store_errors.path_is_file, path) : error{};
     for (const std::string& each : *names) {
         if (each == manifest_name || each == section_file_name(0)) return {};
     }
@@ -79,9 +81,9 @@ error why_no_snapshot(Files& files, const std::string& path) noexcept {
             newest_id = *id;
         }
         if (newest != nullptr)
-            return wrong("open_published: it contains snapshots", store + "/" + *newest);
+            return wrong(detail::store_errors.path_contains_snapshots, store + "/" + *newest);
     }
-    return wrong("open_published: no snapshot", path);
+    return wrong(detail::store_errors.path_not_snapshot, path);
 }
 
 }  // namespace snapshot_disk
@@ -146,7 +148,7 @@ result<std::vector<std::string>> referenced_files(Files files, const std::string
         }
         if (!moved) return found;
     }
-    return error{errc::busy, 0, "snapshot store: its snapshots change all the time"};
+    return error{errc::busy, 0, detail::store_errors.keeps_changing};
 }
 
 RAFTKIT_NAMESPACE_END

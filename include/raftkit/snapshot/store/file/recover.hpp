@@ -30,7 +30,7 @@ struct basic_file_snapshots<Files>::inspected {
 
 template <class Files>
 result<store_report> basic_file_snapshots<Files>::recover(const identity&) noexcept {
-    if (catalog().ready()) return error{errc::busy, 0, "snapshot store: recover() runs once"};
+    if (catalog().ready()) return error{errc::busy, 0, detail::store_errors.recovered_twice};
     const result<void> prepared = snapshot_disk::make_durable_directory(files(), catalog().root);
     if (!prepared) return prepared.why();
     auto lock = files().lock(catalog().root + "/" + snapshot_disk::store_lock_name);
@@ -73,8 +73,7 @@ result<snapshot_manifest> basic_file_snapshots<Files>::load(const std::string& d
                                                             snapshot_id id) noexcept {
     result<snapshot_manifest> found = snapshot_disk::load_published(files(), directory);
     if (!found) return found;
-    if (found->meta.id != id)
-        return error{errc::corrupt, 0, "snapshot store: the manifest of another snapshot"};
+    if (found->meta.id != id) return error{errc::corrupt, 0, detail::store_errors.wrong_manifest};
     if (found->meta.origin != snapshot_origin::captured && !found->meta.installing) {
         // Settled, perhaps a moment before the process died: it must not come back marked.
         const result<void> synced = files().sync_directory(directory);

@@ -23,6 +23,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/errors/snapshot.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/snapshot/store/file/layout.hpp>
 
@@ -70,12 +71,12 @@ result<section_file<Files>> open_section(Files& files, const std::string& direct
         return names_no_file(why) ? error{errc::corrupt, why.os, missing, number} : why;
     };
     auto own = files.open(directory + "/" + section_file_name(number), {});
-    if (!own) return failed(own.why(), "snapshot/store/file: a section is missing");
+    if (!own) return failed(own.why(), detail::store_errors.file_section_missing);
     section_file<Files> made{std::move(*own), {}};
     if (of.origin != section_origin::referenced) return made;
     auto other =
         files.open(place_of_reference(directory_above(directory), of.external_id), file_mode{});
-    if (!other) return failed(other.why(), "snapshot/store/file: a referenced file is missing");
+    if (!other) return failed(other.why(), detail::store_errors.file_reference_missing);
     made.referenced.emplace(std::move(*other));
     return made;
 }
@@ -94,7 +95,7 @@ result<void> read_frame(Files& files, section_file<Files>& from, snapshot_id id,
         files.read_at(from.own, from.place_of_tail(frame, chunk_bytes, bytes.size()), tail);
     if (!rest) return rest.why();
     if (*got != bytes.size() || *rest != tail.size() || !is_frame(id, section, frame, into))
-        return error{errc::corrupt, 0, "snapshot/store/file: a damaged chunk", at};
+        return error{errc::corrupt, 0, detail::store_errors.file_chunk_corrupt, at};
     return {};
 }
 
@@ -106,7 +107,7 @@ public:
     static result<referenced_file> open(Files& files, const std::string& root,
                                         const std::string& external_id) noexcept {
         if (external_id.empty())
-            return error{errc::invalid_option, 0, "snapshot: a reference to no file"};
+            return error{errc::invalid_option, 0, detail::snapshot_errors.empty_reference};
         std::string path = place_of_reference(root, external_id);
         auto file = files.open(path, file_mode{});
         if (!file) return file.why();
@@ -134,7 +135,7 @@ private:
     referenced_file(std::string path, typename Files::handle file) noexcept
         : path_(std::move(path)), file_(std::move(file)) {}
     static error other(u64 at) noexcept {
-        return {errc::corrupt, 0, "snapshot: a referenced file is not what its image says", at};
+        return {errc::corrupt, 0, detail::snapshot_errors.reference_differs, at};
     }
 
     std::string path_;

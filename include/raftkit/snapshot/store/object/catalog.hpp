@@ -81,7 +81,8 @@ result<std::vector<std::byte>> get_whole(Client& client, const std::string& name
 // Decodes a manifest object. If `whole` is false, frames may be missing, as in a staged install.
 inline result<stored_snapshot> decode_stored(byte_span bytes, bool whole = true) {
     const u64 size = manifest_bytes_at(bytes);
-    if (size > bytes.size()) return error{errc::corrupt, 0, "snapshot/store/object: a manifest"};
+    if (size > bytes.size())
+        return error{errc::corrupt, 0, detail::store_errors.object_manifest_corrupt};
     result<snapshot_manifest> manifest = decode_manifest(bytes.first(std::size_t(size)));
     if (!manifest) return manifest.why();
     result<frame_places> frames = decode_places(bytes.subspan(std::size_t(size)), *manifest, whole);
@@ -168,7 +169,7 @@ struct object_catalog : detail::snapshot_catalog<const stored_place> {
             if (!names) return names.why();
             if (std::find(names->begin(), names->end(), name) != names->end()) return {};
             if (clock.now() >= end)
-                return error{errc::timed_out, 0, "snapshot/store/object: the bucket does not list"};
+                return error{errc::timed_out, 0, detail::store_errors.object_not_listed};
             clock.sleep_until(earliest(end, clock.now() + pause));
         }
     }

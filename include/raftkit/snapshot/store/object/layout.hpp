@@ -22,6 +22,7 @@
 #include <string>
 #include <vector>
 
+#include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/snapshot/manifest.hpp>
 #include <raftkit/snapshot/store/frames.hpp>
 
@@ -135,7 +136,7 @@ inline void encode(const frame_places& of, std::vector<std::byte>& into) {
 // is `corrupt`.
 inline result<frame_places> decode_places(byte_span bytes, const snapshot_manifest& of,
                                           bool whole = true) noexcept {
-    const error damaged{errc::corrupt, 0, "snapshot/store/object: the places of its frames"};
+    const error damaged{errc::corrupt, 0, detail::store_errors.object_index_corrupt};
     byte_reader in(bytes);
     const u64 magic = in.take_u64();
     const u32 crc = in.take_u32();
@@ -143,7 +144,7 @@ inline result<frame_places> decode_places(byte_span bytes, const snapshot_manife
         return damaged;
     const u16 version = in.take_u16();
     if (version != places_version)
-        return error{errc::incompatible, 0, "snapshot/store/object: of another version", version};
+        return error{errc::incompatible, 0, detail::store_errors.object_version, version};
     frame_places made;
     const u16 zero = in.take_u16();
     made.draw = in.take_u64();

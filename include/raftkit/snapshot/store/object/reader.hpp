@@ -37,7 +37,7 @@ public:
         const auto stored = snapshot_objects::load_stored(client_, place_->manifest);
         if (!stored && stored.why().code != errc::not_found) return stored.why();
         if (!stored || stored->manifest.sections != manifest_.sections)
-            return error{errc::corrupt, 0, "snapshot/store/object: its manifest is gone"};
+            return error{errc::corrupt, 0, detail::store_errors.object_manifest_gone};
         return {};
     }
 
@@ -57,7 +57,7 @@ private:
             byte_span(fetched_).subspan(std::size_t(bytes_of(section, first_, number - first_)),
                                         std::size_t(bytes_of(section, number, 1)));
         if (!snapshot_disk::is_frame(manifest_.meta.id, section, number, stored))
-            return error{errc::corrupt, 0, "snapshot/store/object: a damaged chunk", number};
+            return error{errc::corrupt, 0, detail::store_errors.object_chunk_corrupt, number};
         return stored.first(stored.size() - snapshot_disk::frame_tail_bytes);
     }
     // Frames from `number` on that stand together.
@@ -74,7 +74,7 @@ private:
                                             run.offset + (number - run.first) * stride, fetched_);
         if (!got && got.why().code != errc::not_found) return got.why();
         if (!got || *got != fetched_.size())
-            return error{errc::corrupt, 0, "snapshot/store/object: an object is missing", number};
+            return error{errc::corrupt, 0, detail::store_errors.object_chunk_missing, number};
         section_ = section;
         first_ = number;
         frames_ = frames;

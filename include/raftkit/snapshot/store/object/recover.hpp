@@ -24,7 +24,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 template <class Client>
 result<store_report> object_snapshots<Client>::recover(const identity& who) {
-    if (catalog_->ready()) return error{errc::busy, 0, "snapshot store: recover() runs once"};
+    if (catalog_->ready()) return error{errc::busy, 0, detail::store_errors.recovered_twice};
     if (const result<void> sound = catalog_->options.validate(); !sound) return sound.why();
     catalog_->root = catalog_->options.prefix + "/" + snapshot_objects::owner_name(who) + "/";
     const result<void> usable = catalog_->options.read_only ? result<void>() : probe();
@@ -51,7 +51,7 @@ result<std::vector<identity>> object_snapshots<Client>::owners(Client& client,
         if (page->empty()) return all;
         const std::string& next = page->front();
         if (next <= last || !next.starts_with(root))
-            return error{errc::io, 0, "snapshot/store/object: a listing out of order"};
+            return error{errc::io, 0, detail::store_errors.object_listing_unsorted};
         const std::size_t end = std::min(next.find('/', root.size()), next.size());
         const auto who = snapshot_objects::owner_in(
             std::string_view(next).substr(root.size(), end - root.size()));
@@ -80,7 +80,7 @@ result<std::vector<std::string>> object_snapshots<Client>::names_below(const cha
         if (page->empty()) return all;
         for (const std::string& each : *page) {
             if (each <= last || !each.starts_with(prefix))
-                return error{errc::io, 0, "snapshot/store/object: a listing out of order"};
+                return error{errc::io, 0, detail::store_errors.object_listing_unsorted};
             all.push_back(each.substr(prefix.size()));
             last = each;
         }
@@ -173,7 +173,7 @@ result<void> object_snapshots<Client>::load_snapshot(snapshot_id id, const names
     auto stored = load_with_retry(catalog_->manifest_name(id));
     if (!stored) return stored.why();
     if (stored->manifest.meta.id != id)
-        return error{errc::corrupt, 0, "snapshot store: the manifest of another snapshot"};
+        return error{errc::corrupt, 0, detail::store_errors.wrong_manifest};
     auto place = std::make_shared<const snapshot_objects::stored_place>(
         catalog_->place_for(id, std::move(stored->frames)));
     const std::size_t folder = catalog_->root.size() + std::string_view("data/").size();
@@ -183,7 +183,7 @@ result<void> object_snapshots<Client>::load_snapshot(snapshot_id id, const names
         std::array<std::byte, 1> any{};
         const error why = catalog_->client.get(name, 0, any).why();
         if (why.code == errc::not_found)
-            return error{errc::corrupt, 0, "snapshot store: an object is missing", number};
+            return error{errc::corrupt, 0, detail::store_errors.object_missing, number};
         if (why) return why;
     }
     catalog_->insert(std::move(stored->manifest), std::move(place));

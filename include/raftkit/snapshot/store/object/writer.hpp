@@ -93,7 +93,7 @@ public:
         return looked;
     }
     result<void> suspend() {
-        const error save{errc::invalid_option, 0, "snapshot.suspend: a save begins anew"};
+        const error save{errc::invalid_option, 0, detail::store_errors.cannot_suspend};
         const result<void> kept =
             step([&] { return builder_.described() ? put_staged() : result<void>(save); });
         if (!kept) return kept;
@@ -111,7 +111,7 @@ private:
     static constexpr u64 recheck_bytes = u64{1} << 20;  // a step
 
     static error ended() noexcept {
-        return {errc::invalid_option, 0, "snapshot/store/object: the writer ended"};
+        return {errc::invalid_option, 0, detail::store_errors.object_writer_ended};
     }
     snapshot_id id() const noexcept { return builder_.manifest().meta.id; }
     u64 stride() const noexcept { return u64{builder_.chunk_bytes()} + frame_tail_bytes; }
@@ -196,7 +196,7 @@ private:
             const result<u64> got = catalog_->client.get(place_.object(run.object), at, whole);
             if (!got) return got.why();
             if (*got != whole.size() || !snapshot_disk::is_frame(id(), section, frame, whole))
-                return error{errc::corrupt, 0, "snapshot/store/object: a damaged chunk", frame};
+                return error{errc::corrupt, 0, detail::store_errors.object_chunk_corrupt, frame};
             std::memcpy(into.data(), whole.data(), into.size());
             return {};
         };

@@ -16,7 +16,7 @@ RAFTKIT_INLINE std::vector<duration> default_prepare_delays() {
 
 RAFTKIT_INLINE result<void> wal_options::validate() const noexcept {
     const auto invalid = [](const char* row) { return error{errc::invalid_option, 0, row}; };
-    if (directory.empty()) return invalid("directory: where the log is kept");
+    if (directory.empty()) return invalid(detail::option_errors.directory);
     if (segment_bytes < 16u << 10 || segment_bytes > u64{1} << 40) {
         return detail::option_errors.segment_bytes.with(segment_bytes);
     }
@@ -25,7 +25,7 @@ RAFTKIT_INLINE result<void> wal_options::validate() const noexcept {
     if (spare_segments < 1 || spare_segments > 8)
         return detail::option_errors.spare_segments.with(spare_segments);
     if (sync_inline_max.ns < 0) return detail::option_errors.sync_inline_max.with(sync_inline_max);
-    if (prepare_delays.empty()) return invalid("prepare_delays: at least one");
+    if (prepare_delays.empty()) return invalid(detail::option_errors.no_prepare_delays);
     for (const duration each : prepare_delays) {
         if (each < milliseconds(1)) return detail::option_errors.prepare_delay.with(each);
     }

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/errors/storage.hpp>
 #include <raftkit/port/events.hpp>
 #include <raftkit/storage/wal/scan.hpp>
 #include <raftkit/storage/wal/scrub.hpp>
@@ -121,7 +122,7 @@ result<log_scrubbed> scrub_cycle<Files>::begin_segment() noexcept {
     next_ = *next;
     if (!*header) {
         ++at_;
-        return damaged(seq, damaged_part::log, 0, "wal/scrub: a segment's header");
+        return damaged(seq, damaged_part::log, 0, detail::storage_errors.scrub_header);
     }
     header_ = **header;
     place_ = {segment_header_bytes, header_.last_frame, header_.chain};
@@ -130,7 +131,7 @@ result<log_scrubbed> scrub_cycle<Files>::begin_segment() noexcept {
     // Nobody else will look at that one before the next start.
     if (!next_ && after == segments_.back())
         return damaged(after, damaged_part::hard_state, 0,
-                       "wal/scrub: the newest segment's header");
+                       detail::storage_errors.scrub_newest_header);
     return log_scrubbed{2 * segment_header_bytes};
 }
 
@@ -150,7 +151,9 @@ result<log_scrubbed> scrub_cycle<Files>::read_frames() noexcept {
             !next_ || (place_.number == next_->last_frame && place_.chain == next_->chain);
         file_.reset();
         const u64 seq = segments_[at_++];
-        if (!whole) return damaged(seq, damaged_part::log, place_.offset, "wal/scrub: a frame");
+        if (!whole)
+            return damaged(seq, damaged_part::log, place_.offset,
+                           detail::storage_errors.scrub_frame);
         break;
     }
     return log_scrubbed{place_.offset - begun};

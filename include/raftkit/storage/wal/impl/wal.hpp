@@ -99,7 +99,7 @@ bool basic_wal<Files, Runner>::is_open() const noexcept {
 
 template <class Files, class Runner>
 persisted basic_wal<Files, Runner>::stopped() noexcept {
-    return {{}, {errc::stopped, 0, "wal: not open"}, 0, {}, {}};
+    return {{}, {errc::stopped, 0, detail::storage_errors.not_open}, 0, {}, {}};
 }
 
 // ---- Requests from the event loop
@@ -189,7 +189,7 @@ result<identity> basic_wal<Files, Runner>::stored_identity() noexcept {
     const wal_options& numbers = parts_->options;
     auto stored = identity_store<Files>(parts_->files, numbers.directory, numbers.file_mode).read();
     if (!stored) return stored.why();
-    if (!*stored) return error{errc::not_found, 0, "node.identity: the directory is new"};
+    if (!*stored) return error{errc::not_found, 0, detail::storage_errors.directory_is_new};
     return (*stored)->self;
 }
 

@@ -250,10 +250,10 @@ void tcp_state<Stream>::unanswered(const tcp_connection& which) noexcept {
     const bool connected =
         which.phase == connection_phase::greeting || which.phase == connection_phase::securing;
     unreached(which.peer, *peer,
-              connected ? about_peer(errc::foreign, "transport: no hello", which.peer,
-                                     address_of(which.peer, which))
-                        : about({errc::io, ETIMEDOUT, "io/socket.connect"},
-                                address_of(which.peer, which)));
+              connected
+                  ? about_peer(errc::foreign, transport_errors.no_hello, which.peer,
+                               address_of(which.peer, which))
+                  : about({errc::io, ETIMEDOUT, io_errors.connect}, address_of(which.peer, which)));
 }
 
 // Records a failed attempt to reach a peer. Nodes rarely start at the same moment, so a failure is

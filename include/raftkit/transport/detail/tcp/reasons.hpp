@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include <raftkit/base/detail/error_subject.hpp>
+#include <raftkit/base/detail/errors/transport.hpp>
 #include <raftkit/core/types.hpp>
 #include <raftkit/transport/refusal.hpp>
 
@@ -13,30 +14,28 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-inline constexpr const char* unknown_refusal = "transport: refused, for an unknown reason";
+inline constexpr const char* unknown_refusal = transport_errors.rejected_unknown;
 
 // Returns the `where` string for a rejection. `by_peer` is true if the peer rejected this node.
 constexpr const char* place_of(refusal_reason reason, bool by_peer) noexcept {
     switch (reason) {
         case refusal_reason::other_cluster:
-            return by_peer ? "transport: refused, of another cluster"
-                           : "transport: of another cluster";
+            return by_peer ? transport_errors.rejected_cluster : transport_errors.other_cluster;
         case refusal_reason::other_group:
-            return by_peer ? "transport: refused, of another group" : "transport: of another group";
+            return by_peer ? transport_errors.rejected_group : transport_errors.other_group;
         case refusal_reason::wrong_target:
-            return by_peer ? "transport: another node answers" : "transport: called by another id";
+            return by_peer ? transport_errors.wrong_node_answered
+                           : transport_errors.wrong_node_called;
         case refusal_reason::other_incarnation:
-            return by_peer ? "transport: refused, with another directory"
-                           : "transport: with another directory";
+            return by_peer ? transport_errors.rejected_directory : transport_errors.other_directory;
         case refusal_reason::own_id:
-            return by_peer ? "transport: refused, runs twice" : "transport: has this node's id";
+            return by_peer ? transport_errors.rejected_duplicate : transport_errors.same_id;
         case refusal_reason::garbage:
-            return by_peer ? "transport: hangs up on large entries" : "transport: damaged";
+            return by_peer ? transport_errors.entry_too_large : transport_errors.corrupt;
         case refusal_reason::other_version:
-            return by_peer ? "transport: refused, of another version"
-                           : "transport: of another version";
+            return by_peer ? transport_errors.rejected_version : transport_errors.other_version;
         case refusal_reason::certificate:
-            return by_peer ? "transport: refused, not proven" : "transport: not proven";
+            return by_peer ? transport_errors.rejected_unproven : transport_errors.unproven;
     }
     return unknown_refusal;
 }

@@ -8,8 +8,7 @@ namespace detail {
 
 template <class Stream>
 result<void> tcp_state<Stream>::open(const identity& who) noexcept {
-    if (loop_ == nullptr)
-        return error{errc::not_started, 0, "transport/tcp.open: attach it to a poller first"};
+    if (loop_ == nullptr) return error{errc::not_started, 0, transport_errors.not_attached};
     if (const auto valid = options_.validate(); !valid) return valid;
     if constexpr (Stream::secures) {
         if (const auto valid = setup_.validate(who); !valid) return valid;

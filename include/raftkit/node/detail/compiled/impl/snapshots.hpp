@@ -41,7 +41,7 @@ public:
         result<u64> recheck() { return full_ ? full_->recheck() : result<u64>(0); }
         result<void> suspend() {
             if (full_) return full_->suspend();
-            return error{errc::not_found, 0, "snapshot: a witness stages nothing"};
+            return error{errc::not_found, 0, snapshot_errors.witness_staging};
         }
 
     private:

@@ -56,7 +56,7 @@ result<void> chunk_pool<Files>::read(const digest128& id, mutable_byte_span into
     const std::lock_guard held(guard_);
     const auto found = places_.find(id);
     if (found == places_.end() || found->second.bytes != into.size())
-        return error{errc::corrupt, 0, "chunk_pool: a chunk is missing", into.size()};
+        return error{errc::corrupt, 0, detail::store_errors.chunk_missing, into.size()};
     const result<void> read = fetch(found->second, into, from_disk);
     if (!read && read.why().code == errc::corrupt) places_.erase(found);
     return read;
@@ -73,7 +73,7 @@ result<void> chunk_pool<Files>::fetch(const place& of, mutable_byte_span into,
             reading_.file.reset();
             auto opened = files_.open(path_of(chunk_pack::pack_prefix, of.pack), {});
             if (!opened && opened.why().code == errc::not_found)
-                return error{errc::corrupt, 0, "chunk_pool: a pack is missing", of.pack};
+                return error{errc::corrupt, 0, detail::store_errors.pack_missing, of.pack};
             if (!opened) return opened.why();
             reading_.file.emplace(std::move(*opened));
             reading_.pack = of.pack;
@@ -87,7 +87,7 @@ result<void> chunk_pool<Files>::fetch(const place& of, mutable_byte_span into,
     const result<u64> got = files_.read_at(*file, of.offset, into);
     if (!got) return got.why();
     if (*got != into.size() || chunk_pack::crc_of(into) != of.crc)
-        return error{errc::corrupt, 0, "chunk_pool: a damaged chunk", of.offset};
+        return error{errc::corrupt, 0, detail::store_errors.chunk_corrupt, of.offset};
     return {};
 }
 

@@ -32,12 +32,12 @@ result<std::vector<std::byte>> load_manifest_bytes(Files& files, const std::stri
     const result<u64> size = files.size(*file);
     if (!size) return size.why();
     if (*size > manifest_bytes_max)
-        return error{errc::corrupt, 0, "snapshot store: a manifest above 16 MiB", *size};
+        return error{errc::corrupt, 0, detail::store_errors.manifest_too_large, *size};
     std::vector<std::byte> bytes(static_cast<std::size_t>(*size));
     const result<u64> got = files.read_at(*file, 0, bytes);
     if (!got) return got.why();
     if (*got != *size)
-        return error{errc::corrupt, 0, "snapshot store: the manifest ends early", *got};
+        return error{errc::corrupt, 0, detail::store_errors.manifest_truncated, *got};
     return bytes;
 }
 
@@ -106,21 +106,21 @@ template <class Files>
 result<void> published_snapshot<Files>::digests(u32 section, u64 first,
                                                 std::span<digest128> into) noexcept {
     if (section >= manifest_.sections.size())
-        return error{errc::invalid_option, 0, "snapshot.digests: no such section", section};
+        return error{errc::invalid_option, 0, detail::store_errors.digests_no_section, section};
     const result<void> used = use(section);
     if (!used) return used;
     const u32 frame_bytes = manifest_.chunk_bytes;
     for (digest128& each : into) {
         const u64 offset = first * frame_bytes, end = manifest_.sections[section].bytes;
         if (offset >= end)
-            return error{errc::invalid_option, 0, "snapshot.digests: beyond the end", first};
+            return error{errc::invalid_option, 0, detail::store_errors.digests_past_end, first};
         std::array<std::byte, frame_digest_bytes> bytes;
         const u64 at =
             file_->place_of_tail(first, frame_bytes, std::min<u64>(frame_bytes, end - offset));
         const result<u64> got = files_.read_at(file_->own, at, bytes);
         if (!got) return got.why();
         if (*got != bytes.size())
-            return error{errc::corrupt, 0, "snapshot/store/file: a section ends early", offset};
+            return error{errc::corrupt, 0, detail::store_errors.file_section_truncated, offset};
         each = load_digest(bytes.data());
         ++first;
     }
@@ -137,7 +137,7 @@ result<void> published_snapshot<Files>::read_from_disk() noexcept {
     const result<snapshot_manifest> stored =
         bytes ? decode_manifest(*bytes) : result<snapshot_manifest>(bytes.why());
     if (!stored || stored->meta.id != manifest_.meta.id || stored->sections != manifest_.sections)
-        return error{errc::corrupt, 0, "snapshot/store/file: a damaged manifest"};
+        return error{errc::corrupt, 0, detail::store_errors.file_manifest_corrupt};
     return {};
 }
 

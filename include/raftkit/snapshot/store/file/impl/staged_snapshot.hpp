@@ -23,7 +23,7 @@ namespace snapshot_disk {
 inline constexpr u64 recheck_bytes = u64{1} << 20;  // bounds the work of one recheck() call
 
 inline error ended_writer() noexcept {
-    return {errc::invalid_option, 0, "snapshot/store/file: the writer ended"};
+    return {errc::invalid_option, 0, detail::store_errors.file_writer_ended};
 }
 
 template <class Files>
@@ -220,7 +220,7 @@ result<void> staged_snapshot<Files>::suspend() noexcept {
     if (catalog_ == nullptr) return ended_writer();
     if (!builder_.described()) {
         discard();
-        return error{errc::invalid_option, 0, "snapshot.suspend: a save begins anew"};
+        return error{errc::invalid_option, 0, detail::store_errors.cannot_suspend};
     }
     const bool synced = bool(sections_.close(files()));
     directory_.clear();  // keeps discard() from deleting the directory
