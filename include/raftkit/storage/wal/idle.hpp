@@ -1,7 +1,7 @@
 #pragma once
-// The work that wal_engine does between group commits: writing the mark after the last frame,
-// background tasks, retrying operations that lacked a file descriptor or disk space, and closing.
-// README.md defines the terms.
+// The work that wal_engine does between group commits. It writes the mark (an empty frame header
+// that proves the last commit durable), runs background tasks, retries operations that lacked a
+// file descriptor or disk space, and closes the log. storage/wal/README.md defines the terms.
 
 #include <raftkit/storage/wal/engine.hpp>
 
@@ -16,7 +16,8 @@ instant wal_engine<Files, Clock>::idle_step(instant now) noexcept {
         const duration left = frame_at_ + direct_mark_after - clock_.now();
         if (left > duration{}) return now + left;
     }
-    // The mark is written here, not in commit_group(), so that it does not delay acknowledgements.
+    // The mark, which records that the last commit is durable, is written here and not in
+    // commit_group(), so that it does not delay acknowledgements.
     if (!failed_ && mark_due_ && !waiting()) {
         mark_due_ = false;
         mark_unsynced_ = true;
@@ -28,7 +29,7 @@ instant wal_engine<Files, Clock>::idle_step(instant now) noexcept {
             const result<void> done = enter_successor();
             check(done, writer_.spoilt());
         }
-        mark_unsynced_ = waits_;  // if the step must wait, repeat all of it later
+        mark_unsynced_ = waits_;  // if the sync or the rotation has to wait, repeat both later
     }
     if (failed_) {
         publish();
@@ -38,8 +39,9 @@ instant wal_engine<Files, Clock>::idle_step(instant now) noexcept {
     return mark_unsynced_ ? written_at_ + idle_before_mark : never;
 }
 
-// Completes a rotation whose next segment was named in advance. An idle or closed log then contains
-// no placeholder, and is in disk format 1.
+// Switches to the next segment if that file was given its name in advance. Such a file has a
+// placeholder header, which requires disk format 2. Completing the switch leaves an idle or closed
+// log in disk format 1.
 template <files Files, class Clock>
 result<void> wal_engine<Files, Clock>::enter_successor() noexcept {
     const result<bool> named = successor_.settle();
@@ -52,8 +54,8 @@ result<void> wal_engine<Files, Clock>::enter_successor() noexcept {
     return writer_.sync();
 }
 
-// Renames take priority over filling spares, because a commit may have to wait for a rename, but
-// never waits for a spare.
+// Performs one step of background work. Renaming segment files takes priority over zero-filling
+// spare files, because a commit may have to wait for a rename, but never waits for a spare file.
 template <files Files, class Clock>
 instant wal_engine<Files, Clock>::prepare_step(instant now) noexcept {
     if (!is_open_ || background_failed_.load()) return never;
@@ -76,7 +78,7 @@ void wal_engine<Files, Clock>::check_background() noexcept {
     failed_ = background_failure_;
 }
 
-// Retries the loads that lacked a file descriptor.
+// Retries the reads of log entries that failed because no file descriptor was available.
 template <files Files, class Clock>
 void wal_engine<Files, Clock>::read_again() noexcept {
     unread_.erase_if([this](const load_request& asked) {
@@ -87,8 +89,10 @@ void wal_engine<Files, Clock>::read_again() noexcept {
     });
 }
 
-// Stores in cut_ the newest queued compaction whose base is already written. Returns false if a job
-// resets the log or has a fence, because a compaction must not overtake such a job.
+// Searches the queued jobs for the newest compaction whose base entry is already written, and
+// stores it in cut_. Returns false if a job resets the log or changes the fence (the voting
+// restriction after a repair), because a compaction must not overtake such a job. Otherwise returns
+// true, even if no compaction was found.
 template <files Files, class Clock>
 bool wal_engine<Files, Clock>::find_cut(const job_list& among, std::size_t from) noexcept {
     for (std::size_t i = from; i < among.jobs.size(); ++i) {
@@ -104,8 +108,9 @@ bool wal_engine<Files, Clock>::find_cut(const job_list& among, std::size_t from)
 }
 
 // Writes a queued compaction ahead of the jobs that are waiting for the disk space it would free.
-// It must not overtake a fence or a reset, because a compaction's frame records the fence and the
-// base that are valid when it is written.
+// The compaction must not overtake a job that resets the log or changes the fence (the voting
+// restriction after a repair), because it stores the log base and the fence that are valid when it
+// is written.
 template <files Files, class Clock>
 void wal_engine<Files, Clock>::cut_first() noexcept {
     cut_.clear();
@@ -124,7 +129,8 @@ void wal_engine<Files, Clock>::cut_first() noexcept {
     if (check(done, writer_.spoilt())) retire_segments();
 }
 
-// Retries the writes and loads that had to wait. Returns the time of the next call.
+// Retries the writes and reads that had to wait for disk space or a file descriptor. Returns the
+// time at which idle_step() should be called again.
 template <files Files, class Clock>
 instant wal_engine<Files, Clock>::repeat(instant now) noexcept {
     // `now` may have a different epoch than clock_, so convert the deadline through a duration.
@@ -139,7 +145,8 @@ instant wal_engine<Files, Clock>::repeat(instant now) noexcept {
     }
     again_at_ = clock_.now() + repeat_every;  // for the loads that are still waiting
     if (!waited) return next();
-    // Post the result, because the runner may check the watermark only after its own commits.
+    // Post the newest durable ticket to the node. The runner, which drives this engine, might
+    // otherwise report it only after the next commit that the runner itself starts.
     port_.post(watermark());
     return now;
 }
@@ -153,10 +160,12 @@ void wal_engine<Files, Clock>::close() noexcept {
     } while (!waits_ && waiting());
     is_open_ = false;
     if (halted()) return;  // the jobs that still wait were never acknowledged
-    // Write a mark even if there is one. With none_unsafe, the old one proves too little durable.
+    // Write a new mark (the record that proves earlier commits durable) even if one exists. With
+    // wal_sync::none_unsafe, the existing mark does not cover the commits that are only synced now.
     if (!check(writer_.sync(), true)) return;
     if (!check(writer_.write_mark(hard_, last_), true) || !check(writer_.sync(), true)) return;
-    // These steps come last, because they may fail for lack of file descriptors.
+    // The pending rotation and the retirement of old segments come last, because they may fail for
+    // lack of file descriptors.
     const result<void> entered = enter_successor();
     if (check(entered, writer_.spoilt())) check(retirer_.run(), true);
 }

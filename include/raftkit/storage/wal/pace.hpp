@@ -1,7 +1,8 @@
 #pragma once
-// Measures how fast the log is written. A busy log rotates and retires segments so often that
-// waiting for this work would dominate its tail latency, so it does the work in the background.
-// Other logs do it synchronously, with a simpler order of writes.
+// Measures how fast the log is written. A busy log switches to new segment files and recycles old
+// ones so often that waiting for this work would dominate its tail latency, so it does the work in
+// the background. A log that is not busy does the work synchronously, with a simpler order of
+// writes.
 
 #include <algorithm>
 
@@ -26,16 +27,18 @@ public:
         busy_until_ = took <= window ? now + window : now;
         bytes_ = 0;
     }
-    // Returns whether an eighth of a segment was written within a second, less than a second ago.
+    // Returns true if the log is busy: the latest eighth of a segment took at most one second to
+    // write, and was completed less than one second ago.
     bool busy(instant now) const noexcept { return now < busy_until_; }
-    // Returns how many bytes before the end of a segment its successor should be requested. The
-    // value is meaningful only while the log is busy.
+    // Returns how many bytes before the end of the current segment the log should start to prepare
+    // the next segment file. The value is meaningful only while busy() is true.
     u64 lead_bytes() const noexcept { return lead_; }
 
 private:
     static constexpr duration window = seconds(1);
-    // This allows for three syncs concurrent with the commits. With a longer lead, more crashes
-    // would leave a placeholder on disk.
+    // How long before a segment is full the log starts to prepare the next one. This is enough for
+    // three syncs that run concurrently with the commits. With a longer time, more crashes would
+    // leave a segment file with a placeholder header on disk.
     static constexpr duration lead_time = milliseconds(100);
 
     u64 segment_bytes_, bytes_ = 0, lead_ = 0;

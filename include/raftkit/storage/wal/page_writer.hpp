@@ -52,14 +52,18 @@ public:
     // Opens a segment in the chosen mode. The file must have no holes, because a direct write into
     // a hole waits for the file system's journal.
     result<file> open_filled(file_name name) noexcept;
-    // Prepares to append at `end` of a synced file that is open in buffered mode. If the file is
-    // `filled` (has no holes), it may be reopened for direct writes.
+    // Prepares to append at offset `end` of a synced file that is open in buffered mode. `filled`
+    // means that the file has no holes. Such a file is reopened for direct writes if they are
+    // enabled.
     result<void> resume(file& of, u64 end, bool filled) noexcept;
 
-    // Writes a frame of `bytes` bytes. The next frame must start at the following sector boundary.
-    // The last element of `pieces` is reserved for the padding, and is overwritten.
+    // Writes a frame (the data of one group commit) of `bytes` bytes. The next frame must start at
+    // the following sector boundary. The last element of `pieces` is reserved for the padding, and
+    // is overwritten.
     result<void> append(file& to, u64 offset, std::span<byte_span> pieces, u64 bytes) noexcept;
-    // Writes a mark or a seal at the position of the next frame.
+    // Writes a frame header without records at the position of the next frame. The header is either
+    // a mark, which proves the previous frame durable, or a seal, which states that the next
+    // segment exists.
     result<void> note(file& to, u64 offset, byte_span header) noexcept {
         std::array<byte_span, 2> pieces{header, {}};
         return write(to, offset, pieces, header.size());
@@ -69,7 +73,8 @@ public:
 
 private:
     static constexpr std::size_t direct_bytes_max = 1u << 20;  // larger frames take several writes
-    // Only writes of at least this size use the huge page, so other logs never pay for its memory.
+    // Only writes of at least this size use huge_buffer_, which is backed by a huge page. A log
+    // that makes only smaller writes never touches that memory, so it costs nothing.
     static constexpr u64 huge_from_bytes = 32u << 10;
 
     result<void> write(file& to, u64 offset, std::span<byte_span> pieces, u64 bytes) noexcept;
@@ -94,7 +99,8 @@ void page_writer<Files>::choose_mode() noexcept {
     using mode = wal_options::write_mode;
     bool wanted = options_->writes == mode::direct;
     if constexpr (requires { files_.suits_direct_writes(options_->directory); }) {
-        // A direct write waits for the disk, which none_unsafe promises not to do.
+        // A direct write waits for the disk, and wal_sync::none_unsafe promises not to wait. The
+        // automatic mode therefore considers direct writes only with wal_sync::data.
         if (options_->writes == mode::automatic && options_->sync == wal_sync::data)
             wanted = files_.suits_direct_writes(options_->directory);
     }

@@ -1,6 +1,7 @@
 #pragma once
-// Turns obsolete segments into spares. They are renamed in ascending order, and the directory is
-// synced before any is reused, so the remaining segments are still consecutive after a crash.
+// Turns obsolete segments into spares, which are files that wait to be reused as new segments. The
+// segments are renamed in ascending order, and the directory is synced before any file is reused,
+// so the remaining segments are still consecutive after a crash.
 
 #include <mutex>
 
@@ -22,16 +23,17 @@ public:
     }
     segment_retirer(segment_retirer&&) = delete;
 
-    // Queues segment `seq`, which must be higher than those queued before. `becomes` selects
-    // whether the file turns into a spare, or into an unfinished spare that will be deleted.
+    // Queues segment number `seq` for retirement. It must be higher than the numbers queued before.
+    // `becomes` selects whether the file is renamed to a spare, which will be reused, or to an
+    // unfinished spare, which will be deleted.
     void add(u64 seq, file_kind becomes) {
         const std::lock_guard hold(guard_);
         queued_.push_back({becomes, seq});
         wanting_ = true;
     }
     bool wanting() const noexcept { return wanting_.load(); }
-    // Retires all queued segments. After a lack of file descriptors it may be retried, but any
-    // other error is permanent.
+    // Retires all queued segments. If the call fails for lack of file descriptors, the caller may
+    // retry it. Any other error is permanent, and every later call returns it.
     result<void> run() noexcept;
 
 private:
@@ -40,8 +42,9 @@ private:
     Files files_;
     const wal_options* options_;
     segment_preparer<Files>* spares_;
-    std::mutex guard_;                       // protects queued_; never held during I/O
-    detail::lean_vector<file_name> queued_;  // each segment's future kind and current number
+    std::mutex guard_;  // protects queued_; never held during I/O
+    // The queued segments: the number that each has now, and the kind of file that it will become.
+    detail::lean_vector<file_name> queued_;
     std::atomic<bool> wanting_{false};
     std::mutex working_;  // held throughout run(); protects the members below
     detail::lean_vector<file_name> renamed_;

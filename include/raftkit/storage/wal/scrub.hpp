@@ -5,9 +5,10 @@
 //
 //   wal-1 ──▶ wal-2 ──▶ ... ──▶ wal-n: only its header, which records where wal-(n-1) ends
 //
-// A segment is intact if its frames lead from the start that its own header records to the end that
-// the next header records (row 3 of the recovery table in README.md). A segment that is retired
-// during the scrub is not reported as corrupt.
+// A segment is intact if its frames (one for each group commit) form an unbroken checksum chain.
+// The segment's own header records where the chain starts, and the next segment's header records
+// where it ends (row 3 of the recovery table in storage/wal/README.md). A segment that compaction
+// removes during the scrub is not reported as corrupt.
 
 #include <string>
 
@@ -32,8 +33,9 @@ public:
     log_scrub& operator=(log_scrub&&) noexcept;
     ~log_scrub();
 
-    /// Verifies about 1 MiB more, but at least one frame, and blocks on the disk. After corruption,
-    /// the rest of that segment is skipped. An I/O error ends the pass.
+    /// Verifies about the next 1 MiB of the log, but at least one frame (the data of one group
+    /// commit). Blocks on the disk. If the step finds corruption, the pass skips the rest of that
+    /// segment. An I/O error aborts the pass.
     result<log_scrubbed> step() noexcept;
 
 private:

@@ -1,7 +1,8 @@
 #pragma once
-// Gives the next segment of a busy log its name in advance, concurrently with the commits. The
-// contents of its header are not known yet, so the file gets a placeholder. Recovery does not treat
-// such a file as part of the log (row 7 of the recovery table in README.md).
+// Renames a spare file to the next segment of a busy log in advance, concurrently with the commits.
+// The contents of the segment header are not known yet, so the file gets a placeholder header.
+// Recovery does not treat such a file as part of the log (row 7 of the recovery table in
+// storage/wal/README.md).
 //
 //   none ─want()─▶ wanted ─placeholder, sync─▶ headed ─rename─▶ renamed ─sync dir──▶ named
 //     ▲                                                            │                   │
@@ -25,16 +26,18 @@ public:
         : files_(files), options_(&options), spares_(&spares) {}
     segment_successor(segment_successor&&) = delete;
 
-    // Requests a successor for `current`. Returns false and does nothing if it was requested
-    // before.
+    // Requests that the segment after `current` be prepared. Returns true if the request is new.
+    // Returns false and does nothing if that segment was requested before.
     bool want(const segment_header& current) noexcept;
-    // Returns whether the successor's name is durable, so that a seal may state that it exists.
+    // Returns true if the next segment's file name is durable. Only then may the current segment
+    // get a seal, which is the record that states that the next segment exists.
     bool named() const noexcept { return stage_.load() == stage::named; }
     bool holds_spare() const noexcept { return stage_.load() >= stage::headed; }
-    // Waits for a running step. Returns true if the file has been renamed. Otherwise cancels the
-    // request and returns false.
+    // Waits for a concurrent step() to complete. Returns true if the spare file has been renamed to
+    // the next segment. Otherwise cancels the request made by want() and returns false.
     result<bool> settle() noexcept;
-    // Calls settle(), and hands the file over to the caller if it has been renamed.
+    // Calls settle() and returns its result. If the result is true, the caller takes over the
+    // renamed segment file.
     result<bool> claim() noexcept {
         const result<bool> there = settle();
         if (there && *there) stage_ = stage::none;
@@ -45,8 +48,9 @@ public:
         const stage now = stage_.load();
         return now == stage::wanted || now == stage::headed;
     }
-    // Performs the next step, which costs one sync. After any error other than a lack of file
-    // descriptors, the names in the directory are unknown.
+    // Performs the next step, which either writes the placeholder header or renames the file, and
+    // costs one sync. After any error other than a lack of file descriptors, it is unknown which
+    // name the file has on disk.
     result<void> step() noexcept;
 
 private:
@@ -93,10 +97,11 @@ result<void> segment_successor<Files>::step() noexcept {
     return {};
 }
 
-// Nothing depends on the placeholder yet, so a failure only makes the rotation synchronous.
+// Writes the placeholder header into a spare file. Nothing depends on that header yet, so a failure
+// is not reported: the log then prepares its next segment synchronously.
 template <files Files>
 void segment_successor<Files>::write_placeholder() noexcept {
-    spare_ = spares_->ready() > 1 ? spares_->take() : 0;  // the last spare is reserved
+    spare_ = spares_->ready() > 1 ? spares_->take() : 0;  // never take the last spare file
     if (spare_ == 0) return stage_.store(stage::none);
     name_file(from_, options_->directory, {file_kind::spare, spare_});
     store_segment_header(bytes_, placeholder_);

@@ -41,7 +41,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
-/// Checks a stream of events from all nodes of one cluster against the invariants above.
+/// Checks a stream of events from all nodes of one cluster against Raft's safety properties and
+/// raftkit's own invariants, which testing/README.md lists.
 ///
 /// Not thread-safe. An event that violates a rule does not throw: it makes `ok()` return false.
 class raft_rules {
@@ -53,7 +54,8 @@ public:
     }
 
     /// Declares that the caller will report every status, vote and configuration, as raftkit's own
-    /// simulations and traces do. This enables the rules that need all of those events.
+    /// simulations and traces do. This enables the rules that are valid only if no event is
+    /// missing.
     void hears_all() noexcept { hears_all_ = true; }
 
     /// Returns true if no rule has been violated.
@@ -70,7 +72,7 @@ public:
 
     /// Returns the highest index that any leader has committed.
     index_t committed() const noexcept { return {committed_.size()}; }
-    /// Returns the ghost state of node `who`.
+    /// Returns the ghost state of node `who`, which is the checker's model of its log and disk.
     const ghost_node& of(node_id who) { return nodes_[who]; }
     /// Returns the latest committed configuration.
     const configuration& members_now() const { return committed_members(committed()); }
@@ -100,19 +102,21 @@ public:
     void crashed(node_id who);
     /// Checks the state that the node recovered from its disk. Call it before the node acts.
     void recovered(node_id who, const hard_state& hard, log_id base, log_id last);
-    /// Checks the state that the node recovered from a corrupted disk. While the node is fenced,
-    /// the entries that it acknowledged and then lost still count as durable.
+    /// Checks the state that the node recovered by repairing a corrupted disk. The node is then
+    /// fenced: its voting is restricted until it has caught up (rule R1 in core/README.md). During
+    /// that time, the entries that it acknowledged and then lost still count as durable.
     void repaired(node_id who, const hard_state& hard, log_id base, log_id last);
-    /// Records the recovered peer book. Only recovery shows whether a batch that changed nothing
-    /// but the peer book was durable.
+    /// Records the recovered peer book, which lists the data directories of the peers that the node
+    /// has met. If a batch changed nothing but the peer book, only recovery shows whether that
+    /// batch was durable.
     void recovered_peers(node_id who, const peer_book& book) {
         ghost_disk& disk = nodes_[who].durable;
         disk.newcomer = book.newcomer;
         disk.met.clear();
         for (const auto& known : book.incarnations) disk.met.push_back(known.first);
     }
-    /// Records that the node's disk was corrupted. The node may now lose data, but it must not
-    /// recover data that it never had.
+    /// Records that the node's disk was corrupted. From now on the node is allowed to lose data,
+    /// but it must not recover data that it never had.
     void damaged(node_id who);
     /// Records that the node's disk was replaced by an empty one. The acknowledgements of the old
     /// disk count until `forgotten()` is called.
@@ -122,8 +126,8 @@ public:
     /// Records that the cluster starts from a backup that ends at `at`. Call it before any other
     /// event.
     void begins_from_backup(log_id at);
-    /// Records that the removal of the node's replaced disks is committed, so their
-    /// acknowledgements no longer count.
+    /// Records that the cluster has committed the removal of the member that used the node's
+    /// earlier disks. The entries acknowledged from those disks no longer count as durable.
     void forgotten(node_id who) {
         ghost_node& node = nodes_[who];
         const auto disks = static_cast<std::ptrdiff_t>(std::exchange(node.replaced_disks, 0));
@@ -132,7 +136,7 @@ public:
     }
 
     // --- rules/persisted.hpp: batches that a node submits to its storage. Report each batch in
-    // this order: ask(), its reset, its hard state, its entries, asked().
+    // this order: ask(), ask_reset(), ask_hard(), ask_entry(), asked(). Omit the parts it lacks.
     /// Begins the report of the batch with ticket `id`.
     ghost_batch ask(node_id who, ticket id);
     /// Adds to `batch` a reset, which discards the log and makes `at` its base.
@@ -147,15 +151,15 @@ public:
     void ask_entry(node_id who, ghost_batch& batch, log_id at, entry_kind kind, u64 sum);
     /// Completes the report of `batch`, which is in flight until `durable()` covers its ticket.
     void asked(node_id who, ghost_batch&& batch);
-    /// Records that all batches up to ticket `upto` are durable. Call it before the core is
-    /// notified.
+    /// Records that all batches up to ticket `upto` are durable. Call it before the node's Raft
+    /// core learns that they are durable.
     void durable(node_id who, ticket upto);
 
     // --- rules/led.hpp: roles, terms and commits
     /// Checks the node's current status against its previous status and against the other nodes.
     void observe(node_id who, const core::status& now);
     /// Checks the node's commit index. Call it after the node's pending batch has been reported,
-    /// because until then the ghost log may be older than the commit index.
+    /// because until then the checker's copy of the log may end before the commit index.
     void check_commit(node_id who);
     /// Checks that `members`, the configuration that the core uses, is the latest one in its log.
     /// Call it after the node's pending batch has been reported.
@@ -171,10 +175,12 @@ public:
     void acknowledges(node_id who, node_id to, term_t term, index_t match);
 
     // --- rules/applied.hpp: state machines and snapshots
-    /// Checks that the applied entry is the next committed one. `sum` is as in `ask_entry()`.
+    /// Checks that the applied entry is the next committed one. `sum` is the hash of the entry's
+    /// body and kind.
     void applied(node_id who, log_id at, u64 sum);
-    /// Advances the node's applied index, at most to `upto`, over barriers and membership entries.
-    /// No event reports them, because a state machine receives only commands.
+    /// Advances the node's applied index past barriers (no-op entries) and membership entries, but
+    /// not beyond `upto`. No event reports that those entries were applied, because a state machine
+    /// receives only commands.
     void pass_silent(node_id who, index_t upto);
     /// Checks that a newly published snapshot covers only committed entries.
     void published(node_id who, const snapshot_meta& meta);
@@ -214,8 +220,9 @@ protected:
     const configuration& committed_members(index_t upto) const;
     // Returns the configuration in effect at the end of `log`.
     const configuration& members_of(const ghost_log& log) const;
-    // Returns true if `have` holds for a majority of the voters in one half of the configuration.
-    // The overload without `half` requires a majority in both halves of a joint configuration.
+    // Returns true if `have` holds for a majority of the voters. `half` selects the new voters
+    // (`role`) or the old voters (`old_role`) of a joint configuration. The overload without `half`
+    // requires a majority of both sets if the configuration is joint.
     template <class Have>
     static bool majority(const configuration& of, member_role member::*half, Have have);
     template <class Have>
@@ -231,7 +238,8 @@ protected:
     }
 
     std::map<node_id, ghost_node> nodes_;
-    std::map<place, u64> chains_;         // I-2: the hash of the log up to each (index, term)
+    // The hash of the log up to each (index, term), for checking log matching.
+    std::map<place, u64> chains_;
     std::vector<ghost_entry> committed_;  // element 0 is the entry at index 1
     u64 changes_ = 0;                     // counts changes to committed or durable state
     bool hears_all_ = false;
@@ -267,9 +275,9 @@ private:
 
     const char* rule_ = nullptr;
     std::string violation_;
-    std::map<term_t, node_id> leaders_;  // I-1: the leader of every term so far
-    // I-1: the candidate that received the vote of each (term, voter), and the durable votes as
-    // (term, voter, candidate).
+    std::map<term_t, node_id> leaders_;  // the leader of every term so far
+    // The votes, for checking election safety. grants_ maps (term, voter) to the candidate that
+    // received the vote. durable_votes_ holds each durable vote as (term, voter, candidate).
     std::map<std::pair<term_t, node_id>, node_id> grants_;
     std::set<std::tuple<term_t, node_id, node_id>> durable_votes_;
     std::map<node_id, ghost_node> previous_disks_;

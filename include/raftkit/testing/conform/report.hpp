@@ -1,7 +1,7 @@
 #pragma once
-// How a conformance suite reports a check that it had to skip. Every suite calls report(name, ok,
-// why) once for each check. A skipped check is not a failure, so it is reported with `ok` set and a
-// name such as "not checked: power cuts (no crash())".
+// Defines how a conformance suite reports a check that it had to skip. Every suite calls
+// report(name, ok, why) once for each check. A skipped check is not a failure, so it is reported
+// with `ok` set to true and a name such as "not checked: power cuts (no crash())".
 
 #include <string_view>
 

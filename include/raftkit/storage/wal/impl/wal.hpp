@@ -125,7 +125,8 @@ void basic_wal<Files, Runner>::compact(const log_base& upto) noexcept {
     end_turn();
 }
 
-// Starts the queued work if the caller does not use flush(). The next persist() reports a failure.
+// Starts the queued work, unless the caller calls flush() at the end of each event-loop iteration.
+// If that work fails, the next persist() reports the error.
 template <class Files, class Runner>
 void basic_wal<Files, Runner>::end_turn() noexcept {
     if (!turns_end_by_flush_) parts_->runner.flush();

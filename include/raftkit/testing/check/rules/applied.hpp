@@ -11,7 +11,7 @@ namespace testing {
 inline void raft_rules::applied(node_id who, log_id at, u64 sum) {
     ghost_node& node = nodes_[who];
     const index_t index = at.index;
-    if (index != node.applied.next()) {  // known bug 32
+    if (index != node.applied.next()) {  // known bug 32 in tests/scenarios.md
         return broken(raft_rule::machine, who,
                       "applies an entry out of order, after entry " + words(node.applied), index);
     }
@@ -61,8 +61,9 @@ inline void raft_rules::add_snapshot(node_id who, const snapshot_meta& meta) {
     node.snapshots.push_back(meta);
 }
 
-// Returns true if no snapshot covers the base of the log. After corruption this is tolerated up to
-// the newest snapshot that the node had at that time, but not for a later base.
+// Returns true if no snapshot covers the base of the log. A node whose disk was corrupted may have
+// lost that snapshot, so the result is false if the base is no later than the newest snapshot that
+// the node had at the time of the corruption.
 inline bool raft_rules::lacks_base_snapshot(const ghost_node& node) noexcept {
     const index_t begins = std::max(node.compacted, node.durable.log.base().index);
     return node.newest_snapshot() < begins && (!node.damaged || begins > node.suspect);
@@ -72,7 +73,7 @@ inline void raft_rules::removed(node_id who, snapshot_id id) {
     ghost_node& node = nodes_[who];
     std::erase_if(node.snapshots, [id](const snapshot_meta& each) { return each.id == id; });
     // A remaining snapshot must cover the base of the log, or the node cannot rebuild its state
-    // (known bugs 51, 64).
+    // (known bugs 51, 64 in tests/scenarios.md).
     if (lacks_base_snapshot(node)) {
         broken(raft_rule::compaction, who, "removed the snapshot that its log begins with",
                id.at.index);
@@ -101,7 +102,7 @@ inline void raft_rules::restored(node_id who, log_id at) {
 inline void raft_rules::compacting(node_id who, log_id upto) {
     ghost_node& node = nodes_[who];
     const index_t at = upto.index;
-    if (at > node.newest_snapshot()) {  // known bugs 43, 44
+    if (at > node.newest_snapshot()) {  // known bugs 43, 44 in tests/scenarios.md
         broken(raft_rule::compaction, who, "compacts past the newest durable snapshot", at);
     }
     pass_silent(who, at);

@@ -73,8 +73,9 @@ inline void raft_rules::check_monotonic(node_id who, const core::status& before,
     rises(raft_rule::term_rises, "term", before.term, now.term);
     rises(raft_rule::rises, "commit index", before.commit, now.commit);
     rises(raft_rule::rises, "first index", before.first, now.first);
-    // The applied and snapshot indexes may fall back when a snapshot turns out to be corrupted. For
-    // the applied index, that is allowed only before the state machine has restored the snapshot.
+    // The applied and snapshot indexes are allowed to decrease when a snapshot turns out to be
+    // corrupted. The applied index may decrease only if the state machine has not restored that
+    // snapshot yet.
     const ghost_node& node = nodes_[who];
     const bool restores = node.applied < before.applied && before.applied <= node.suspect;
     if (before.applied != node.rotten && !restores)
@@ -116,21 +117,21 @@ inline bool raft_rules::elected(node_id who, term_t term) const {
                     [&](node_id voter) { return voted(voter, term, who); });
 }
 
-// A leader commits only entries that it submitted to its storage in an earlier step, so the ghost
-// log already contains them.
+// A leader commits only entries that it submitted to its storage in an earlier step, so the
+// checker's copy of its log already contains them.
 inline void raft_rules::advance_commit(node_id who, index_t upto, term_t term) {
     const ghost_log& log = nodes_[who].memory.log;
     if (upto <= committed()) return;
     if (!log.holds(upto))
         return broken(raft_rule::bounds, who, "commits past the end of its log", upto);
-    if (log.term_at(upto) != term) {  // Raft §5.4.2, known bug 16
+    if (log.term_at(upto) != term) {  // Raft §5.4.2; known bug 16 in tests/scenarios.md
         broken(raft_rule::own_term, who, "commits an entry of an older term by counting replicas",
                upto);
     }
     configuration members = members_of(log);
-    // In one step, a leader may commit a joint configuration, leave it and commit later entries,
-    // all before it reports the entry that leaves it. Once the joint configuration is committed, a
-    // majority of the new voters is therefore enough.
+    // In one step, a leader may commit a joint configuration (C_old,new), append C_new and commit
+    // later entries, all before the checker has seen C_new. Once the joint configuration is
+    // committed, a majority of the new voters is therefore enough.
     const index_t joint = members.joint ? members.index : upto;
     const bool in_snapshot = joint < log.base().index;  // a snapshot covers only committed entries
     if (in_snapshot ||

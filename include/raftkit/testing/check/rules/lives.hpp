@@ -42,7 +42,7 @@ inline void raft_rules::swapped(node_id who) {
 inline void raft_rules::replace_disk(node_id who, ghost_node next) {
     ghost_node& node = nodes_[who];
     save_leader_log(node);
-    // A batch that was in flight at the crash may be on that disk.
+    // A batch that was in flight at the crash may have reached the disk that is being replaced.
     next.held = std::max({node.held, node.memory.log.last_index(), node.durable.log.last_index(),
                           node.newest_snapshot()});
     next.former = std::exchange(node.former, {});
@@ -79,8 +79,9 @@ inline void raft_rules::recovered(node_id who, const hard_state& hard, log_id ba
     restart_from(who, std::move(*found), hard, base.index);
 }
 
-// Corruption may lose the most recent writes, but it must not lose a vote or add data. The repaired
-// log is either an earlier state of the log, or an empty log whose base is a snapshot or index 0.
+// Corruption is allowed to lose the most recent writes, but it must not lose a vote or add data.
+// The repaired log is either an earlier state of the log, or an empty log whose base is a snapshot
+// or index 0.
 inline void raft_rules::repaired(node_id who, const hard_state& hard, log_id base, log_id last) {
     ghost_node& node = nodes_[who];
     if (!node.damaged) {

@@ -25,9 +25,9 @@ inline void raft_rules::ask_reset(node_id who, ghost_batch& batch, log_id at) {
         broken(raft_rule::superseded, who, "a reset discards a log that matches the snapshot",
                at.index);
     }
-    // A reset needs a snapshot at the same position, and published() has checked that the snapshot
-    // is committed. The exception is the reset at the first start, which only stores the
-    // configuration.
+    // A reset of the log needs a snapshot at the same position, and published() has checked that
+    // the snapshot is committed. The exception is the reset at the node's first start, which only
+    // stores the configuration.
     const bool carried = std::any_of(node.snapshots.begin(), node.snapshots.end(),
                                      [&](const snapshot_meta& each) { return each.id.at == at; });
     if (at != log_id{} && !carried) {
@@ -70,7 +70,7 @@ inline void raft_rules::spell_members(node_id who, log_id at, configuration memb
     }
 }
 
-// Requires: spell_members() has been called for a membership entry.
+// If the entry is a membership entry, spell_members() must have been called for it first.
 inline void raft_rules::ask_entry(node_id who, ghost_batch& batch, log_id at, entry_kind kind,
                                   u64 sum) {
     ghost_node& node = nodes_[who];
@@ -120,7 +120,7 @@ inline void raft_rules::ask_entry(node_id who, ghost_batch& batch, log_id at, en
 // An entry may overwrite only an uncommitted entry that differs from it.
 inline void raft_rules::check_overwrite(node_id who, const ghost_log& log, log_id at, u64 chain) {
     const auto [first, term] = at;
-    if (log.chain_at(first) == chain) {  // known bug 17
+    if (log.chain_at(first) == chain) {  // known bug 17 in tests/scenarios.md
         broken(raft_rule::superseded, who, "rewrites an entry that it already has", first);
     }
     if (first > committed() || committed_[first.value - 1].chain != log.chain_at(first)) return;
@@ -134,8 +134,9 @@ inline void raft_rules::check_overwrite(node_id who, const ghost_log& log, log_i
 }
 
 // A membership change requires that the previous change and an entry of the leader's term are both
-// committed (known bugs 83, 84). Otherwise a leader that saw neither could overwrite the change.
-// The change must either enter a joint configuration of the old and new voters, or leave one.
+// committed (known bugs 83, 84 in tests/scenarios.md). Otherwise a leader that saw neither entry
+// could overwrite the change. The change must either enter a joint configuration of the old and new
+// voters, or leave one.
 inline void raft_rules::check_change(node_id who, const ghost_log& log, log_id change) {
     const index_t at = change.index;
     if (log.members_at(log.last_index()) > committed()) {
@@ -173,8 +174,9 @@ inline void raft_rules::durable(node_id who, ticket upto) {
         ++changes_;
         node.durable.keep(batch);
         if (batch.hard) record_durable_vote(who, node.durable.hard);
-        // When the fence is lifted, the log again has every acknowledged entry that can still be
-        // committed, so the logs from before the repair no longer count.
+        // A node that repaired its log is fenced (restricted in voting) until the log again has
+        // every acknowledged entry that can still be committed. Once a batch lifts the fence, the
+        // logs from before the repair therefore no longer count as durable copies.
         if (batch.lifts) node.former.resize(node.replaced_disks);
         node.waiting.pop_front();
     }
@@ -182,8 +184,8 @@ inline void raft_rules::durable(node_id who, ticket upto) {
 
 inline void raft_rules::asked(node_id who, ghost_batch&& batch) {
     ghost_node& node = nodes_[who];
-    // Recovery trusts commit_hint, so it must not name an entry that a crash can lose (known bug
-    // 33).
+    // Recovery trusts commit_hint, the stored commit index, so it must not name an entry that a
+    // crash can lose (known bug 33 in tests/scenarios.md).
     const index_t hint = node.memory.hard.commit_hint;
     if (hint > node.memory.log.last_index()) {
         broken(raft_rule::bounds, who, "commit_hint is past the end of the log", hint);

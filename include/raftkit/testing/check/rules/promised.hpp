@@ -26,7 +26,8 @@ inline void raft_rules::grants(node_id who, node_id to, term_t term) {
                term);
     }
     const auto [known, fresh] = grants_.try_emplace({term, who}, to);
-    if (!fresh && known->second != to) {  // the first vote was stored on another disk
+    // The node's earlier vote in this term was stored on another disk.
+    if (!fresh && known->second != to) {
         broken(raft_rule::one_vote, who,
                "votes twice, for nodes " + words(known->second) + " and " + words(to), term);
     }
@@ -35,7 +36,7 @@ inline void raft_rules::grants(node_id who, node_id to, term_t term) {
 inline void raft_rules::acknowledges(node_id who, node_id to, term_t term, index_t match) {
     check_term_kept(who, term, "acknowledges AppendEntries");
     const ghost_log& log = nodes_[who].durable.log;
-    if (match > log.last_index()) {  // known bugs 21, 27, 29
+    if (match > log.last_index()) {  // known bugs 21, 27, 29 in tests/scenarios.md
         return broken(raft_rule::promises, who, "acknowledges entries that are not durable", match);
     }
     if (!leads(to, term)) {

@@ -1,6 +1,7 @@
 #pragma once
-// Reports each optional member that a component lacks. C++ cannot enumerate the members of a type,
-// so this report is the only sign of a member that is private or misspelled in an unforeseen way.
+// Reports each optional member that a component lacks. A member that is private, or misspelled in a
+// way that raftkit does not anticipate, is silently treated as absent. C++ cannot enumerate the
+// members of a type, so this report is the only sign of such a mistake.
 
 #include <raftkit/concepts/diagnose/optional.hpp>
 

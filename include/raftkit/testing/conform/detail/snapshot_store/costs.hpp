@@ -1,6 +1,7 @@
 #pragma once
 // Checks for conform/snapshot_store.hpp that detect a correct but slow store. They count syncs and
-// bytes rather than time, and their limits are generous: only a cost of the wrong order fails.
+// bytes rather than time. Their limits are generous, so a store fails only if its cost has the
+// wrong order of magnitude.
 
 #include <raftkit/testing/conform/report.hpp>
 #include <raftkit/testing/conform/snapshot_store.hpp>

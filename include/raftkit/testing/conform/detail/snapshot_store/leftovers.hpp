@@ -1,7 +1,7 @@
 #pragma once
 // Checks for conform/snapshot_store.hpp that cover leftover(), which offers the chunks of an
-// interrupted install for reuse. Like a real install, they call it before creating the writer,
-// whether or not an install is suspended.
+// interrupted snapshot install for reuse. Like a real install, the checks call leftover() before
+// they create the writer, whether or not an earlier install is suspended.
 
 #include <raftkit/testing/conform/report.hpp>
 #include <raftkit/testing/conform/snapshot_store.hpp>
@@ -84,8 +84,8 @@ private:
             return void(RAFTKIT_NOT_CHECKED(report_, "leftover()", "suspend() failed"));
         {
             result<reader> left = made.leftover(next_);
-            // A store may always answer not_found, for example when it lacks the space for both
-            // installs.
+            // A store is always allowed to fail with not_found, for example if it lacks the space
+            // to keep the interrupted install beside the new one.
             if (left.why().code == errc::not_found)
                 return void(RAFTKIT_NOT_CHECKED(report_, "leftover()", "the store offers none"));
             check("a leftover's manifest has the sections of the suspended install",

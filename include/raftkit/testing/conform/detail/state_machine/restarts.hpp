@@ -32,7 +32,8 @@ public:
 
 private:
     using user = machine_user<Machine, Places>;
-    static constexpr u64 early = 41, barrier = 122, all = 260;  // indexes in the suite's log
+    // Indexes in the log that the suite applies; `barrier` is the index of a no-op entry.
+    static constexpr u64 early = 41, barrier = 122, all = 260;
 
     void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
 
@@ -41,8 +42,9 @@ private:
         twin.apply_upto(index, range_cut::whole);
         return opened.fingerprint() == twin.fingerprint();
     }
-    // Returns true if the state matches durable_index(). If that position is valid, the next entry
-    // to apply becomes the one after it.
+    // Returns true if the reopened state machine has the state that results from applying the log
+    // up to its durable_index(). If durable_index() names an entry that was applied, the test
+    // continues with the entry after it.
     bool resume_from_durable_index(user& opened) {
         const log_id at = opened.machine().durable_index();
         if (at.index.value > opened.applied()) return false;

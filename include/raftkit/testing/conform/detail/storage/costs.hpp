@@ -1,6 +1,7 @@
 #pragma once
-// Checks for conform/storage.hpp that detect a correct but slow storage. They count runs, syncs and
-// bytes rather than time, and their limits are generous: only a cost of the wrong order fails.
+// Checks for conform/storage.hpp that detect a correct but slow storage. They count syncs, bytes
+// and runs (groups of consecutive entries) rather than time. Their limits are generous, so a
+// storage fails only if its cost has the wrong order of magnitude.
 
 #include <raftkit/testing/conform/report.hpp>
 #include <raftkit/testing/conform/storage/user.hpp>
@@ -47,7 +48,8 @@ private:
         return cheapest;
     }
 
-    // The leader sends one AppendEntries for each run, so a load should return long runs.
+    // A load returns entries in runs, which are groups of consecutive entries of one term. The
+    // leader sends one AppendEntries for each run, so the runs should be long.
     void count_runs() {
         user first(places_.fresh(), places_);
         u32 count = 0;

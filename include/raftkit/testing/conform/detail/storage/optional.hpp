@@ -94,8 +94,9 @@ private:
               again.open() && ok && owner && owner->cluster == storage_owner.cluster,
               "the cluster id differs, or a new storage did not fail with not_found");
     }
-    // A wiped node stores a marked incarnation in this way. A later batch that has a peer book but
-    // no incarnation must keep the mark.
+    // A wiped node that asks to rejoin sets `return_mark` in its incarnation (the id of its data
+    // directory), and stores the result in a batch. A later batch that updates the peer book but
+    // has no incarnation must leave the stored incarnation unchanged.
     void check_stored_incarnation() {
         const peer_book book{true, {}};
         u64 marked = 0;
@@ -121,8 +122,9 @@ private:
               "`stores_incarnation`");
     }
 
-    // Follows the node's procedure: an entry that raises the feature level is overwritten, and then
-    // the log is compacted repeatedly until holds_superseded() returns false.
+    // Checks that the storage can erase overwritten entries from its files. As on a real node, an
+    // entry that raises the feature level is overwritten, and then the log is compacted repeatedly
+    // until holds_superseded() returns false.
     void check_shed_superseded() {
         constexpr u64 last_max = 40;
         u64 last = 4;

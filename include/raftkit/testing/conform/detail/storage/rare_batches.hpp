@@ -75,8 +75,8 @@ private:
         check("a batch can hold both a reset and the entries that follow it", kept,
               "the entries are missing after a restart");
     }
-    // Detects keys that are sorted as text or as little-endian bytes, and fields that are too
-    // narrow.
+    // Detects a storage that sorts log indexes as text or as little-endian bytes, or that stores an
+    // index or an entry size in too few bits.
     void check_large_values() {
         bool kept = true;
         for (const u64 edge : {u64{1000}, u64{1} << 32}) {

@@ -20,8 +20,9 @@ public:
         this->announces_ = true;
         const bool announced = this->gather() && receives_announcement(a, b) &&
                                receives_announcement(b, a) && receives_announcement(c, a);
-        // A transport that inherits send_note() from one of raftkit's, but drains through a custom
-        // sink, may support only protocol version 1. That is not a failure.
+        // A transport may inherit send_note() from a raftkit transport, but pass incoming messages
+        // to a custom sink that has no take_note(). Such a transport supports only protocol version
+        // 1, which is not a failure.
         constexpr bool own = requires {
             requires std::is_same_v<decltype(&transport::send_note),
                                     void (transport::*)(const core::note_envelope&) noexcept>;
@@ -48,8 +49,9 @@ private:
                    each.body == what;
         });
     }
-    // Returns true once node `by` has received the announcement of node `of`. Ordinary messages are
-    // sent meanwhile, as they would be between real nodes.
+    // Waits until node `by` has received the capabilities that node `of` passed to
+    // announce_program(), and returns false if they never arrive. Ordinary messages are sent
+    // meanwhile, as they would be between real nodes.
     bool receives_announcement(node_id by, node_id of) {
         for (int i = 0; i < turns_max && !has_received(by, of, at(of).program); ++i) {
             if (i % 10 == 0) at(of).send(mail_of(timeout_now{{1}}), by);

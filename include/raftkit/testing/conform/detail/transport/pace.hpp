@@ -18,7 +18,8 @@ public:
     void run() {
         check_no_message_is_delayed();
         check_burst_arrives();
-        // A transport without drain() posts its messages, and posting always wakes the node.
+        // A transport without drain() delivers messages by posting them to the node's completion
+        // port, which always wakes the node.
         if constexpr (need::transport_drain<transport>) check_messages_wake_node();
         check_idle_node_sleeps();
         this->clear();
@@ -51,8 +52,8 @@ private:
         at(a).flush();
     }
 
-    // Losing a message is allowed. A message that arrives only after later ones are sent was held
-    // back, which fails the check.
+    // A transport is allowed to lose a message, but not to hold it back. The check fails if a
+    // message arrives only after later messages have been sent.
     void check_no_message_is_delayed() {
         bool prompt = connect();
         for (int round = 0; prompt && round < rounds; ++round) {
@@ -68,8 +69,8 @@ private:
             "messages");
     }
 
-    // The best of several rounds counts, because thread scheduling and sockets can disturb one
-    // round.
+    // Each check passes if it succeeds in any of several rounds, because thread scheduling and
+    // sockets can disturb a single round.
     void check_burst_arrives() {
         const bool connected = connect();
         bool most = false, together = false;
