@@ -37,19 +37,20 @@ struct bounds {
     u32 reply_bytes = 4096;
     /// The maximum number of stored replies per session.
     u32 replies_a_session = 16'384;
-    /// How far a request's `until` may be ahead of log time, and how long after `until` the table
-    /// remembers the request.
+    /// How far a request's deadline (request_key::until) may be ahead of log time. The table also
+    /// remembers a request for this long after its deadline.
     duration window = minutes(10);
 };
 
 /// The table's decision about one attempt of a request.
 enum class verdict : u8 {
-    execute,       ///< The request is new and must be executed.
-    same_reply,    ///< The request was executed before, and its reply is stored.
-    reply_lost,    ///< The request was executed before, but its reply is not stored.
-    never,         ///< The request was not executed, and never will be.
-    forgotten,     ///< The table no longer knows whether the request was executed.
-    too_early,     ///< This attempt is rejected because `until` is too far in the future.
+    execute,     ///< The request is new and must be executed.
+    same_reply,  ///< The request was executed before, and its reply is stored.
+    reply_lost,  ///< The request was executed before, but its reply is not stored.
+    never,       ///< The request was not executed, and never will be.
+    forgotten,   ///< The table no longer knows whether the request was executed.
+    /// This attempt is rejected because its deadline (`until`) is too far in the future.
+    too_early,
     out_of_order,  ///< This attempt is rejected because the preceding request is not finished.
     full           ///< This attempt is rejected because the table is full.
 };
@@ -60,7 +61,8 @@ struct decision {
     byte_span reply{};  ///< The stored reply for `same_reply`. Valid until the table changes.
 };
 
-/// Returns the error with which a proposal completes after the verdict `what`, if there is one.
+/// Returns the error with which a proposal completes after the verdict `what`. The error is empty
+/// for `execute` and `same_reply`.
 constexpr error error_of(verdict what) noexcept {
     switch (what) {
         case verdict::execute:
@@ -116,7 +118,7 @@ public:
 
     /// Returns the current log time.
     instant log_time() const noexcept { return clock_.now; }
-    /// Returns the latest `until` that a request may have now.
+    /// Returns the latest deadline (request_key::until) that the table currently accepts.
     instant latest_until() const noexcept { return clock_.now + bounds_.window; }
     /// Returns the number of sessions.
     u64 sessions() const noexcept { return expiries_.size(); }
@@ -129,8 +131,8 @@ public:
         clock_.pass(stamp);
         if (!expiries_.empty() && expiries_.begin()->first < clock_.now) drop_expired();
     }
-    /// Decides an attempt of the request `key`. This may modify the table, so every member must
-    /// call it for the same entries.
+    /// Decides whether this attempt of the request `key` is executed, answered from the table, or
+    /// rejected. This may modify the table, so every member must call it for the same entries.
     decision judge(const request_key& key);
     /// Records the reply of a request for which judge() has just returned `execute`.
     void executed(const request_key& key, byte_span reply);
@@ -139,9 +141,10 @@ public:
     void executed_without_reply(const request_key& key) {
         remember(key, raftkit::detail::request_end::reply_lost, {});
     }
-    /// A fast path that replaces judge() and executed() for a request that a forecast has accepted.
-    /// It applies if the request directly follows its session's previous one and has the same
-    /// reply. Otherwise it returns false and changes nothing.
+    /// A fast path that replaces judge() and executed() for a request that table::forecast has
+    /// predicted to be executed. If the request directly follows its session's previous one and has
+    /// the same reply, this records it and returns true. Otherwise it returns false and changes
+    /// nothing.
     bool executed_alike(const request_key& key, byte_span reply) noexcept {
         return last_ != nullptr && raftkit::detail::same_text(last_session_, key.session) &&
                last_->expires >= key.until + bounds_.window &&
@@ -168,8 +171,10 @@ private:
     static constexpr u32 expired_an_entry = 4;
     static constexpr std::size_t replies_when_crowded = 8;
 
-    // As the table fills, it first rejects new sessions, and then additional runs and replies. The
-    // remaining space is reserved for requests with `settles`.
+    // The size limits that apply as the table fills. At 7/8 of its capacity, the table rejects new
+    // sessions. At 15/16, it stores no additional replies or runs (ranges of consecutive requests
+    // with the same result). The rest is reserved for attempts that cancel a request
+    // (request_key::settles).
     u64 room_for_sessions() const noexcept { return bounds_.table_bytes / 8 * 7; }
     u64 room_for_runs() const noexcept { return bounds_.table_bytes / 16 * 15; }
     std::size_t runs_max() const noexcept {
@@ -241,7 +246,8 @@ private:
     struct session {
         u64 highest = 0;
         std::size_t runs = 0;
-        instant expires = never;  // a lower bound for the record's expiry; `never` if there is none
+        // A lower bound for the expiry of the session's record, or `never` if it has no record.
+        instant expires = never;
     };
     session& session_of(std::string_view name);
 
@@ -263,7 +269,8 @@ inline auto table::find(std::string_view session) const noexcept -> const record
     return found != in->records.end() ? found->second.get() : nullptr;
 }
 
-// Returns the session's record for modification. If it is created, the caller must set its expiry.
+// Returns the session's record for modification, and creates it if it is missing. The caller must
+// set the expiry of a new record.
 inline auto table::own_record(std::string_view session) -> record& {
     if (last_ != nullptr && last_session_ == session) return *last_;
     last_session_ = session;
@@ -303,8 +310,9 @@ inline decision table::judge(const request_key& key) {
     return {verdict::never};
 }
 
-// Drops the session's own oldest replies until another run fits, and returns whether it does. Runs
-// without replies merge, so a session without gaps in its numbers can always continue.
+// Drops the oldest replies of the session `in` until it has space for another run (a range of
+// consecutive requests with the same result). Returns whether it now has that space. Adjacent runs
+// without replies merge, so a session without gaps in its request numbers can always continue.
 inline bool table::makes_room(record& in, bool settles) {
     const auto fits = [&] {
         const u64 room = settles ? bounds_.table_bytes : room_for_runs();
@@ -342,8 +350,8 @@ inline void table::remember(const request_key& key, raftkit::detail::request_end
     expiries_.insert({one.expires, last_session_});
 }
 
-// Removes a few expired sessions per entry. They are ordered by expiry and then by name, so a
-// member that was restored from a snapshot removes the same ones.
+// Removes a few expired sessions for each log entry. Sessions are ordered by expiry and then by
+// name, so a member that was restored from a snapshot removes the same ones as the other members.
 inline void table::drop_expired() {
     last_ = nullptr;
     for (u32 left = expired_an_entry; left > 0 && !expiries_.empty(); --left) {

@@ -8,8 +8,8 @@
 // manager also calls advance() no later than deadline(), and stepped() after each step of a job for
 // which owns() is true.
 //
-// An order is an effect on a job, the store, the state machine, the core or a client.
-// snapshot_manager::execute_order() names the function that handles each one.
+// An order is an action that affects a job, the store, the state machine, the core or a client.
+// snapshot_manager::execute_order() dispatches each order to the function that handles it.
 
 #include <algorithm>
 #include <optional>
@@ -22,12 +22,13 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-/// An offer for the control lane, with the buffers that own its bytes.
+/// A snapshot offer to send on the transport's control lane, with the buffers that own its bytes.
 struct outgoing_offer {
     envelope mail;
     buffer meta, manifest;
 };
-/// A chunk or a chunk request for the bulk lane, with the buffer that owns its bytes.
+/// A chunk or a chunk request to send on the transport's bulk lane. `keep` owns the message's
+/// bytes.
 struct outgoing_bulk {
     bulk_envelope mail;
     buffer keep;
@@ -37,15 +38,16 @@ namespace order {
 
 // ---- Jobs and the state machine ----
 
-/// Runs the next step of a job, once the throttle has admitted `job->bytes`.
+/// Runs the next step of a job, once the bandwidth throttle has admitted `job->bytes`.
 struct run_job {
     work_job* job;
 };
-/// Ends a cancelled job's wait for the throttle.
+/// Lets a cancelled job run its pending step without waiting for the bandwidth throttle.
 struct expedite_job {
     work_job* job;
 };
-/// Captures the state machine between two batches. coordinator::captured() receives the result.
+/// Captures an image of the state machine between two batches of commands. coordinator::captured()
+/// receives the result.
 struct capture {};
 /// Destroys the captured image on the work executor.
 struct drop_image {};
@@ -54,7 +56,8 @@ struct start_save {
     snapshot_manifest manifest;
     const char* cause;
 };
-/// Cancels the save_job or the wait for the quota. A capture that is already queued still runs.
+/// Cancels a save, whether its save_job is running or it is still waiting for the quota to admit
+/// it. A capture that is already queued still runs.
 struct cancel_save {};
 /// Cancels the restore_job, which destroys its writer on the work executor.
 struct cancel_restore {};
@@ -64,16 +67,18 @@ struct cancel_restore {};
 struct remove_snapshot {
     snapshot_id id;
 };
-/// Removes the `installing` marker from a snapshot.
+/// Clears the `installing` flag, which a received snapshot carries until the durable log has
+/// reached its index.
 struct settle_snapshot {
     snapshot_id id;
 };
-/// Sets a corrupt snapshot aside.
+/// Quarantines a corrupt snapshot, so that the store no longer lists it.
 struct quarantine_snapshot {
     snapshot_id id;
     std::optional<damage> found{};  ///< Empty if the corruption has already been reported.
 };
-/// Deletes the staged data of an install that was not resumed.
+/// Deletes the partial snapshot that an interrupted install left in the store and that was not
+/// resumed.
 struct forget_staged {};
 
 // ---- The core ----
@@ -82,16 +87,17 @@ struct forget_staged {};
 struct report_published {
     snapshot_meta meta;
 };
-/// The leader's snapshot is in the store. receiver::core_decided() receives the core's answer.
+/// Tells the core that the leader's snapshot is in the store. receiver::core_decided() receives the
+/// core's answer, which says whether the snapshot is still needed.
 struct report_received {
     snapshot_manifest manifest;
     bool published;  ///< False if the store had the snapshot before this install.
 };
-/// The restore writer has received the whole snapshot.
+/// Tells the core that the state machine's restore writer has received the whole snapshot.
 struct report_filled {
     snapshot_id id;
 };
-/// An offer gets a response other than `installed`.
+/// Tells the core to answer the leader's snapshot offer with `status`, which is never `installed`.
 struct report_accept_failed {
     snapshot_id id;
     install_status status;
@@ -106,7 +112,8 @@ struct report_ship_ended {
 
 // ---- Clients and the observer ----
 
-/// Completes a snapshot request. The ticket already holds its result.
+/// Completes a client's snapshot request with `status`. The result fields of `ticket` are already
+/// set.
 struct finish_ticket {
     snapshot_ticket* ticket;
     error status;
@@ -130,10 +137,13 @@ using snapshot_order =
 /// The work that the controllers have requested. The manager executes `orders` in sequence, then
 /// makes the calls in `next`, and finally sends the messages.
 struct snapshot_actions {
-    /// A request to compact the log. If several are merged, the most aggressive one wins.
+    /// A request to compact the log. If several are merged, the one that keeps the fewest entries
+    /// wins.
     struct compaction {
-        bool policy = false;                        ///< Whether the compaction policy is consulted.
-        u64 trailing = snapshot_ticket::by_policy;  ///< The entries that a client wants to keep.
+        bool policy = false;  ///< Whether the compaction policy is consulted.
+        /// The number of log entries that a client wants to keep, or `by_policy` if no client
+        /// specified one.
+        u64 trailing = snapshot_ticket::by_policy;
 
         void ask(u64 entries = snapshot_ticket::by_policy) noexcept {
             policy |= entries == snapshot_ticket::by_policy;
@@ -141,12 +151,14 @@ struct snapshot_actions {
         }
         bool asked() const noexcept { return policy || trailing != snapshot_ticket::by_policy; }
     };
-    /// Deferred calls to another controller or a policy, in the order in which they are made.
+    /// Deferred calls to another controller or a policy. The snapshot manager makes the calls in
+    /// the order of the fields.
     struct calls {
         bool install_ended = false, installed = false;  ///< Calls coordinator::install_ended().
         compaction compact;
-        bool retention = false;         ///< Runs the retention policy.
-        compaction compact_again;       ///< Comes from requests that found nothing new to save.
+        bool retention = false;  ///< Runs the retention policy.
+        /// A second compaction, for snapshot requests that found nothing new to save.
+        compaction compact_again;
         bool resume_transfers = false;  ///< Calls sender::resume_transfers().
         bool trigger = false;           ///< Runs the trigger policy.
 

@@ -12,13 +12,15 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-/// Add this to a node's policies as the member `archive` to have the node archive its committed
-/// entries and its snapshots. `store` must not be the node's own snapshot store.
+/// To have a node archive its committed entries and its snapshots, give its policies a member of
+/// this type named `archive`. `store` must not be the node's own snapshot store.
 template <class Store>
 struct log_archive {
     Store store;
-    duration every = minutes(1);      ///< The interval at which entries are archived.
-    u64 piece_bytes = u64{64} << 20;  ///< A batch of this size is archived at once.
+    duration every = minutes(1);  ///< The interval at which entries are archived.
+    /// Once this many bytes of entries are waiting, they are archived before the interval has
+    /// elapsed.
+    u64 piece_bytes = u64{64} << 20;
 };
 
 RAFTKIT_NAMESPACE_END

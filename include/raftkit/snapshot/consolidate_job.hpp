@@ -1,4 +1,4 @@
 #pragma once
-// Where consolidate_job.hpp was: it lies among the jobs.
+// An earlier name of snapshot/jobs/consolidate_job.hpp.
 
 #include <raftkit/snapshot/jobs/consolidate_job.hpp>

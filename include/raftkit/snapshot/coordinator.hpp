@@ -9,8 +9,8 @@
 //    +--------------------------------------+----------------+-- saved() ---------+
 //
 // Invariants:
-// - A ticket is either in `waiting_` (for the next capture) or in `sharing_` (the running save),
-//   and leaves them with exactly one order::finish_ticket.
+// - A client's request (a ticket) is either in `waiting_`, for the next capture, or in `sharing_`,
+//   for the running save. Exactly one order::finish_ticket completes it.
 // - A new snapshot has a higher index than every listed one. Otherwise the save is abandoned.
 //
 // The coordinator follows the calling convention in actions.hpp.
@@ -44,7 +44,7 @@ public:
                 const identity& who) noexcept
         : install_(&install), options_(options), who_(who) {}
 
-    /// Takes the store's listing at startup.
+    /// Records the snapshots that the store lists at startup.
     void listed(const std::vector<snapshot_manifest>& listing, instant now) {
         kept_.adopt(listing, now);
         for (const snapshot_manifest& each : listing)
@@ -74,9 +74,11 @@ public:
         serve_waiting(now, out);
     }
 
-    /// Requests a snapshot at or above `at_least` for lagging peers. They all share one save.
+    /// Requests a snapshot at or above index `at_least` for lagging peers. All waiting peers share
+    /// one save.
     void wanted_by_peers(index_t at_least, instant now, snapshot_actions& out) {
-        // Unlike a client, a peer is subject to the back-off, because it retries indefinitely.
+        // A peer repeats its request indefinitely, so it must respect the back-off after a failed
+        // save. A client's request ignores the back-off.
         if (closing_ || newest() >= at_least || now < retry_at_)
             return void(out.next.resume_transfers = true);
         peers_wait_ = true;
@@ -91,11 +93,13 @@ public:
         return now >= retry_at_ && (most == 0 || counts_.failures < most);
     }
 
-    /// Starts a save for a trigger, if asks_trigger() holds and there is new state to save.
+    /// Starts a save that the trigger policy has requested, provided that asks_trigger() is true
+    /// and there is new state to save.
     void due(const char* cause, instant now, snapshot_actions& out) {
         if (!asks_trigger(now) || applied_ <= newest()) return;
-        // An image may lag behind the applied index, for example after a barrier. The trigger then
-        // stays due, and without this check the node would capture in a loop.
+        // A captured image may lag behind the applied index, for example after a barrier entry. The
+        // trigger policy then keeps requesting a save, and without this check the node would
+        // capture in a loop.
         if (applied_ == nothing_new_at_ && !closing_) return;
         final_save_begun_ = closing_;
         begin_save(cause, out);
@@ -103,8 +107,9 @@ public:
 
     // ---- The steps of a save ----
 
-    /// Takes the result of order::capture, and orders start_save or drop_image. `basis` is the
-    /// core's basis_at() for the index of the image, or the reason why there is no image.
+    /// Handles the result of order::capture, and orders start_save or drop_image. `basis` holds the
+    /// log position and the configuration at the image's index (from the core's basis_at()), or the
+    /// error that explains why there is no image.
     [[gnu::cold]] void captured(result<snapshot_basis> basis, i64 unix_ms, instant now,
                                 snapshot_actions& out) {
         RAFTKIT_ASSERT(phase_ == save_phase::capturing);
@@ -144,8 +149,9 @@ public:
         out.add(order::start_save{std::move(wanted), cause_});
     }
 
-    /// Must be called before the job step that publishes. Returns false if the save was cancelled
-    /// or an install has overtaken it. The caller must then cancel the job and run it once more.
+    /// Must be called before the job step that publishes the snapshot. Returns false if the save
+    /// was cancelled, or if an install has stored a snapshot that is at least as new. The caller
+    /// must then cancel the job and run it once more.
     bool may_publish() noexcept {
         RAFTKIT_ASSERT(phase_ == save_phase::saving || phase_ == save_phase::publishing);
         if (cancelled_ || saving_.at.index <= newest()) return false;
@@ -153,7 +159,7 @@ public:
         return true;
     }
 
-    /// Takes the result of the save job. `published` is null if and only if `status` is an error.
+    /// Handles the result of the save job. `published` is null if and only if `status` is an error.
     /// `listing` is null if the store could not be listed afterwards.
     void saved(error status, const snapshot_manifest* published,
                const std::vector<snapshot_manifest>* listing, instant now, snapshot_actions& out) {
@@ -179,10 +185,10 @@ public:
         end_save({}, now, out);
     }
 
-    // ---- Installs and state replacements, which block saves ----
+    // ---- Installs and state replacements, during which no save may start ----
 
-    /// Applies the conflict policy's verdict on a new install. Returns false if the install must
-    /// wait for the running save.
+    /// Applies the policy's verdict on the conflict between a new install and a local save. Returns
+    /// true if the install may proceed, or false if it must wait for the running save.
     bool install_began(clash_verdict verdict, snapshot_actions& out) {
         if (phase_ != save_phase::idle && verdict == clash_verdict::finish_save_first) return false;
         blocked_by_install_ = verdict == clash_verdict::cancel_save;
@@ -194,10 +200,10 @@ public:
         kept_.insert(stored, now);
         if (phase_ == save_phase::saving && saving_.at.index <= newest()) cancel_save(out);
     }
-    /// Counts an install as soon as the state is replaced, so that a status which shows the
-    /// snapshot's index as applied also shows the install.
+    /// Counts an install as soon as the state is replaced. A node status that shows the snapshot's
+    /// index as applied therefore also includes the install in its count.
     void install_committed() noexcept { ++counts_.installed; }
-    /// Unblocks saves after an install has completed (`installed`) or was aborted.
+    /// Allows saving again after an install has completed (`installed` is true) or was aborted.
     void install_ended(bool installed, instant now, snapshot_actions& out) {
         blocked_by_install_ = false;
         if (installed) {
@@ -207,8 +213,9 @@ public:
         out.next.trigger = true;
         serve_waiting(now, out);
     }
-    /// Reports whether a state replacement (replacement.hpp) is partly applied. Saves wait during
-    /// that time, because a restart must find all entries of the replacement in the log.
+    /// Tells the coordinator whether a state replacement is partly applied. A replacement loads a
+    /// foreign snapshot through a series of log entries (replacement.hpp). No save starts
+    /// meanwhile, because a restart must find all of those entries in the log.
     void replacing(bool on, instant now, snapshot_actions& out) {
         if (std::exchange(replacing_, on) == on || on) return;
         out.next.trigger = true;
@@ -218,16 +225,18 @@ public:
 
     // ---- The list of stored snapshots ----
 
-    /// Takes a new listing after a change of the store other than a save or a removal.
+    /// Records the store's new listing after a change other than a save or a removal.
     void relisted(const std::vector<snapshot_manifest>& listing, instant now,
                   snapshot_actions& out) {
-        nothing_new_at_ = {};  // The snapshot that covered that image may have been quarantined.
+        // The snapshot that made the last save unnecessary may have been quarantined.
+        nothing_new_at_ = {};
         kept_.adopt(listing, now);
         out.next.compact.ask();
     }
     /// Marks a snapshot whose removal has been ordered.
     void leaves(snapshot_id id) noexcept { kept_.leaves(id); }
-    /// Takes the result of a removal. The next retention run retries a failed one.
+    /// Handles the result of a removal. If it failed, the next run of the retention policy retries
+    /// it.
     void removed(snapshot_id id, error status, snapshot_actions& out) {
         if (!status || status.code == errc::not_found) {
             kept_.erase(id);
@@ -236,7 +245,8 @@ public:
         if (kept_snapshots::entry* stays = kept_.find(id)) stays->leaving = false;
     }
     /// Orders the removal of the snapshots that `policy` does not keep and that are not `pinned`.
-    /// With `only_held`, it considers only snapshots that an earlier run found pinned.
+    /// If `only_held` is true, it considers only snapshots that an earlier call skipped because
+    /// they were pinned.
     template <class Retention, class Pinned>
     void retain(const Retention& policy, instant now, Pinned&& pinned, snapshot_actions& out,
                 bool only_held = false) {
@@ -267,7 +277,8 @@ public:
         if (phase_ != save_phase::capturing) finish_all(waiting_, node_closes(), out);
     }
 
-    /// Fails cancelled and expired requests, ends the back-off, and enforces the close deadline.
+    /// Fails cancelled and expired requests, ends the back-off after a failed save once it has
+    /// elapsed, and cancels the running save at the deadline given to close().
     void advance(instant now, snapshot_actions& out) {
         finish_expired(waiting_, now, out);
         finish_expired(sharing_, now, out);
@@ -329,7 +340,8 @@ private:
         return replacing_ || blocked_by_install_ || install_->past_return();
     }
 
-    // Starts a save for the waiting requests and peers, or answers them if nothing is new.
+    // Starts a save for the waiting requests and peers, or answers them at once if the newest
+    // snapshot already covers the applied index.
     void serve_waiting(instant now, snapshot_actions& out) {
         maybe(now < retry_at_);  // A client's request does not wait for the back-off.
         if (phase_ != save_phase::idle || blocked()) return;
@@ -370,7 +382,8 @@ private:
         out.add(order::cancel_save{});
     }
 
-    // Returns to `idle`. After a successful save, the caller must have completed `sharing_`.
+    // Returns to phase `idle`. After a successful save, the caller must already have completed the
+    // requests in `sharing_`.
     void end_save(error status, instant now, snapshot_actions& out) {
         phase_ = save_phase::idle;
         saving_ = {};
@@ -404,8 +417,9 @@ private:
         out.add(order::save_failed{why, cause_});
     }
 
-    // Answers with the newest snapshot, which already covers everything that has been applied. The
-    // log may still be longer than the requests want, so it is compacted as after a save.
+    // Answers the requests in `list` with the newest snapshot, which already covers everything that
+    // has been applied. The log may still be longer than the requests want, so it is compacted as
+    // after a save.
     void answer_nothing_new(tickets& list, snapshot_actions& out) {
         const u64 trailing = trailing_of(list);
         for (snapshot_ticket* each : list) {
@@ -416,7 +430,8 @@ private:
         out.next.compact_again.ask(trailing);
     }
 
-    // The largest number of log entries that any request wants to keep. `by_policy` is the maximum.
+    // Returns the largest number of log entries that any request wants to keep. `by_policy` is the
+    // largest u64, so a request that defers to the compaction policy overrides the others.
     static u64 trailing_of(const tickets& list) noexcept {
         if (list.empty()) return snapshot_ticket::by_policy;
         u64 most = 0;
@@ -444,8 +459,9 @@ private:
     identity who_;
     kept_snapshots kept_;
     index_t applied_;
-    index_t begun_at_;        // The applied index when the last save began.
-    index_t nothing_new_at_;  // `begun_at_` of the last save whose image contained nothing new.
+    index_t begun_at_;  // The applied index when the last save began.
+    // The value of `begun_at_` for the last save whose image a stored snapshot already covered.
+    index_t nothing_new_at_;
     bool serving_ = false, closing_ = false;
     bool final_save_begun_ = false;  // A closing node starts only one save.
     instant close_at_ = never;
@@ -461,7 +477,9 @@ private:
     bool blocked_by_install_ = false;
     bool replacing_ = false;
 
-    u64 sequence_ = 0;  // The highest sequence number in any listed or assigned id.
+    // The highest sequence number (the upper half of the nonce) in any listed or assigned snapshot
+    // id.
+    u64 sequence_ = 0;
     instant retry_at_{};
     bool backing_off_ = false;
     save_counts counts_;

@@ -27,7 +27,8 @@ inline delta_share deltas_in(const snapshot_manifest& of) noexcept {
 }
 
 /// Whether the next save may add a delta to the chain `newest`. A restore reads the whole chain, so
-/// its length is limited, and its deltas must still be smaller than its full snapshot.
+/// the chain must stay within `links_max` snapshots. Its existing deltas must also be smaller in
+/// total than its full snapshot.
 inline bool takes_delta(const snapshot_manifest& newest, u32 links_max) noexcept {
     const delta_share seen = deltas_in(newest);
     return seen.deltas + 1 < links_max && seen.delta_bytes < seen.whole_bytes &&

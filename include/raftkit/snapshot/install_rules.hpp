@@ -11,7 +11,7 @@
 //
 // The receiver advances the phase until the snapshot is in the store, and the node advances it
 // during the restore. An install can be aborted in every phase except `committed`. The core does
-// not rely on this phase; it makes its own checks in core/snapshot_flow.hpp.
+// not rely on these phases; it makes its own checks in core/snapshot_flow.hpp.
 //
 // decide_install() applies the first row of this table that matches the offer:
 //
@@ -53,7 +53,8 @@ enum class install_verdict : u8 { start, resume, finish, replace, stale, busy, a
 
 struct install_decision {
     install_verdict verdict{};
-    u8 row = 0;  ///< The matching row of the table above, for tests and traces.
+    /// The matching row of the decision table at the top of this file, for tests and traces.
+    u8 row = 0;
 };
 
 /// Decides how a follower whose commit index is `commit` responds to an offer.
@@ -78,9 +79,12 @@ namespace detail {
 
 enum class install_phase : u8 {
     none,
-    asking,       // The quota and the conflict policy decide, within one event-loop iteration.
-    probing,      // The job checks a stored snapshot that has the offered id.
-    creating,     // The job creates the store's writer and checks any staged data.
+    // The quota and the policy for conflicts with a save decide whether the install may start. This
+    // takes one event-loop iteration.
+    asking,
+    probing,  // The job checks a stored snapshot that has the offered id.
+    // The job creates the store's writer, and verifies any data that an interrupted install left.
+    creating,
     comparing,    // The job copies data that local snapshots already contain.
     fetching,     // The remaining chunks are requested and written.
     publishing,   // The job verifies and publishes the snapshot.
@@ -89,7 +93,8 @@ enum class install_phase : u8 {
     gated,        // An in-place restore waits for the core's permission to overwrite the state.
     overwriting,  // The restore job overwrites the state in place.
     filled,       // The restore writer has the whole snapshot and waits for its commit().
-    committed     // The state is replaced. The install waits until the log is durable up to it.
+    // The state is replaced. The install waits until the log is durable up to the snapshot's index.
+    committed
 };
 
 constexpr bool may_follow(install_phase next, install_phase now) noexcept {
@@ -112,7 +117,7 @@ constexpr bool may_follow(install_phase next, install_phase now) noexcept {
     return false;
 }
 
-/// The phase of the current install. The receiver, the coordinator and the node share one.
+/// The phase of the current install. The receiver, the coordinator and the node share one instance.
 class install {
 public:
     install_phase phase() const noexcept { return phase_; }
@@ -131,7 +136,8 @@ public:
     bool restoring() const noexcept {
         return phase_ == install_phase::restoring || phase_ == install_phase::overwriting;
     }
-    /// Whether the install is past the point of no return, so that the old state must not be saved.
+    /// Whether the install is past the point of no return. From then on, the old state is about to
+    /// be replaced and must not be saved in a snapshot.
     bool past_return() const noexcept { return phase_ >= install_phase::gated; }
 
 private:

@@ -7,15 +7,15 @@
 //
 // Each chunk that has been requested but is not yet in the store occupies a slot. After a lost
 // message, a reconnect or a change of leader, only the chunks in slots are requested again. After a
-// restart or a timeout, a resumable_writer reports which chunks are staged, and only the others are
-// requested.
+// restart or a timeout, a resumable_writer reports which chunks are staged, which means written to
+// the store but not yet published. Only the other chunks are requested.
 //
 // Invariants:
 // - At most `snapshot_window_chunks` slots exist, and every chunk below `next_chunk_` without a
 //   slot is in the store. Memory use is therefore independent of the size that a manifest claims.
 // - A chunk is accepted only if it has a slot and its position and length match the manifest.
-// - A snapshot keeps its `installing` marker until the durable log reaches its index, because a
-//   crash before that leaves a log that ends before the snapshot.
+// - The store flags a received snapshot as `installing` until the durable log reaches its index,
+//   because a crash before that leaves a log that ends before the snapshot.
 //
 // The receiver follows the calling convention in actions.hpp.
 
@@ -46,7 +46,8 @@ RAFTKIT_NAMESPACE_BEGIN
 /// A receiver's chunk counters, summed over all installs.
 struct receive_counts {
     u64 pieces = 0, dropped = 0, asked_again = 0, bytes = 0;
-    u64 reused = 0;  ///< Chunks taken from staged data or from a local snapshot.
+    /// Chunks that were not fetched, because an interrupted install or a local snapshot had them.
+    u64 reused = 0;
 };
 
 /// Receives one snapshot at a time into the store. Only the event loop may call it.
@@ -71,12 +72,15 @@ public:
     /// Sets a check that rejects offers which the state machine could not restore.
     void set_readable_check(detail::readable_check check) noexcept { check_readable_ = check; }
     void reconfigure(const snapshot_options& options) noexcept { options_ = options; }
-    /// Starts the expiry timer for any data that an earlier process staged in the store.
+    /// Starts the expiry timer for any partial snapshot that an install left in the store before
+    /// this process started.
     void assume_staged_data(instant now) noexcept {
         progress_at_ = now;
         has_staged_data_ = true;
     }
-    /// Has staged data deleted at once. It only saves time, so the log and saves take precedence.
+    /// Tells the receiver that the disk is full, so that any partial snapshot of an interrupted
+    /// install is deleted as soon as possible. That data would only speed up a later install,
+    /// whereas the log and new snapshots need the space.
     void space_ran_out() noexcept { space_ran_out_ = has_staged_data_; }
 
     /// Handles an offer that the core has accepted. If the offer starts an install, the phase
@@ -99,8 +103,9 @@ public:
                 answer(install_status::installing);
                 return restart_requests(now, out);
             case install_verdict::resume:
-                // The answer renews the leader's lease. No chunk request may be due for a long
-                // time while staged data is being checked or the throttle delays the writes.
+                // The answer renews the leader's lease on the snapshot, which would otherwise
+                // expire. The receiver might send no chunk request for a long time, while it
+                // verifies the data of an interrupted install or the throttle delays its writes.
                 answer(install_status::installing);
                 if (leader_ == offered.from && term_ == offered.term) return;
                 leader_ = offered.from;
@@ -128,7 +133,8 @@ public:
         manifest_ = {};
     }
 
-    /// Continues an install in phase `asking`. It ends the transfer with order::report_received.
+    /// Starts the transfer for an install in phase `asking`. Once the snapshot is in the store, the
+    /// receiver issues order::report_received.
     void start_transfer(instant now, snapshot_actions& out) {
         if (phase() != phase_t::asking) return;
         job_ = detail::make_owned<job_t>(*store_, manifest_, port_);
@@ -138,7 +144,8 @@ public:
         run_job(command_t::probe, out);
     }
 
-    /// Handles a chunk or a list of digests. The core must have admitted the message.
+    /// Handles a chunk, or the leader's reply to a request for chunk digests. The core must already
+    /// have validated the message.
     void handle_chunk(node_id from, const snapshot_piece& got, instant now, snapshot_actions& out) {
         const auto drop = [&] { ++counts_.dropped; };
         const bool may_be_early = phase() <= phase_t::asking || got.id != id();
@@ -193,8 +200,9 @@ public:
         fail(status_for(job_->status.code), out, job_->status);
     }
 
-    /// Takes the core's answer to order::report_received: whether it needs the snapshot. Returns
-    /// true if the caller must now restore the state machine, and then call restore_ended().
+    /// Handles the core's answer to order::report_received. `needed` says whether the core still
+    /// needs the snapshot. Returns true if the caller must now restore the state machine, and then
+    /// call restore_ended().
     bool core_decided(bool needed, snapshot_actions& out) {
         if (phase() != phase_t::deciding) return false;  // The install was cancelled meanwhile.
         if (needed) {
@@ -225,8 +233,9 @@ public:
         install_->enter(phase_t::committed);
     }
 
-    /// Reports that the log is durable up to `stable`. This completes a committed install, and
-    /// removes the `installing` marker from the snapshots that the log has reached.
+    /// Tells the receiver that the log is durable up to `stable`. An install that has replaced the
+    /// state completes once `stable` reaches its snapshot's index. Every received snapshot at or
+    /// below `stable` loses its `installing` flag.
     void log_reached(index_t stable, snapshot_actions& out) {
         if (phase() == phase_t::committed && stable >= id().at.index) {
             unsettled_.push_back(id());
@@ -241,11 +250,14 @@ public:
         if (settled != 0) out.next.retention = true;
     }
 
-    /// Cancels the install, which must not be committed yet.
+    /// Cancels the install of the snapshot `gone`. The install must not have replaced the state
+    /// yet.
     ///
-    /// A published snapshot at or below `commit` is kept. One above it is removed, because without
-    /// its marker it would look like evidence of a truncated log. If the node is `closing`, the
-    /// snapshot stays with its marker, and the next start finishes the install as after a crash.
+    /// If the snapshot is already published, it is kept when its index is at or below `commit`.
+    /// Otherwise it is removed, because once its `installing` flag was cleared, a snapshot beyond
+    /// the end of the log would suggest that the log had been truncated. If the node is `closing`,
+    /// such a snapshot stays with its flag instead, and the next start finishes the install as
+    /// after a crash.
     void cancel(snapshot_id gone, index_t commit, snapshot_actions& out, bool closing = false) {
         const bool published = install_->stored();
         // During the transfer, the core may know the install by the id of a different offer.
@@ -257,7 +269,8 @@ public:
         } else if (published && !closing) {
             out.add(order::remove_snapshot{gone});
         }
-        // A snapshot that the log has passed will not be offered again, so staged data is useless.
+        // A snapshot at or below the commit index will not be offered again, so its partial data is
+        // deleted.
         if (job_ && id().at.index <= commit) job_->forget = true;
         end_install(false, out);
     }
@@ -271,9 +284,11 @@ public:
         if (peer == leader_) repeat_requests(now, out);
     }
 
-    /// Repeats overdue requests, ends a stalled install, and expires staged data.
+    /// Repeats overdue chunk requests, aborts a stalled install, and deletes the partial snapshot
+    /// of an interrupted install once it has expired.
     void advance(instant now, snapshot_actions& out) {
-        if (phase() != phase_t::asking) {  // No offer has claimed the early chunks.
+        // Drop the chunks that arrived ahead of an offer, unless an offer is being decided.
+        if (phase() != phase_t::asking) {
             counts_.dropped += early_.size();
             early_.clear();
         }
@@ -303,7 +318,7 @@ public:
     detail::install_phase phase() const noexcept { return install_->phase(); }
     snapshot_id id() const noexcept { return manifest_.meta.id; }
     const snapshot_meta& offered() const noexcept { return manifest_.meta; }
-    /// The leader of the most recent install.
+    /// The leader that offered the most recent install.
     node_id leader() const noexcept { return leader_; }
     /// The number of bytes that the most recent install has in the store.
     u64 bytes_stored() const noexcept { return bytes_stored_; }
@@ -322,7 +337,8 @@ private:
         node_id source;
         instant requested_at;
         enum state_t : u8 { requested, buffered, writing } state = requested;
-        // The reply to a repeated request is no latency sample, since it may answer either request.
+        // True if the chunk was requested more than once. The reply is then not used to measure
+        // latency, because it may answer any of the requests.
         bool repeated = false;
     };
     // The first chunks follow their offer immediately. They often arrive in the same event-loop
@@ -335,9 +351,10 @@ private:
     // The position in `plan_` while local data is being copied.
     struct copy_progress {
         u32 section = 0;
-        u64 chunk = 0;     // The first chunk of the section that has not been examined.
-        u64 digests = 0;   // The number of digests in the outstanding request, or 0.
-        u32 attempts = 0;  // How often that request has been sent.
+        u64 chunk = 0;    // The first chunk of the section that has not been examined.
+        u64 digests = 0;  // The number of digests in the outstanding request, or 0.
+        // The number of times that the outstanding digest request has been sent.
+        u32 attempts = 0;
         instant requested_at{};
     };
     static constexpr u32 digest_attempts_max = 4;
@@ -381,15 +398,17 @@ private:
         next_chunk_ = chunks_stored_ = bytes_stored_ = 0;
         timeout_ = usual_timeout_ = retry_after_;
         if (chunks_.count() <= credit_) plan_.clear();  // Every chunk is already in flight.
-        // The unrequested first chunks get slots too, so that they are requested if they are lost.
+        // The leader sends the first chunks without a request. They get slots too, so that they are
+        // requested if they are lost.
         while (next_chunk_ < std::min(chunks_.count(), credit_) && window_has_room())
             slots_.push_back({chunks_.at(next_chunk_++), leader_, now});
         job_->wants_leftover = uses_leftovers() && id() != distrusted_ && chunks_.count() > credit_;
         const snapshot_id left = std::exchange(leftover_, {});
         const bool expects_leftover = job_->wants_leftover && left.at.index && left != id();
         if (plan_.empty() && !expects_leftover) fill_window(now, out);
-        // The staged data of a cancelled job is available only after the job's last step.
-        // cancelled_job_stepped() then creates the writer.
+        // This install may copy chunks that a cancelled job wrote, but those are available only
+        // after that job's last step. In that case, cancelled_job_stepped() creates the writer
+        // later.
         if (!expects_leftover || cancelled_jobs_.empty()) run_job(command_t::create, out);
         const detail::lean_vector<early_chunk> early = std::exchange(early_, {});
         for (const early_chunk& each : early) handle_chunk(each.from, each.got, now, out);
@@ -411,7 +430,8 @@ private:
         out.add(order::run_job{job_.get()});
     }
 
-    // Called after a successful step. The throttle is charged `job_->bytes` before the next step.
+    // Starts the job's next step after a successful one. The next step first waits until the
+    // bandwidth throttle admits `job_->bytes`.
     void run_next_step(instant now, snapshot_actions& out) {
         progress_at_ = now;
         switch (phase()) {
@@ -454,7 +474,8 @@ private:
         gone.bytes = 0;
         gone.running = !gone.done;
         if (!gone.done) return out.add(order::run_job{&gone});
-        // The job published despite the cancellation. No install would ever clear that marker.
+        // If the job published its snapshot despite the cancellation, remove the snapshot, because
+        // no install would ever clear its `installing` flag.
         if (gone.published) out.add(order::remove_snapshot{gone.published->meta.id});
         cancelled_jobs_.erase(at);
         if (cancelled_jobs_.empty() && phase() == phase_t::creating && !job_->running)
@@ -478,7 +499,8 @@ private:
         start_fetching(now, out);
     }
 
-    // Digests come only from the leader, because they decide which chunks are never fetched.
+    // Requests the next chunk digests of the current section. Only the leader is asked, because the
+    // digests decide which chunks are copied locally and never fetched.
     void request_digests(instant now, snapshot_actions& out) {
         const u64 left = chunks_.count_in(copying_.section) - copying_.chunk;
         const u64 chunk_bytes = manifest_.chunk_bytes;
@@ -513,7 +535,8 @@ private:
         run_job(command_t::reuse, out);
     }
 
-    // The leader's store or software version provides no digests, so those sections are fetched.
+    // Called when the leader provides no chunk digests, for example because its store or software
+    // version lacks them. The sections that were to be compared are fetched instead.
     void skip_comparisons(instant now, snapshot_actions& out) {
         for (section_plan& each : plan_) {
             if (each.way == copy_way::compare) each.way = copy_way::fetch;
@@ -524,7 +547,8 @@ private:
 
     // ---- Fetching ----
 
-    // Chunks that the writer already has lose their slots, and are dropped if they still arrive.
+    // Enters the phase `fetching`. Requested chunks that the writer already has stop being
+    // outstanding, and are dropped if they still arrive.
     void start_fetching(instant now, snapshot_actions& out) {
         install_->enter(phase_t::fetching);
         counts_.reused += release_slots([this](const slot& each) {
@@ -533,7 +557,8 @@ private:
         fetch_or_publish(now, out);
     }
 
-    // Counts the matching chunks as stored and frees their slots. Returns their number.
+    // Counts the chunks whose slots satisfy `is_stored` as stored, and frees those slots. Returns
+    // the number of freed slots.
     template <class IsStored>
     u64 release_slots(IsStored is_stored) {
         const u64 released = slots_.erase_if([&](const slot& each) {
@@ -602,7 +627,8 @@ private:
         return first == never ? never : std::max(first, progress_at_) + timeout_;
     }
 
-    // Sends all outstanding requests again. From now on only the leader is asked.
+    // Sends all outstanding requests again. For the rest of the install, chunks are requested only
+    // from the leader, and not from other peers that have the snapshot.
     void repeat_requests(instant now, snapshot_actions& out) {
         holders_.clear();
         for (slot& each : slots_) {
@@ -614,14 +640,15 @@ private:
         if (copying_.digests != 0) request_digests(now, out);
     }
 
-    // The leader has started a new transfer, which knows none of the outstanding requests.
+    // Repeats the outstanding requests after the leader has started a new transfer, which has no
+    // record of them.
     void restart_requests(instant now, snapshot_actions& out) {
         timeout_ = retry_after_;
         if (install_->transferring()) repeat_requests(now, out);
     }
 
-    // Stops using a holder that is disconnected, slow or without the snapshot, and redirects the
-    // requests that it has not answered.
+    // Stops fetching from the peer `gone`, which is disconnected, is slow or lacks the snapshot.
+    // Its unanswered requests are sent to the other peers that have the snapshot, or to the leader.
     void drop_holder(node_id gone, instant now, snapshot_actions& out) {
         if (gone == leader_) return;
         detail::drop_few(holders_, [gone](node_id each) { return each == gone; });
@@ -632,7 +659,8 @@ private:
         }
     }
 
-    // When the holder of this chunk counts as slow, or `never` if no holder owes the chunk.
+    // Returns the time at which the peer that was asked for this chunk counts as slow. Returns
+    // `never` if the chunk has arrived or was requested from the leader.
     instant late_at(const slot& one) const noexcept {
         const bool from_holder = one.state == slot::requested && one.source != leader_;
         return from_holder ? one.requested_at + retry_after_ : never;
@@ -691,8 +719,10 @@ private:
         out.next.installed |= installed;
     }
 
-    // Staged data takes up space, and its snapshot becomes ever less likely to be offered again. It
-    // cannot expire while a cancelled job holds the writer, whose data would survive the deletion.
+    // Returns the time at which the partial snapshot of an interrupted install is deleted. That
+    // data takes up space, and the leader becomes ever less likely to offer the same snapshot
+    // again. The data does not expire while a cancelled job still has a writer open, because that
+    // writer's data would survive the deletion.
     instant staged_data_expires_at() const noexcept {
         if (!has_staged_data_ || install_->runs() || !cancelled_jobs_.empty()) return never;
         if (space_ran_out_) return progress_at_;
@@ -734,12 +764,16 @@ private:
     // State that outlives an install.
     std::vector<node_id> connected_;
     detail::lean_vector<early_chunk> early_;
-    snapshot_id distrusted_;  // Failed verification, so a retry fetches only from the leader.
-    snapshot_id leftover_;    // The snapshot that an unfinished install of this process staged.
+    // The last snapshot that failed verification. A retry fetches all of its chunks from the
+    // leader.
+    snapshot_id distrusted_;
+    // The snapshot that an unfinished install of this process left partly written in the store.
+    snapshot_id leftover_;
     bool has_staged_data_ = false;
     bool space_ran_out_ = false;
     detail::lean_vector<detail::owned<job_t>> cancelled_jobs_;  // Waiting for their last step.
-    detail::lean_vector<snapshot_id> unsettled_;                // Still marked `installing`.
+    // Received snapshots that the store still flags as `installing`.
+    detail::lean_vector<snapshot_id> unsettled_;
     receive_counts counts_;
 };
 

@@ -9,7 +9,8 @@
 // The receiver drives a transfer by requesting the chunks that it lacks, so the sender keeps no
 // record of what it has sent. The offer is repeated until a chunk request answers it. After that it
 // is repeated slowly, so that a follower that restarts in mid-transfer can resume. A transfer ends
-// when the core has seen the response (cancel()), when its lease in `pins` expires, or on an error.
+// on an error, when its lease expires, or through cancel() once the core has seen the peer's
+// response. The lease (pins.hpp) protects the snapshot from removal while the peer makes progress.
 //
 // A follower also serves chunks, to peers whose offer named it as a holder of the snapshot. Such a
 // transfer sends no offers, and its outcome is not reported.
@@ -42,8 +43,9 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-/// The blocking work of one transfer. The first step opens the snapshot, which pins it in the
-/// store. Each later step reads one chunk. A cancelled job runs one more step to close the reader.
+/// The blocking work of one transfer. The first step opens the snapshot, which keeps the store from
+/// deleting its data. Each later step reads one chunk. A cancelled job runs one more step to close
+/// the reader.
 template <class Store>
 class send_job : public work_job {
 public:
@@ -140,7 +142,8 @@ public:
         return stored;
     }
 
-    /// Continues the transfers that waited for a save. They fail if no snapshot is new enough yet.
+    /// Continues the transfers that waited for a save. A transfer fails if there is still no
+    /// snapshot that is new enough for its peer.
     void resume_transfers(const kept_snapshots& kept, instant now, snapshot_actions& out) {
         for (auto& each : transfers_) {
             if (each->phase == phase_t::waiting && !queue_newest(*each, kept))
@@ -150,7 +153,7 @@ public:
         start_queued(now, out);
     }
 
-    /// Handles a chunk request on the leader. The core must have admitted the request.
+    /// Handles a chunk request on the leader. The core must already have validated the request.
     void handle_request(node_id from, const snapshot_want& request, const kept_snapshots& kept,
                         instant now, snapshot_actions& out) {
         transfer* one = find(from);
@@ -168,8 +171,9 @@ public:
         const std::optional<pending_read> wanted = validate(*one, request);
         if (!wanted) return;
         if (one->phase != phase_t::shipping) {
-            // The request waits for the reader. If ship() started the transfer, the first chunks
-            // will follow the offer anyway.
+            // The snapshot is not open yet. If the peer's request started the transfer, queue the
+            // read. If ship() started it, ignore the request, because the first chunks will follow
+            // the offer anyway.
             if (one->started_by_peer) queue_read(*one, *wanted);
             return;
         }
@@ -190,7 +194,8 @@ public:
             one = nullptr;
         }
         const kept_snapshots::entry* held = kept.find(request.id);
-        // The leader also names witnesses as holders, although they store only the metadata.
+        // The leader's offer may name a witness as a source of chunks, although a witness stores
+        // only the snapshot's metadata.
         const bool has_data =
             held != nullptr && !held->leaving && !detail::keeps_metadata_only(*store_);
         if (one == nullptr && has_data) {
@@ -200,15 +205,17 @@ public:
         handle_request(from, request, kept, now, out);
     }
 
-    /// Records that `from` is still installing. Its lease is renewed only if `steps` has changed,
-    /// so that a hung peer cannot pin the snapshot forever.
+    /// Records that `from` is still installing, and has completed `steps` install steps. The lease
+    /// that protects the snapshot from removal is renewed only if `steps` has changed, so that a
+    /// hung peer cannot keep the snapshot forever.
     void note_installing(node_id from, u32 steps, instant now) noexcept {
         transfer* one = find(from);
         if (one == nullptr) return;
         if (one->steps && *one->steps != steps) pins_->progressed(from, now);
         one->steps = steps;
     }
-    /// Records that `peer` has installed `id`. Later offers of `id` name the peer as a holder.
+    /// Records that `peer` has installed `id`. Later offers of `id` name the peer as a holder, from
+    /// which other followers may fetch chunks.
     void note_installed(node_id peer, snapshot_id id) { holders_.insert_or_assign(peer, id); }
 
     /// Ends the transfer to a peer without reporting it to the core.
@@ -216,7 +223,7 @@ public:
         if (transfer* one = find(to)) end(*one, out);
         erase_ended();
     }
-    /// Ends all transfers and forgets the holders.
+    /// Ends all transfers, and forgets which peers have installed which snapshots.
     void cancel_all(snapshot_actions& out) {
         for (auto& each : transfers_) {
             if (each->live()) end(*each, out);
@@ -270,7 +277,8 @@ public:
         start_reads(out);
     }
 
-    /// Expires leases and repeats offers.
+    /// Fails the transfers whose peers have made no progress within the lease time, and repeats the
+    /// offers that are due.
     void advance(instant now, snapshot_actions& out) {
         pins_->lapse(now, [&](node_id to, snapshot_id) {
             if (transfer* one = find(to)) fail(*one, errc::timed_out, out);
@@ -290,7 +298,9 @@ public:
     }
 
     bool idle() const noexcept { return transfers_.empty(); }
-    /// Whether a transfer waits for a snapshot or a slot, so that no lease protects its log yet.
+    /// Whether any transfer is waiting for a snapshot to be saved, or for other transfers to finish
+    /// (`snapshot_sends_max`). Such a transfer has no lease yet, so no lease protects the log
+    /// entries that its peer will need.
     bool has_waiting_transfer() const noexcept {
         return detail::some_of(
             transfers_, [](const auto& each) { return each->live() && !each->holds_lease(); });
@@ -302,7 +312,8 @@ public:
         for (const auto& each : transfers_) count += each->holds_lease() && each->reachable ? 1 : 0;
         return count;
     }
-    /// Calls `visit(node_id, const snapshot_meta&)` for each transfer that waits for a slot.
+    /// Calls `visit(node_id, const snapshot_meta&)` for each transfer that has a snapshot, but is
+    /// queued because `snapshot_sends_max` transfers are running.
     template <class Visit>
     void each_queued(Visit visit) const {
         for (const auto& each : transfers_) {
@@ -314,7 +325,8 @@ private:
     enum class phase_t : u8 { waiting, queued, opening, shipping, ending };
     struct pending_read {
         transfer_chunk place;
-        u64 digests = 0;  // See send_job::digests.
+        // If not 0, the number of chunk digests to read instead of the chunk's data.
+        u64 digests = 0;
         friend bool operator==(const pending_read&, const pending_read&) noexcept = default;
     };
     struct transfer {
@@ -323,7 +335,8 @@ private:
         void queue(const snapshot_manifest& stored) {
             phase = phase_t::queued;
             manifest = stored;
-            // The marker describes an install on this node. The receiver sets its own.
+            // The `installing` flag describes an install on this node, so it is not sent. The
+            // receiver sets the flag on its own copy.
             manifest.meta.installing = false;
             chunks = transfer_chunks(manifest.sections, manifest.chunk_bytes);
         }
@@ -342,15 +355,21 @@ private:
         buffer meta_bytes, manifest_bytes;        // The encoded body of the offer.
         detail::lean_vector<pending_read> reads;  // In order of arrival.
         bool reachable = true;
-        bool started_by_peer = false;  // No unrequested chunks follow the offer.
-        bool as_follower = false;      // Another node is the leader and sends the offers.
-        std::optional<u32> steps;      // The step count of the install, as last reported.
+        // True if a chunk request, and not ship(), started the transfer. The sender then sends no
+        // chunks unrequested.
+        bool started_by_peer = false;
+        bool as_follower = false;  // Another node is the leader and sends the offers.
+        // The number of completed install steps that the peer last reported.
+        std::optional<u32> steps;
         instant offer_at = never;
         duration offer_gap;
         send_job<Store> job;
     };
-    static constexpr std::size_t pending_reads_max = 64;  // The largest valid window of a receiver.
-    static constexpr i64 offer_intervals_max = 10;        // The longest gap between two offers.
+    // Bounds the queued reads of one transfer. It equals the largest valid
+    // `snapshot_window_chunks`.
+    static constexpr std::size_t pending_reads_max = 64;
+    // The longest gap between two offers, as a multiple of `offer_interval_`.
+    static constexpr i64 offer_intervals_max = 10;
 
     // ---- Starting a transfer ----
 
@@ -376,7 +395,8 @@ private:
         return added;
     }
 
-    // Returns false if the log does not continue from the newest stored snapshot.
+    // Queues the newest stored snapshot for the transfer. Returns false if there is none, or if the
+    // log does not continue from it.
     static bool queue_newest(transfer& one, const kept_snapshots& kept) {
         const kept_snapshots::entry* newest = kept.newest();
         if (newest == nullptr || newest->manifest.meta.id.at.index < one.at_least) return false;
@@ -410,7 +430,8 @@ private:
         }
     }
 
-    // The reader is open. Sends the first offer and queues the chunks that follow it unrequested.
+    // Called once the snapshot is open. Sends the first offer, and queues the initial chunks, which
+    // are sent without waiting for a request.
     [[gnu::cold]] void start_shipping(transfer& one, instant now, snapshot_actions& out) {
         one.phase = phase_t::shipping;
         if (one.as_follower) return;
@@ -518,7 +539,8 @@ private:
         end(one, out);
     }
 
-    // Afterwards find() ignores the transfer, which only waits for the last step of its job.
+    // Ends a transfer. From now on find() ignores it, and it exists only until the last step of its
+    // job has run.
     void end(transfer& one, snapshot_actions& out) {
         if (one.holds_lease()) pins_->released(one.to);
         one.phase = phase_t::ending;

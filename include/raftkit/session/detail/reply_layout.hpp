@@ -6,8 +6,9 @@
 //                                                        padding is the same for every value.
 //   Which values can initialize the aggregate?           This reveals the types of its members.
 //
-// The answers decide which bytes enter the session table. A release that answers differently for
-// any type therefore needs a new trait (core/types.hpp).
+// The answers decide which bytes of a reply enter the session table, which must be identical on all
+// members. A release that answers differently for any type therefore needs a new capability bit
+// that the members agree on (a `trait_*` constant in core/types.hpp).
 
 #include <cstdlib>
 #include <cstring>
@@ -32,15 +33,16 @@ struct object_bytes {
     unsigned char at[Size];
 };
 
-/// Returns the bytes of a T. In a constant expression, the padding among them is indeterminate.
+/// Returns the bytes of a T whose value is all zeros. In a constant expression, the padding bytes
+/// of the result are indeterminate.
 template <class T>
 constexpr object_bytes<sizeof(T)> bytes_of_zeroed() noexcept {
     using bytes = object_bytes<sizeof(T)>;
     return __builtin_bit_cast(bytes, __builtin_bit_cast(T, bytes{}));
 }
 
-/// Larger types are not inspected. Such replies are never forwarded, and compilers limit the work
-/// in a constant expression.
+/// Types larger than this are not inspected. Replies of that size are never forwarded between
+/// nodes, and compilers limit the work in a constant expression.
 inline constexpr std::size_t inspected_bytes_max = 64U << 10;
 
 template <class T>
@@ -50,7 +52,7 @@ concept constant_bit_castable = sizeof(T) <= inspected_bytes_max && requires {
 
 #if __has_builtin(__builtin_clear_padding)
 
-/// clear_padding() can be used on a T.
+/// True if the padding of T can be located, so that clear_padding() can be used on a T.
 template <class T>
 concept known_layout = constant_bit_castable<T>;
 
@@ -76,8 +78,9 @@ constexpr object_bytes<sizeof(T)> find_value_bytes() noexcept {
     return found;
 }
 
-// A wrong answer would erase data, so the method is first tried on known types. It cannot describe
-// a byte that a bit-field fills only in part, and relies on the compiler to reject bit-fields.
+// A wrong answer from find_value_bytes() would erase data, so it is first tested on these sample
+// types. The function cannot describe a byte that a bit-field fills only in part. It therefore
+// relies on the compiler to reject a constant bit_cast of a type with bit-fields.
 struct padded_sample {
     u8 small;
     u16 large;
@@ -87,7 +90,7 @@ struct bit_field_sample {
 };
 inline constexpr auto sample_value_bytes = find_value_bytes<padded_sample>();
 
-/// clear_padding() can be used on a T.
+/// True if the padding of T can be located, so that clear_padding() can be used on a T.
 template <class T>
 concept known_layout = sample_value_bytes.at[0] == 1 && sample_value_bytes.at[1] == 0 &&
                        !constant_bit_castable<bit_field_sample> && constant_bit_castable<T>;
@@ -110,9 +113,10 @@ void clear_padding(char* object) noexcept {
 template <class T, class... Outer>
 constexpr bool contains_pointer() noexcept;
 
-// A probe stands in for the initializer of one member of an aggregate, and is never called.
-// With `Signals`, a conversion to a type that contains a pointer is not noexcept. Deleting that
-// conversion would not work, because the compiler would look for another way to initialize.
+// A probe converts to any type, so it can initialize one member of an aggregate. Probes appear only
+// in unevaluated expressions. If `Signals` is true, a conversion to a type that contains a pointer
+// is not noexcept, which the caller can detect. Deleting that conversion would not work, because
+// the compiler would look for another way to initialize the member.
 template <bool Signals, class... Outer>
 struct member_probe {
     std::size_t position;
@@ -122,8 +126,8 @@ struct member_probe {
         if constexpr (Signals) return contains_pointer<std::remove_cv_t<Member>, Outer...>();
         return false;
     }
-    // Not const: a constructor template that accepts anything must not be the better match, because
-    // its body might not compile for a probe.
+    // This conversion is deliberately not const. Otherwise a member's constructor template that
+    // accepts anything could be the better match, and its body might not compile for a probe.
     template <class Member>
     operator Member() && noexcept(!signals<Member>()) {
         std::abort();
@@ -133,8 +137,8 @@ struct member_probe {
     operator Member&() const& noexcept(!Signals) {
         std::abort();
     }
-    // These keep the converting constructors of std::optional and std::variant from accepting a
-    // probe, so that the probe sees the type of the member itself.
+    // The two deleted conversions keep the converting constructors of std::optional and
+    // std::variant from accepting a probe, so that the probe sees the type of the member itself.
     template <class Member>
         requires true  // the constraint makes this overload the better match
     explicit operator Member() && = delete;
@@ -143,9 +147,10 @@ struct member_probe {
 };
 using silent_probe = member_probe<false>;
 
-// Too short a list of probes must never initialize a T. That would instantiate the default
-// constructors of the remaining members, whose bodies need not compile. So the list is only offered
-// to two overloads: the call is ambiguous exactly if a T could be initialized from it.
+// Tests whether a list of probes could initialize a T, without performing the initialization.
+// Initializing from too short a list would instantiate the default constructors of the remaining
+// members, whose bodies might not compile. Instead, the list is passed to two overloads, one for T
+// and one for probe_list. The call is ambiguous exactly if a T could be initialized from the list.
 struct probe_list {
     probe_list(std::initializer_list<silent_probe> /*probes*/) noexcept {}
 };
@@ -209,7 +214,9 @@ template <class... Each, class... Outer>
 inline constexpr bool wraps_pointer<std::variant<Each...>, Outer...> =
     (contains_pointer<std::remove_cv_t<Each>, Outer...>() || ...);
 
-// A probe is also offered the parameter types of its members' constructors, which can be anything.
+// Filters out types that cannot be members of a trivially copyable aggregate. The compiler also
+// tries to convert a probe to the parameter types of a member's constructors, which can be
+// anything.
 template <class T>
 concept may_be_member = requires { sizeof(T); } && std::is_trivially_copyable_v<T>;
 

@@ -1,5 +1,6 @@
 #pragma once
-// The interface between a node and its archive job. A node without an archive compiles only this.
+// The interface between a node and its archive job. A node without an archive compiles only this
+// header, and not the job itself.
 
 #include <vector>
 
@@ -21,15 +22,20 @@ struct archive_work : work_job {
     identity who;              // For `open`.
     bool anew = false;         // For `append`: first discard the unpublished entries.
     std::vector<run> entries;  // For `append`, which empties the vector.
-    snapshot_id state;         // For `copy`, which is repeated until it is done.
-    u64 piece_bytes_max = 0;   // For `merge`, which is repeated while `crowded` is set.
+    // For `copy`: the snapshot to archive. The command is repeated until the copy is complete.
+    snapshot_id state;
+    // For `merge`: the size limit of a merged batch. The command is repeated while `crowded` is
+    // set.
+    u64 piece_bytes_max = 0;
 
-    index_t reached;            // After `open` and `seal`: the last archived entry.
-    index_t state_at;           // After `open`: the index of the newest archived snapshot.
-    u64 bytes_after_state = 0;  // After `open`: the size of the log after that snapshot.
-    bool gap = false;           // After `open`: whether that log has a gap.
-    u64 piece_bytes = 0;        // After `append`: the size of the unpublished batch.
-    bool crowded = false;       // After any command: there are batches to merge.
+    index_t reached;   // After `open` and `seal`: the last archived entry.
+    index_t state_at;  // After `open`: the index of the newest archived snapshot.
+    // After `open`: the size of the archived log after the newest archived snapshot.
+    u64 bytes_after_state = 0;
+    // After `open`: whether the archived log after the newest archived snapshot has a gap.
+    bool gap = false;
+    u64 piece_bytes = 0;   // After `append`: the size of the unpublished batch.
+    bool crowded = false;  // After any command: there are batches to merge.
 
     bool holds_some = false;  // A writer is open, and destroying it may block.
 };

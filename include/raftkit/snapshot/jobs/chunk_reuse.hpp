@@ -1,7 +1,8 @@
 #pragma once
 // Copies chunks of a section from a local snapshot into a snapshot that is being installed. It
 // copies either all chunks or those whose digests match the leader's, in bounded steps on the work
-// executor. The staged data of an aborted install (the leftover) is a second source.
+// executor. A second source is the leftover: the partial snapshot that an aborted install left in
+// the store.
 //
 // A read error never fails the install: the chunk is fetched instead. Copied chunks are verified
 // together with the fetched ones, against the digest of the section.
@@ -20,9 +21,10 @@ RAFTKIT_NAMESPACE_BEGIN
 struct reuse_range {
     snapshot_id base;  ///< The local snapshot. Its index is 0 if there is none.
     u32 base_section = 0, section = 0;
-    u64 chunk = 0, end = 0;             ///< A half-open range of chunks in `section`.
-    std::vector<digest128> digests;     ///< The leader's digests. Empty if all chunks match.
-    std::optional<u32> left_section{};  ///< The matching section of the leftover, if any.
+    u64 chunk = 0, end = 0;          ///< A half-open range of chunks in `section`.
+    std::vector<digest128> digests;  ///< The leader's digests. Empty if all chunks match.
+    /// The matching section in the partial snapshot of an aborted install, if there is one.
+    std::optional<u32> left_section{};
 };
 
 template <class Store>
@@ -36,7 +38,8 @@ public:
         ours_.clear();
     }
     bool ended() const noexcept { return range_.chunk >= range_.end; }
-    /// Closes the sources and deletes the leftover.
+    /// Closes the source readers, and deletes the partial snapshot of the aborted install if one
+    /// was opened.
     void close(Store& from) noexcept {
         range_ = {};
         reader_.reset();
@@ -46,7 +49,9 @@ public:
             if (had_leftover) (void)from.forget_staged();
         }
     }
-    /// Opens the leftover. This must precede creating the writer of `wanted`, which discards it.
+    /// Opens the partial snapshot that an aborted install left in the store (the leftover). Call
+    /// this before creating the writer of `wanted`, because creating the writer discards the
+    /// leftover.
     void take_leftover(Store& from, const snapshot_manifest& wanted) noexcept {
         if constexpr (need::leftover_store<Store>) {
             result<typename Store::reader> staged = from.leftover(wanted);
@@ -57,7 +62,8 @@ public:
         return leftover_ ? &leftover_->manifest() : nullptr;
     }
 
-    /// Copies about 1 MiB into the snapshot `whole`. Returns the bytes copied, or a write error.
+    /// Copies about 1 MiB of chunks to the writer `into`, whose snapshot `whole` describes. Returns
+    /// the number of bytes copied, or the error of a failed write.
     template <class Writer>
     result<u64> step(Store& from, Writer& into, const snapshot_manifest& whole) noexcept {
         u64 copied = 0;
@@ -115,7 +121,8 @@ private:
         if (!got.valid()) range_.base = {};
         return got;
     }
-    // The leftover can have holes anywhere, so each digest is queried separately.
+    // An aborted install may have left any subset of its chunks, so each digest is queried
+    // separately.
     buffer from_leftover(u64 chunk, u64 offset, u32 bytes) noexcept {
         digest128 staged{};
         const bool same = range_.left_section &&
@@ -125,8 +132,9 @@ private:
     }
 
     reuse_range range_;
-    u64 first_ = 0;                        // The first chunk of the range.
-    detail::lean_vector<digest128> ours_;  // The base's digests, starting at `first_`.
+    u64 first_ = 0;  // The first chunk of the range.
+    // The chunk digests of the local snapshot `range_.base`, starting at chunk `first_`.
+    detail::lean_vector<digest128> ours_;
     detail::lean_optional<reader> reader_, leftover_;
 };
 

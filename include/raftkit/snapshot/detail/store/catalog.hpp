@@ -25,7 +25,8 @@ inline error no_such_snapshot(snapshot_id id) noexcept {
     return {errc::not_found, 0, store_errors.no_snapshot, id.at.index.value};
 }
 
-// `Place` locates the data of one snapshot. Readers share it, so it can outlive its entry.
+// The published and reserved snapshots of a store. `Place` locates the data of one snapshot.
+// Readers share ownership of a Place, so it can outlive its catalog entry.
 template <class Place>
 class snapshot_catalog {
 public:

@@ -21,8 +21,8 @@ public:
         if (report) kept_ = *report;
         return report;
     }
-    // Marks the outer recover() as complete. A further recover() then reaches the inner store,
-    // which decides whether to reject it.
+    // Marks the wrapping store's recover() as complete. A further recover() is then forwarded to
+    // the inner store, which decides whether to reject the call.
     void end() noexcept { kept_.reset(); }
 
 private:
