@@ -44,8 +44,9 @@ struct diagnose_open {
     static constexpr bool said = true;
 };
 
-// Creates and starts a host, and moves from all three arguments. Defined in impl/host.hpp for
-// header-only mode, and in impl/open_compiled.hpp for precompiled mode.
+// Creates and starts the object that owns a node and its event loop. Moves from all three
+// arguments. Defined in impl/host.hpp for header-only mode, and in impl/open_compiled.hpp for
+// precompiled mode.
 template <class Machine, class Policies>
 result<host_base*> open_host(open_options& options, Machine& machine, Policies& policies);
 
@@ -70,9 +71,9 @@ result<replicated<Machine>> open(open_options options, Machine machine = {},
     return replicated<Machine>(**host);
 }
 
-/// Starts a node as the other overload does, with the options and policies that
-/// open_options::with() returned. The unnamed `int` parameter keeps the expression `&open<Machine,
-/// Policies>` unambiguous.
+/// Starts a node as open(options, machine, policies) does, with the options and policies that
+/// open_options::with() returned. The unnamed `int` template parameter keeps the expression
+/// `&open<Machine, Policies>` unambiguous.
 template <class Machine, int = 0, class Policies>
 result<replicated<Machine>> open(detail::options_with<Policies> chosen, Machine machine = {}) {
     return raftkit::open<Machine, Policies>(std::move(chosen.options), std::move(machine),

@@ -1,8 +1,8 @@
 #pragma once
 // The only header needed for a node with a custom Storage, Transport or SnapshotStore. It provides
 // the concepts, the events and encodings that such components use, the built-in components, the
-// node and the drives. It works in both header-only and precompiled mode. See
-// docs/guides/custom-components.md.
+// node, and the drives (the event loops that poll a node). It works in both header-only and
+// precompiled mode. See docs/guides/custom-components.md.
 
 #include <raftkit/concepts/diagnose.hpp>
 #include <raftkit/node/typed.hpp>

@@ -52,13 +52,15 @@ inline constexpr auto& corruption_text = detail::damage_words;
 
 /// The application's own wording for the steps that add a node to a cluster.
 using detail::join_steps;
-/// `first_start_text(status, steps)` returns what a new node is waiting for, or "".
+/// `first_start_text(status, steps)` returns a message that says what a new node is waiting for, or
+/// "" if the node is not waiting.
 using detail::first_start_text;
-/// `other_cluster_text(status, steps)` describes the peer `status.differs`, which must be set, and
-/// the remedy.
+/// `other_cluster_text(status, steps)` returns a message about a peer that was started for a
+/// different cluster, including how to fix the mismatch. `status.differs` must name that peer.
 using detail::other_cluster_text;
-/// Logs a node's first start to `to`, and a line whenever the reason for its waiting changes. Call
-/// `begin(status, directory)` after opening the node, and `look(status)` while it returns true.
+/// Logs that a node is starting for the first time, and logs a line whenever the reason for its
+/// wait changes. Set the member `to` to the logger. Call `begin(status, directory)` after opening
+/// the node, and then `look(status)` after each poll for as long as the last call returned true.
 using detail::first_start_log;
 
 }  // namespace server_tools

@@ -6,8 +6,8 @@
 //                       ▲                                                             │
 //                       └──────────── repeated for up to eight rounds ────────────────┘
 //
-// Each object refers only to objects that are declared before it. Unless a comment says otherwise,
-// only the thread that calls poll() may use the driver.
+// Each data member of the driver refers only to members that are declared before it. Unless a
+// comment says otherwise, only the thread that calls poll() may use the driver.
 
 #include <raftkit/base/detail/dispatch.hpp>
 #include <raftkit/node/detail/background.hpp>
@@ -39,15 +39,16 @@ public:
         status_.set_polling_thread(detail::this_thread());
         parts_.now = std::max(parts_.now, now);
         if (stopped()) {
-            (void)requests_.begin_submitted();  // Rejects them.
+            (void)requests_.begin_submitted();  // A stopped node rejects new requests.
             drain_applier();
             return never;
         }
         apply_.begin_poll();
         if (bootstrap_.listing) on_first_poll();
 
-        // Waiting messages get the current time, because a follower's promise to a leader's lease
-        // starts when it hears the leader. The core checks its timers only after those messages.
+        // Give the core the current time before it handles the queued messages. A follower promises
+        // not to vote for a while after it hears from the leader, and leader leases rely on that
+        // period starting no earlier. The core checks its timers only after those messages.
         if (parts_.core) parts_.core->date(parts_.now);
         event_budget_ = parts_.options.events_per_poll;
         if constexpr (need::transport_drain<typename types::transport>) {
@@ -101,7 +102,7 @@ public:
         const error why = requests_.proposals.validate(request, snapshot.manifest().meta.bytes);
         why ? parts_.complete(request, why) : background_.replacer.begin(snapshot, request);
     }
-    /// Thread-safe.
+    /// Validates `next`, and queues it to replace the options in the next poll(). Thread-safe.
     result<void> reconfigure(const node_options& next) noexcept {
         const auto validate = [this](const node_options& options) { return parts_.check(options); };
         const result<void> queued = options_.submit(next, validate);
@@ -131,13 +132,13 @@ public:
     const damage* found() const noexcept { return corruption_.last(); }
     bool stopped() const noexcept { return parts_.phase == node_phase::stopped; }
 
-    // These are defined in driver/open_close.hpp.
+    // open(), close() and shut_down() are defined in driver/open_close.hpp.
     result<void> open();
     void close(instant deadline) noexcept;
     /// Closes the transport and the storage at once, without completing any operation.
     void shut_down() noexcept;
 
-    // The background tasks call these functions (see detail/background.hpp).
+    // The background tasks in detail/background.hpp call the remaining public functions.
     const coordinator& saves() const noexcept { return snapshots_->saves(); }
     pending& proposals() noexcept { return requests_.proposals.in_flight(); }
     result<log_id> propose_part(byte_span chunk) noexcept {
@@ -145,7 +146,8 @@ public:
     }
     void flush_disk() noexcept { on_persisted(log_.flush()); }
     void log_archived() noexcept { snapshots_->log_archived(); }
-    /// The state machine has already applied the corrupt entries, so a snapshot can replace them.
+    /// Handles corruption that was found in the log of a running node. The state machine has
+    /// already applied the corrupt entries, so the repair replaces them with a snapshot.
     void log_damaged(const damage& found) {
         const bool repair = found.part == damaged_part::log && corruption_.wants_repair(found);
         notify_(damage_found{found, repair ? damage_verdict::repair : damage_verdict::refuse});
@@ -203,8 +205,8 @@ private:
         more_work_ |= take_input();
     }
 
-    // Handles events, up to the budget of this poll(), and then new requests. Returns true if there
-    // were any.
+    // Handles queued events until the event budget of this poll() is used up, and then starts newly
+    // submitted requests. Returns true if it handled any event or request.
     bool take_input() noexcept {
         const u32 budget = event_budget_;
         for (;;) {
@@ -240,7 +242,8 @@ private:
                 }});
     }
 
-    // Other threads request these by setting a flag and waking the node, without an event.
+    // Completes cancelled requests, and applies options from reconfigure(). Other threads signal
+    // both by setting a flag and waking the node, without posting an event.
     void apply_cancellations_and_options() noexcept {
         requests_.complete_cancelled();
         if (!options_.take(parts_.options)) return;
@@ -254,8 +257,8 @@ private:
 
     // ---- the core's effects ----
 
-    // Messages go first, because an inline fsync would delay them. Returns true if there were any
-    // effects.
+    // Executes the core's pending effects, and returns true if there were any. Messages are sent
+    // before the log is written, because an fsync on this thread would delay them.
     bool run_effects() noexcept {
         admission_.begin_batch();
         if (!parts_.core->has_effects()) return false;
@@ -320,7 +323,7 @@ private:
         publish();
     }
 
-    // ---- answers of the storage and the applier ----
+    // ---- completions from the storage and the applier ----
 
     void on_persisted(const std::optional<persisted>& done) noexcept {
         if (!done) return;
@@ -387,7 +390,7 @@ private:
         return status;
     }
 
-    // These are defined in driver/open_close.hpp.
+    // The following functions start and stop the node, and are defined in driver/open_close.hpp.
     void on_first_poll() noexcept;
     void start_core() noexcept;
     void enter(node_phase next) noexcept;
@@ -424,7 +427,7 @@ private:
     detail::lean_vector<event> events_;
     std::size_t next_event_ = 0;
     u32 event_budget_ = 0;
-    bool more_work_ = false;  // The last round left work for another one.
+    bool more_work_ = false;  // True if poll() must run another round.
 };
 
 RAFTKIT_NAMESPACE_END

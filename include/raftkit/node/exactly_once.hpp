@@ -1,6 +1,8 @@
 #pragma once
-// The state machine wrapper behind exactly-once execution. It removes the frame that carries the
-// request id from each command, and looks the id up in the deduplication table.
+// The state machine wrapper that provides exactly-once execution. Once the cluster has enabled
+// request ids, each command in the log starts with a header that carries its id (the "frame" of
+// port/request_key.hpp). The wrapper removes that header, and looks the id up in the deduplication
+// table.
 //
 //   entry ─▶ request id ─▶ new in the table? ─▶ wrapped state machine ─▶ stored reply
 
@@ -74,11 +76,11 @@ public:
     /// Wraps `machine`. The conversion is implicit, so that open() accepts the plain state machine.
     exactly_once(Machine machine) : inner_(std::move(machine)) {}
 
-    /// Returns the expiry time to store in request_key::until for a new request. Thread-safe. The
-    /// value from a lagging member is earlier, but just as safe.
+    /// Returns the expiry time to store in request_key::until for a new request. Thread-safe. A
+    /// lagging member returns an earlier time, which shortens the request's lifetime but is safe.
     instant latest_until() const noexcept { return until_.get(); }
-    /// Returns the codec with which the node forwards replies, or null if they need no conversion.
-    /// Thread-safe. Applications do not need to call it.
+    /// Returns the codec that converts replies before they are forwarded to another member, or null
+    /// if they need no conversion. Thread-safe. Applications do not need to call it.
     const detail::reply_codec* reply_encoding() const noexcept {
         return converts_replies ? &conversions::codec : nullptr;
     }
@@ -101,8 +103,8 @@ public:
     /// Returns the deduplication table.
     const once::table& requests() const noexcept { return table_; }
 
-    /// Applies one command unless it is a duplicate or has expired. The node calls this function
-    /// and those below, which implement the state_machine concept.
+    /// Applies one command unless it is a duplicate or has expired. This function is part of the
+    /// state_machine concept, so only the node calls it.
     result<void> apply(const command& entry, reply_sink& replies)
         requires(!batch_machine<inner>)
     {
@@ -116,8 +118,8 @@ public:
         return framed_ ? apply_batch(batch.entries(), replies) : call_inner(batch, replies);
     }
     void on_membership(log_id at, const configuration& now) {
-        // The flag is never cleared, because the configuration that comes with a replaced state may
-        // be an older one.
+        // `framed_` is never cleared here. After replace_state(), this function may receive an
+        // older configuration, from before the cluster enabled request ids.
         framed_ |= (now.traits & core::trait_keyed) != 0;
         if (!portable_ && (now.traits & core::trait_portable_replies) != 0) {
             portable_ = true;
@@ -135,8 +137,9 @@ public:
     }
     result<restore_writer> restore(const snapshot_meta& of);
 
-    /// Returns the digest of the wrapped state machine, combined with that of the table. The table
-    /// is left out until the cluster has enabled request ids, because some members may lack one.
+    /// Returns the digest of the wrapped state machine, combined with that of the deduplication
+    /// table. The table is left out until the cluster has enabled request ids, because until then
+    /// some members may run without a table.
     u64 digest() const noexcept
         requires digesting_machine<inner>
     {
@@ -160,8 +163,8 @@ private:
     error apply_batch(run_view rest, reply_sink& replies);
     void record_result(const once::request_key& key, index_t at, const reply_sink& replies) {
         if (replies.has_refused(at)) return table_.executed_without_reply(key);
-        // Until the cluster has enabled portable replies, the table must hold the same bytes as
-        // that of a 0.2 node.
+        // Store the reply's raw bytes, as version 0.2 does, until the cluster has enabled portable
+        // replies (which contain no padding or pointers). All members must hold identical tables.
         if (!converts_replies || !portable_) return table_.executed(key, replies.given_for(at));
         converted_ = as_text(replies.given_for(at));
         if (!conversions::to_portable(converted_)) return table_.executed_without_reply(key);
@@ -183,9 +186,14 @@ private:
 
     inner inner_;
     once::table table_{Bounds};
-    bool framed_ = false;    // The cluster has enabled core::trait_keyed, so commands have a frame.
-    bool portable_ = false;  // The cluster has enabled core::trait_portable_replies.
-    std::string converted_;  // This buffer is reused for each reply.
+    // True once the cluster has enabled core::trait_keyed. Every command then starts with a header
+    // that carries its request id.
+    bool framed_ = false;
+    // True once the cluster has enabled core::trait_portable_replies. The table then stores replies
+    // without padding or pointers.
+    bool portable_ = false;
+    // A scratch buffer that is reused for the conversion of each reply.
+    std::string converted_;
     detail::shared_instant until_{table_.latest_until()};
 };
 
@@ -193,7 +201,8 @@ template <class Machine, once::bounds Bounds>
 class exactly_once<Machine, Bounds>::restore_writer {
 public:
     // A snapshot that arrives through the log, from replace_state(), replaces only the wrapped
-    // state. Its table is ignored, because its times belong to another cluster's log.
+    // state. Its deduplication table is ignored, because the expiry times in that table refer to
+    // another cluster's log.
     restore_writer(exactly_once& into, const snapshot_meta& of, restore_writer_of<inner> own)
         : into_(&into),
           own_(std::move(own)),
@@ -212,7 +221,8 @@ public:
         if (split_.table()) return {};
         return error{errc::corrupt, 0, detail::request_errors.table_missing};
     }
-    // The tables are swapped, so the old table is freed when this writer is destroyed.
+    // Installs the restored state. The old deduplication table is swapped into this writer, and is
+    // freed only when the writer is destroyed.
     void commit() noexcept {
         own_.commit();
         if (foreign_) return;
@@ -243,8 +253,8 @@ template <class Execute>
 error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink& replies,
                                                Execute&& execute) {
     once::request_key key;
-    // An unknown frame is fatal. Skipping the command would make this member's state diverge from
-    // that of the members that understand the frame.
+    // A request-id header that cannot be decoded stops the node. Skipping the command would make
+    // this member's state diverge from that of the members that understand the header.
     if (!detail::read_command_frame(entry.body, key))
         return {errc::incompatible, 0, detail::request_errors.unknown_header, entry.at.index.value};
     table_.pass_time(entry.unix_ns);
@@ -263,7 +273,8 @@ error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink&
     return {};
 }
 
-// Returns the longest prefix of `entries` that is certain to contain only commands to execute.
+// Returns the longest prefix of `entries` in which every command is certain to be executed, rather
+// than skipped as a duplicate or rejected.
 template <class Machine, once::bounds Bounds>
 [[gnu::flatten]] run_view exactly_once<Machine, Bounds>::executable_prefix(
     const run_view& entries) const {
@@ -276,8 +287,8 @@ template <class Machine, once::bounds Bounds>
     return entries;
 }
 
-// Stores the replies of an applied batch in the table. Requires: executable_prefix() returned
-// `executed`.
+// Stores the replies of an applied batch in the deduplication table. `executed` must be a range
+// that executable_prefix() returned.
 template <class Machine, once::bounds Bounds>
 void exactly_once<Machine, Bounds>::record_results(const run_view& executed,
                                                    const reply_sink& replies) {
@@ -294,8 +305,8 @@ void exactly_once<Machine, Bounds>::record_results(const run_view& executed,
     until_.set(table_.latest_until());
 }
 
-// Passes the batch to the wrapped state machine, and splits it only at entries that may have to be
-// skipped.
+// Passes the batch to the wrapped state machine in as few calls as possible. The batch is split
+// only at commands that might be skipped, such as duplicates and expired requests.
 template <class Machine, once::bounds Bounds>
 error exactly_once<Machine, Bounds>::apply_batch(run_view rest, reply_sink& replies) {
     const auto apply_range = [&](run_view entries) {

@@ -1,4 +1,4 @@
 #pragma once
-// An earlier name of the header below, kept so that existing includes still compile.
+// An earlier name of node/detail/snapshots.hpp, kept so that existing includes still compile.
 
 #include <raftkit/node/detail/snapshots.hpp>

@@ -25,10 +25,10 @@ RAFTKIT_NAMESPACE_BEGIN
 /// A node has no thread of its own. poll() does all the work, and a drive such as drive::loop calls
 /// it. "The event loop" below means the thread that calls poll().
 ///
-/// A submitted request must stay valid until the node calls its `finish`, which happens exactly
-/// once, on the apply thread, and reports any failure. A request that is submitted after the last
-/// poll() is completed by the drive; see drive::loop::refuse_late(). The error codes are listed in
-/// docs/reference/node.md.
+/// A submitted request must stay valid until the node calls its `finish` callback. The node calls
+/// it exactly once, on the apply thread, and passes any error to it. A request that is submitted
+/// after the last poll() is completed by the drive; see drive::loop::refuse_late(). The error codes
+/// are listed in docs/reference/node.md.
 template <class Storage, class Transport, class StateMachine, class SnapshotStore, class Policies>
 class node {
     static_assert(detail::diagnose_parts<Storage, Transport, SnapshotStore>::said);
@@ -49,8 +49,8 @@ public:
          SnapshotStore snapshots, Policies policies = {});
     /// A node cannot be moved, because its components hold pointers into it.
     node(node&&) = delete;
-    /// Does not complete pending requests. First stop the drive, or call close() and poll until
-    /// closed() returns true.
+    /// Destroys the node without completing pending requests. Before destroying a node, stop its
+    /// drive (such as drive::loop), or call close() and poll until closed() returns true.
     ~node() = default;
 
     /// Imports `snapshot`, from another cluster or a backup, as the initial state of a new cluster.
@@ -67,9 +67,9 @@ public:
     {
         return impl_.bootstrap_from(snapshot);
     }
-    /// Imports a snapshot as bootstrap_from() does, but calls `open_snapshot()` for a
-    /// result<Reader> only if the node has no state. The snapshot can therefore be deleted after
-    /// the first start.
+    /// Imports a snapshot as bootstrap_from() does, and returns whether it did so.
+    /// `open_snapshot()` must return a result<Reader>, and is called only if the node has no state.
+    /// The snapshot can therefore be deleted after the first start.
     template <class Opens>
     result<bool> bootstrap_if_new(Opens&& open_snapshot)
         requires keeping_store<SnapshotStore>
@@ -85,8 +85,9 @@ public:
     /// Runs one event-loop iteration, which handles requests, messages, disk completions and
     /// timers. Returns the latest time at which poll() must be called again, which may be `never`.
     instant poll(instant now) noexcept;
-    /// Starts a shutdown. A leader tries to transfer leadership, and the trigger policy may save a
-    /// final snapshot. Those steps are abandoned at `deadline`, and all pending requests then fail.
+    /// Starts a shutdown. A leader tries to transfer leadership, and the node saves a final
+    /// snapshot if its snapshot trigger policy asks for one. Both steps are abandoned at
+    /// `deadline`, and all pending requests then fail.
     ///
     /// Call it on the event loop, and keep polling until closed() returns true.
     void close(instant deadline) noexcept;
@@ -136,15 +137,17 @@ public:
     void change_members(membership_change& request) noexcept {
         submit(request, operation::kind::change);
     }
-    /// Adds `request.fresh` as a learner and, once it has caught up, gives it the role of
-    /// `request.gone` in a single change. Repeating an interrupted request resumes the replacement.
+    /// Replaces the member `request.gone` with the new node `request.fresh`. The new node is added
+    /// as a learner. Once it has caught up, a single configuration change gives it the old member's
+    /// role and removes the old member. Repeating an interrupted request resumes the replacement.
     ///
     /// Thread-safe. Fails with `not_leader` on a follower.
     void replace_member(member_care::replacement& request) noexcept {
         submit(request, operation::kind::replace_member);
     }
-    /// Raises the cluster's feature level and command version to the highest values that all
-    /// members support. Afterwards, software that does not support those values cannot rejoin.
+    /// Raises the cluster's feature level (the library's version) and command version (the
+    /// application's version) to the highest values that all members support. Afterwards, software
+    /// that does not support those values cannot rejoin.
     ///
     /// Thread-safe. Fails with `not_leader` on a follower.
     void raise_level(operation& request) noexcept { submit(request, operation::kind::raise_level); }
@@ -194,8 +197,9 @@ public:
     /// Returns the time of the next required poll(), including work that was added since the last
     /// one. Call it on the event loop.
     instant deadline() const noexcept { return impl_.deadline(); }
-    /// Replicates `command`, which is copied into the log during the call. This overload avoids the
-    /// queue between threads, and ignores `waits_for_leader`. Call it on the event loop.
+    /// Replicates `command`, which is copied into the log during the call. This overload bypasses
+    /// the queue between threads, so call it only on the event loop. It never waits for an
+    /// election, even if `request.waits_for_leader` is set.
     void propose(byte_span command, operation& request) noexcept;
     /// Replaces the state of the whole running cluster with a snapshot that was made elsewhere.
     /// `snapshot` is a reader from a snapshot store, and must stay valid until `request` completes.
@@ -234,10 +238,11 @@ public:
     /// Returns the corruption that prevented the node from starting, or null. Call it on the event
     /// loop.
     const damage* found() const noexcept { return impl_.found(); }
-    /// Gives the node clocks in addition to the time that poll() receives. Call it before open().
+    /// Gives the node clocks that it can read at any time. Without them, the node knows only the
+    /// time that is passed to poll(). Call it before open().
     void use_clocks(node_clocks clocks) noexcept { impl_.use_clocks(clocks); }
-    /// For drives: installs the system's clock for node_clocks::slept, unless a clock is already
-    /// set. With that clock, leases expire when the host is suspended.
+    /// For drives: sets node_clocks::slept, which measures how long the host was suspended, to the
+    /// system's clock unless it is already set. A leader then drops its lease after a suspension.
     void watch_sleep() noexcept { impl_.watch_sleep(); }
     /// For drives: registers a callback that runs before poll() blocks on the disk, so that replies
     /// to clients can be sent first.
@@ -247,11 +252,11 @@ public:
     /// For drives: refreshes the status that other threads see. Call it before the event loop
     /// sleeps.
     void publish_status() noexcept { impl_.publish_status(); }
-    /// For drives whose application runs between polls: until the next poll(), a call that creates
-    /// work for the node, such as close(), wakes the drive as a submitted request does.
+    /// For drives that let application code run between polls. Until the next poll(), any call that
+    /// creates work for the node, such as close(), wakes the drive as a submitted request does.
     void wake_on_calls() noexcept { impl_.wake_on_calls(); }
-    /// For drives: call it after poll() if another thread may make the next poll(). status() on the
-    /// calling thread then reads the published copy.
+    /// For drives: call it after poll() if another thread might make the next poll(). The calling
+    /// thread then no longer counts as the event loop, so status() returns it the thread-safe copy.
     void release_thread() noexcept { impl_.release_thread(); }
 
 private:
@@ -261,8 +266,8 @@ private:
     impl_type impl_;
 };
 
-// These members are defined outside the class so that RAFTKIT_EXTERN_NODE (node/instantiate.hpp)
-// can prevent their instantiation.
+// The following member functions are defined outside the class so that RAFTKIT_EXTERN_NODE
+// (node/instantiate.hpp) can prevent their instantiation.
 #define RAFTKIT_NODE_MEMBER                                                            \
     template <class Storage, class Transport, class StateMachine, class SnapshotStore, \
               class Policies>

@@ -41,26 +41,26 @@ struct open_options {
     /// If not null, receives the file and the location of the corruption that made open() fail.
     damage* found = nullptr;
     /// Whether the node logs problems and the progress of its first start to standard error. This
-    /// option has no effect if you supply an observer or a custom policy struct. A
-    /// presets::log_lines in that observer then receives the lines about the first start.
+    /// option has no effect if you supply an observer or a custom policy struct. If your observer
+    /// is or contains a presets::log_lines, that logger receives the lines about the first start.
     bool log = true;
-    /// The options of the log, or null for the defaults. They are read while open() runs, and
-    /// `directory` above overrides their directory.
+    /// The options of the write-ahead log, or null for the defaults. They are read while open()
+    /// runs. Their directory is ignored in favor of open_options::directory.
     const wal_options* storage = nullptr;
-    /// The options of the connections, or null for the defaults. They are read while open() runs.
-    /// `listen`, `addresses` and the size limits in `node` override their counterparts.
+    /// The options of the TCP transport, or null for the defaults. They are read while open() runs.
+    /// `listen`, `addresses` and the size limits in `node` override the corresponding TCP options.
     const tcp_options* transport = nullptr;
 
     /// Sets the id of this node, which must not be 0.
     open_options& self(u64 id) noexcept;
-    /// Appends a member and the "host:port" at which other nodes reach it to `addresses`. Call it
-    /// once for each member, including this node.
+    /// Appends a member to `addresses`. `address` is the "host:port" at which other nodes reach
+    /// that member. Call it once for each member, including this node.
     open_options& member(u64 id, std::string_view address);
     /// Sets `directory`.
     open_options& data_in(std::string_view path);
     /// Returns a value for open() that combines a copy of these options with the given policies.
-    /// Each argument replaces the default policy of its kind (policy/with.hpp). The node keeps its
-    /// log unless one argument is an observer.
+    /// Each argument replaces the default policy of its kind (policy/with.hpp). The node still logs
+    /// to standard error unless one argument is an observer.
     template <class... Policy>
     [[nodiscard]] auto with(Policy... each) const;
 };
@@ -77,13 +77,15 @@ struct logged_policies : default_policies {
 // Moves from `policies`, and adds the observer that logs to standard error.
 logged_policies add_log(node_id self, bool log, default_policies& policies);
 
-// Holds if `Observer` is a tee with more than `At` observers. A tee is detected by its members,
-// because declaring `tee` here would make calls of the C library's tee() ambiguous.
+// Holds if `Observer` is a `tee`, which forwards events to several observers, and has more than
+// `At` of them. The concept checks for the member `observers` instead of naming `tee`, because
+// declaring `tee` here would make calls of the C library's tee() ambiguous.
 template <class Observer, std::size_t At>
 concept tee_reaches = (std::tuple_size<decltype(Observer::observers)>::value > At);
 
-// Returns `observer` if it is a log, or the first log from position `At` on if it is a tee. Returns
-// null if there is no log.
+// Finds the presets::log_lines in `observer`. Returns `observer` itself if it is one. If `observer`
+// is a `tee` of several observers, searches them from position `At` on. Returns null if none is
+// found.
 template <std::size_t At = 0, class Observer>
 presets::log_lines* log_in(Observer& observer) noexcept {
     if constexpr (std::is_convertible_v<Observer*, presets::log_lines*>) {
@@ -99,8 +101,8 @@ presets::log_lines* log_in(Observer& observer) noexcept {
 template <class Policies>
 concept policies_with_observer =
     requires(Policies& policies) { detail::log_in(policies.observer); };
-// Returns the log that receives the lines about the first start: the one that open() added, or the
-// first one in the application's observer. Returns null if there is none.
+// Returns the logger that receives the lines about the first start: the one that open() added, or
+// the first one in the application's observer. Returns null if there is none.
 template <class Policies>
 presets::log_lines* added_log(Policies& policies) noexcept {
     if constexpr (policies_with_observer<Policies>) {

@@ -1,6 +1,6 @@
 #pragma once
-// Adds a node's components and its applier to the shared node_state. The driver owns the objects
-// that use them, and gives each object only the components that it needs.
+// node_parts extends the shared node_state with a node's components and its applier. The driver
+// owns the objects that use the components, and gives each object only those that it needs.
 
 #include <utility>
 
@@ -20,7 +20,7 @@ struct node_parts : detail::node_state {
     using store_type = SnapshotStore;
     using policies_type = Policies;
 
-    /// `node_policies` may be constructed after this object.
+    /// Stores only a reference to `node_policies`, which need not be constructed yet.
     node_parts(node_options initial, Storage log, Transport network, StateMachine state_machine,
                SnapshotStore store, Policies& node_policies)
         : storage(std::move(log)),
@@ -37,10 +37,11 @@ struct node_parts : detail::node_state {
             static_cast<node_parts&>(state).queue.finish(request, status, std::move(reply));
         };
     }
-    // The core may hold buffers that belong to the storage or the transport.
+    // Destroys the core first, because it may hold buffers of the storage or the transport.
     ~node_parts() { core.reset(); }
 
-    /// Returns when the throttle lets bulk work continue after it has moved `bytes`.
+    /// Reports to the throttle policy that background work, such as a snapshot transfer, has
+    /// processed `bytes`. Returns the time at which that work may continue.
     instant admitted(bulk_use use, u64 bytes) noexcept {
         const u32 bounded = static_cast<u32>(std::min<u64>(bytes, 1U << 30));
         return policies.throttle.admit({use, bounded, log_busy()}, now);

@@ -1,9 +1,11 @@
 #pragma once
-// Readiness tells a load balancer that a node may receive requests, and a rolling replacement that
-// the next node may be stopped. The rules are in docs/reference/status.md.
+// Computes whether a node is ready. A load balancer may send requests to a ready node. During a
+// rolling replacement, the next node may be stopped once the previous one is ready. The rules are
+// in docs/reference/status.md.
 //
-// Lag is measured in time, in rounds as in Thesis §4.2.1: a round takes the leader's commit index
-// and lasts until the node has applied it. A bound in entries would flap with the write rate.
+// Lag is measured as the duration of a catch-up round, as in §4.2.1 of the Raft thesis. A round
+// starts by noting the leader's commit index, and lasts until the node has applied that index. A
+// limit on the number of entries would make readiness flap with the write rate.
 
 #include <raftkit/base/instant.hpp>
 #include <raftkit/core/types.hpp>
@@ -15,7 +17,7 @@ namespace node_readiness {
 /// Whether a node is ready, or else the first reason why it is not.
 enum class state : u8 {
     starting,     ///< The node is loading its snapshot or replaying its log.
-    ready,        ///< The node is current, and votes if it is meant to.
+    ready,        ///< The node has caught up, and can vote if it is meant to be a voter.
     stopped,      ///< The node is closing, has closed or has failed.
     not_added,    ///< The node has no configuration, and waits for a leader to add it.
     no_state,     ///< The node waits for a snapshot from the leader.
@@ -43,10 +45,11 @@ constexpr const char* name_of(state now) noexcept {
     return "?";
 }
 
-/// A ready node stops being ready when a round takes longer than this.
+/// A ready node stops being ready if it takes longer than this to apply the log up to a commit
+/// index that it has learned from the leader.
 inline constexpr duration lag_max = seconds(10);
-/// A node becomes ready by completing a round within this time. The gap to `lag_max` keeps a node
-/// whose lag is near either bound from flapping.
+/// A node becomes ready when it applies the log up to the leader's commit index within this time.
+/// The gap to `lag_max` keeps a node whose lag is near one of the two limits from flapping.
 inline constexpr duration lag_to_become_ready_max = seconds(5);
 
 }  // namespace node_readiness
@@ -57,12 +60,17 @@ namespace detail {
 enum class standing : u8 {
     unconfigured,
     outside,
-    pending_voter,   // listed in `away`, or a voter that the core does not allow to vote
-    being_promoted,  // a voter by a change that is not committed in full
-    settled          // a voter, or a learner that is meant to remain one
+    // The node is meant to vote but cannot yet: it awaits promotion in configuration::away, or it
+    // is a voter that the core does not allow to vote.
+    pending_voter,
+    // The node is a voter in the latest configuration, but that change is not fully committed.
+    being_promoted,
+    // The node is an established voter, or a learner that is meant to remain one.
+    settled
 };
 
-// `may_vote` is core::status::joined.
+// Classifies the node `self` by its latest and its committed configuration. `may_vote` is
+// core::status::joined, which is false until the node has been introduced to the other voters.
 inline standing standing_of(node_id self, const configuration& latest,
                             const configuration& committed, bool may_vote) noexcept {
     if (latest.members.empty()) return standing::unconfigured;
@@ -79,14 +87,17 @@ inline standing standing_of(node_id self, const configuration& latest,
 }
 
 struct readiness_facts {
-    // What the node's phase alone says: `ready` while the node is serving.
+    // The readiness that follows from the node's phase alone. It is `ready` while the node is
+    // serving.
     node_readiness::state by_phase = node_readiness::state::starting;
     standing place = standing::unconfigured;
-    bool has_leader = false;  // the node leads, or knows a leader that it has heard recently
+    // True if the node is the leader, or has recently heard from the leader that it knows.
+    bool has_leader = false;
     // Remains true during an election of normal length, unlike `has_leader`.
     bool had_leader_recently = false;
     index_t leader_commit, applied;
-    // A new leader's commit index is current only once it covers an entry of the leader's term.
+    // True if the node has applied an entry of the current term. Until a new leader has committed
+    // such an entry, its commit index may be out of date.
     bool applied_in_term = false;
 };
 
@@ -126,7 +137,8 @@ private:
         const bool unconfigured = facts.place == standing::unconfigured;
         if (unconfigured && !facts.has_leader) return state::not_added;
         if (facts.by_phase != state::ready) return facts.by_phase;
-        // A node that is catching up passes through configurations that no longer apply.
+        // Test for lag before testing for membership. A node that is catching up replays old
+        // configurations, which might not list it.
         if (following && !current_) return state::catching_up;
         if (unconfigured) return state::catching_up;
         if (facts.place == standing::outside) return state::not_member;

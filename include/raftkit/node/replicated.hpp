@@ -49,7 +49,8 @@ result<Reply> decode_reply(error failure, byte_span bytes) {
 }
 
 struct host_base;
-// The functions of a host that depend on the type of its node. impl/host.hpp defines them.
+// The functions that depend on the concrete node type. They operate on the `host`, the object that
+// owns a node and its event loop. impl/host.hpp defines them.
 struct host_calls {
     void (*stop)(host_base&) noexcept;
     void (*destroy)(host_base&) noexcept;
@@ -61,7 +62,8 @@ struct host_calls {
     result<void> (*reconfigure)(host_base&, const node_options& next) noexcept;
 };
 
-// The part of a host (impl/host.hpp) that the handle uses. Its members do not change after open().
+// The type-independent base of `host` (impl/host.hpp), the object that owns a node and its event
+// loop. replicated<Machine> points to it. Its members do not change after open().
 struct host_base {
     // Queues `request` for the event loop, which passes it to the request_router. Thread-safe.
     void submit(operation& request, operation::kind kind) noexcept;
@@ -75,7 +77,8 @@ struct host_base {
 };
 
 // A command whose caller does not block. It owns a copy of the command's bytes. It points to the
-// host and not to the handle, because the handle may be moved while the command is in progress.
+// host_base, which owns the node, rather than to the replicated<Machine> handle, because the handle
+// may be moved while the command is in progress.
 class async_command : public proposal {
 public:
     async_command(finish_fn callback, host_base& host, std::string_view text);
@@ -125,7 +128,7 @@ public:
     /// but this node is still recovering.
     result<node_id> wait_for_leader(any_duration timeout);
 
-    /// Returns the newest configuration in this node's log, which may not be committed yet. Works
+    /// Returns the newest configuration in this node's log, which might not be committed yet. Works
     /// on any node.
     ///
     /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop.
@@ -148,8 +151,9 @@ public:
     /// docs/guides/membership.md.
     result<void> replace_member(node_id old_id, node_id new_id, std::string_view address,
                                 any_duration timeout);
-    /// Raises the cluster's feature level and command version to the highest values that all
-    /// members support. The change is irreversible.
+    /// Raises the cluster's feature level (the library's version) and command version (the
+    /// application's version) to the highest values that all members support. The change is
+    /// irreversible.
     ///
     /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop. Fails
     /// with `not_leader` on a follower, with `busy` if a member is not connected, and with
@@ -165,8 +169,8 @@ public:
     /// Saves a snapshot of this node's state, waits until it is durable, and returns its id.
     ///
     /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop. Fails
-    /// with `busy` while the node installs a snapshot, with `timed_out`, or with the error of the
-    /// save.
+    /// with `busy` while the node installs a snapshot, with `timed_out`, or with the error that
+    /// prevented the snapshot from being written.
     result<snapshot_id> snapshot(duration timeout);
     /// Replaces all options of this node from its next event-loop iteration on. `next` is an edited
     /// copy of open_options::node. The change is neither replicated nor stored.
@@ -181,9 +185,10 @@ public:
     /// Returns whether open() ignored open_options::begin_with because the data directory already
     /// held a state. Thread-safe.
     bool begin_with_ignored() const noexcept { return host_->begin_with_ignored; }
-    /// Stops the node. A leader first tries to transfer leadership, and the trigger policy may save
-    /// a final snapshot. Those steps take at most `close_timeout` + `election_timeout_min`. Pending
-    /// commands then fail with `outcome_unknown`, and other pending requests with `stopped`.
+    /// Stops the node. A leader first tries to transfer leadership, and the node saves a final
+    /// snapshot if its snapshot trigger policy asks for one. Both steps together take at most
+    /// `close_timeout` + `election_timeout_min`. Pending commands then fail with `outcome_unknown`,
+    /// and other pending requests with `stopped`.
     ///
     /// Thread-safe and idempotent. Waits until the node has stopped, except on the event loop.
     void stop() noexcept { host_->calls->stop(*host_); }
@@ -211,7 +216,7 @@ protected:
                                       duration timeout);
     using waited_read = waited<any_member::read>;
     // Waits until the state machine is recent enough to be read. `at_end` runs on the event loop
-    // after each attempt, and finds `context` in the request's member `with`.
+    // after each attempt, and can retrieve `context` from the field `waited_read::with`.
     error wait_for_read(duration staleness_max, duration timeout,
                         void (*at_end)(waited_read&, byte_span) noexcept, void* context);
 
@@ -220,7 +225,8 @@ protected:
 private:
     template <class Request>
     error submit_and_wait(waited<Request>& request, operation::kind kind) noexcept;
-    // on_finish(byte_span reply) runs on the event loop, and may change the error `request.how`.
+    // Submits `request` and blocks until it completes. `on_finish(byte_span reply)` runs on the
+    // event loop at completion, and may overwrite the request's error, `request.how`.
     template <class Request, class Callback>
     error submit_and_wait(waited<Request>& request, operation::kind kind,
                           Callback on_finish) noexcept;
@@ -332,7 +338,7 @@ public:
         return read_recent(std::forward<F>(f), duration{}, timeout);
     }
     /// Reads as read() does, but `f` is only guaranteed to see the commands that completed at least
-    /// `staleness_max` before this call. Such a read usually needs no message.
+    /// `staleness_max` before this call. Such a read usually does not have to contact the leader.
     template <class F>
     auto read_recent(F&& f, detail::any_duration staleness_max, detail::any_duration timeout)
         -> result<std::invoke_result_t<F, const Machine&>>;

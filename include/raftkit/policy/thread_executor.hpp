@@ -12,7 +12,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-class worker;  // on the heap, so that its address survives a move of the executor
+// The worker is allocated on the heap, so that its address survives a move of the executor.
+class worker;
 
 }  // namespace detail
 
@@ -20,8 +21,9 @@ class worker;  // on the heap, so that its address survives a move of the execut
 /// the event loop. The thread starts with the first job, so a node that never takes a snapshot has
 /// none. Moving the executor transfers ownership of the thread.
 ///
-/// Every job is finished exactly once. If the thread cannot be started, run() finishes the job with
-/// `busy`. The caller then backs off as after any failed save, and the next job tries again.
+/// The `finish` callback of every job is called exactly once. If the thread cannot be started,
+/// run() calls it with `busy`. The node then waits as it does after any failed snapshot, and the
+/// next job tries to start the thread again.
 class thread_executor {
 public:
     thread_executor() noexcept = default;

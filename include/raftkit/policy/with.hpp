@@ -4,7 +4,8 @@
 //
 //   auto mine = presets::with(trigger::entries{10'000}, retention::newest{3});
 //
-// An executor becomes `work_on`. With open(), use open_options::with() instead.
+// An argument that is an executor replaces the `work_on` policy, never `apply_on`. With open(), use
+// open_options::with() instead.
 
 #include <utility>
 
@@ -65,8 +66,9 @@ auto override_policies(Base base, Policy policy, More... more) {
 
 namespace presets {
 
-/// Returns `Base` with the given policies in place of its own. Compilation fails unless each
-/// argument satisfies exactly one policy concept, and all arguments are of different kinds.
+/// Returns the policy struct `Base`, with each argument replacing the policy of the same kind.
+/// Compilation fails unless each argument satisfies exactly one policy concept, and all arguments
+/// are of different kinds.
 template <class Base = default_policies, class... Policy>
 auto with(Policy... each) {
     return raftkit::detail::override_policies(Base{}, std::move(each)...);

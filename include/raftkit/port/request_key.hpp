@@ -1,7 +1,9 @@
 #pragma once
 // The request id, which identifies all attempts of one request, and its encoding in a log entry.
-// Every command after a configuration with core::trait_keyed starts with this little-endian frame.
-// A command without a request id has only the first line, and its key_bytes is 0.
+//
+// Once a configuration in the log has enabled request ids (core::trait_keyed), every later command
+// starts with the little-endian header below, which the code calls its frame. A command without a
+// request id has only the first line of the header, with key_bytes set to 0.
 //
 //   u32 mark | u8 1 | u8 flags (1: in_order, 2: settles) | u8 key_bytes | u8 0
 //   u64 number | u64 answered | i64 until | session, padded to 8 bytes | the command
@@ -26,14 +28,16 @@ struct request_key {
     u64 number = 1;
     /// The client's promise not to retry any request whose number is below this value.
     u64 answered = 0;
-    /// The log time after which the request must not be executed. Take it from latest_until()
-    /// before the first attempt, and keep it unchanged for every retry.
+    /// The time after which the request must not be executed, on the clock that all members derive
+    /// from the timestamps in the log. Take it from latest_until() before the first attempt, and
+    /// keep it unchanged for every retry.
     instant until{};
     /// If true, the request fails with `busy` until request `number - 1` has been executed or
     /// cancelled, or is below `answered`.
     bool in_order = false;
-    /// If true, the attempt executes nothing. It returns the result of an earlier attempt, or
-    /// cancels the request so that it can never be executed.
+    /// If true, the attempt executes nothing, and only establishes the request's outcome. If an
+    /// earlier attempt was executed, its result is returned. Otherwise the request is cancelled, so
+    /// that it can never be executed.
     bool settles = false;
 };
 
@@ -57,8 +61,8 @@ constexpr bool is_sound(const any_member::request_key& key) noexcept {
 
 class command_frame {
 public:
-    // Encodes `key`, which must satisfy is_sound(). A key with an empty session instead yields the
-    // frame of a command without a request id.
+    // Encodes the request id `key` as the header that precedes a command in the log. `key` must
+    // satisfy is_sound(), or have an empty session for a command without a request id.
     explicit command_frame(const any_member::request_key& key = {}) noexcept
         : size_(frame_bytes_for(key.session.size())) {
         const u64 flags = (key.in_order ? 1 : 0) | (key.settles ? 2 : 0);
@@ -77,13 +81,14 @@ private:
     u32 size_;
 };
 
-// Returns the command that follows the frame. read_command_frame() must have accepted `entry`.
+// Returns the command in `entry` without its request-id header. read_command_frame() must have
+// accepted `entry`.
 inline byte_span behind_frame(byte_span entry) noexcept {
     return entry.subspan(frame_bytes_for(load_le<u8>(entry.data() + 6)));
 }
 
-// Decodes the request id without validation, so `entry` must contain a complete frame. The returned
-// session points into `entry`.
+// Decodes the request id without validation, so `entry` must start with a complete request-id
+// header. The returned session points into `entry`.
 inline any_member::request_key key_in_frame(byte_span entry) noexcept {
     const u8 flags = load_le<u8>(entry.data() + 5), key_bytes = load_le<u8>(entry.data() + 6);
     if (key_bytes == 0) return {};
@@ -95,8 +100,9 @@ inline any_member::request_key key_in_frame(byte_span entry) noexcept {
             (flags & 2) != 0};
 }
 
-// Validates and decodes the frame of `entry`. Returns false if it is malformed or of an unknown
-// version. `key.session` points into `entry`, and is empty for a command without a request id.
+// Validates the request-id header at the start of `entry`, and decodes it into `key`. Returns false
+// if the header is malformed or of an unknown version. `key.session` points into `entry`, and is
+// empty for a command without a request id.
 inline bool read_command_frame(byte_span entry, any_member::request_key& key) noexcept {
     if (entry.size() < plain_frame_bytes) return false;
     const u64 word = load_le<u64>(entry.data());

@@ -58,7 +58,8 @@ private:
     static constexpr duration pause_min = milliseconds(10), pause_max = seconds(1);
 
     next end(outcome how) const noexcept { return {members_[at_], {}, how}; }
-    // The outcome stays unknown once an attempt was in doubt, even if later ones were rejected.
+    // Ends the request without success. If any attempt might have been executed, the outcome is
+    // `unknown`, even if later attempts were rejected.
     next give_up() const noexcept { return end(in_doubt_ ? outcome::unknown : outcome::not_done); }
     next follow(node_id leader, instant now);
     next after_pause(std::size_t members_further, instant now) noexcept;
@@ -75,7 +76,8 @@ inline next caller::answered(error how, instant now) {
     switch (how.code) {
         case errc::ok:
         case errc::reply_lost: return end(outcome::done);
-        // `stale_session` comes from the deduplication table, so it covers earlier attempts too.
+        // `stale_session` is the verdict of the deduplication table, so it proves that no earlier
+        // attempt was executed either.
         case errc::stale_session: return end(outcome::not_done);
         case errc::outcome_unknown:
             in_doubt_ = true;

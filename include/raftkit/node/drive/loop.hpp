@@ -1,7 +1,8 @@
 #pragma once
-// drive::loop, the default drive. One thread runs consensus, the transport, `apply` and the
-// application's own sockets, because handing such short work to other threads costs more than it
-// saves. Slow work runs on the thread of the `work_on` executor. Each iteration has these steps:
+// drive::loop is the default drive, which is the object that calls a node's poll(). One thread runs
+// consensus, the transport, `apply` and the application's own sockets, because handing such short
+// work to other threads costs more time than it gains. Slow work runs on the thread of the
+// `work_on` executor. Each iteration has these steps:
 //
 //   wait -> handle ready sockets -> node.poll(now) -> complete requests -> on_turn_end callback
 //

@@ -26,8 +26,9 @@ result<void> driver<Parts>::open() {
     result<std::vector<snapshot_manifest>> listing = bootstrap_.recover();
     if (!listing) return listing.why();
 
-    // A fixed seed is the same after a restart, but the time is not. Several members may share
-    // both.
+    // The ids of requests must differ between restarts and between members. Mixing in the time
+    // varies a fixed seed across restarts. Several members may have the same seed and time, so
+    // `per_node` also mixes in the node's identity.
     const u64 seed = parts_.options.seed;
     prng random(seed != 0 ? seed ^ static_cast<u64>(parts_.now.ns) : os_random());
     requests_.reads.outgoing.number_from(random.next());
@@ -66,7 +67,8 @@ result<void> driver<Parts>::open() {
     return {};
 }
 
-// Without a clock of its own, the node learns the time only from poll().
+// Completes the startup steps that need the current time. A node without node_clocks::monotonic
+// first learns the time from poll().
 template <class Parts>
 void driver<Parts>::on_first_poll() noexcept {
     if (parts_.clocks.monotonic == nullptr) recovery_.start_timing();
@@ -121,7 +123,8 @@ void driver<Parts>::fail(error why) noexcept {
     close(parts_.now);
 }
 
-// The application may be acting as the leader, so it is told that the node no longer leads.
+// Stops the core. If the node was the leader, the observer is notified that it is now a follower,
+// because the application may still be acting as the leader.
 template <class Parts>
 void driver<Parts>::stop_core() noexcept {
     if (!parts_.core || parts_.core->status().stopped) return;

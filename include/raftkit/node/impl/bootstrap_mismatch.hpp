@@ -1,5 +1,5 @@
 #pragma once
-// Guesses the number of members in another node's bootstrap list.
+// Guesses the number of members in another node's bootstrap configuration from its cluster id.
 
 #include <algorithm>
 #include <utility>
@@ -11,7 +11,9 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Tries the lists 1 to n, and this node's list with one member added or up to two removed.
+// Returns the size of a bootstrap configuration that hashes to the id `cluster`, or 0 if none is
+// found. The candidates are the configurations with the ids 1 to n, and this node's configuration
+// with one member added or up to two removed.
 [[gnu::cold]] RAFTKIT_INLINE u32 guess_member_count(u64 cluster, const node_options& options,
                                                     digest128 state) {
     const configuration& mine = *options.bootstrap;
@@ -36,7 +38,7 @@ namespace detail {
         if (matches(more)) return size(more);
     }
     for (const member& one : mine.members) {
-        for (const member& other : mine.members) {  // Both may be the same member.
+        for (const member& other : mine.members) {  // If equal, only one member is removed.
             configuration less = mine;
             drop_few(less.members,
                      [&](const member& each) { return each.id == one.id || each.id == other.id; });

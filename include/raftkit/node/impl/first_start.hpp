@@ -1,5 +1,5 @@
 #pragma once
-// The messages of a node that starts for the first time.
+// The log lines and error messages of a node that starts for the first time.
 
 #include <cstdio>
 
@@ -17,8 +17,9 @@ RAFTKIT_INLINE std::string cluster_id_in_hex(u64 cluster) {
     return text;
 }
 
-// Nothing is known here about the peer's data, so the advice concerns this node only, and only
-// while its log is empty.
+// This node cannot tell whether the peer holds valuable data, so the message never advises
+// discarding it. The message advises restarting this node in a new directory only while this node's
+// log is empty.
 [[gnu::cold]] RAFTKIT_INLINE std::string other_cluster_text(const node_status& now,
                                                             const join_steps& how) {
     std::string text = "Node " + std::to_string(now.differs.value);
@@ -40,12 +41,14 @@ RAFTKIT_INLINE std::string cluster_id_in_hex(u64 cluster) {
            ". If this node's options are mistaken, correct them and use a new directory";
 }
 
-// The `where` of a call that fails while the node waits. Programs may compare it, so its wording is
-// fixed; to_string() turns it into the message.
+// Returns the error::where text for a call that fails while the node is waiting in its first start,
+// or an empty string. Applications may compare this text, so its wording must not change.
+// to_string() turns it into the message for people.
 [[gnu::cold]] RAFTKIT_INLINE std::string first_start_where(const node_status& now,
                                                            const join_steps& how) {
     if (now.readiness == node_readiness::state::not_added) {
-        // The leader adds a wiped voter that has asked to return without an operator's help.
+        // No instructions are needed for a wiped voter that has asked to rejoin, because the leader
+        // adds it back automatically.
         if (now.care.waits_for == member_care::wait::taken_back) return {};
         return "first start: node " + std::to_string(now.self.value) +
                " is waiting to be added to cluster " + cluster_id_in_hex(now.cluster) + ": " +

@@ -91,8 +91,8 @@ public:
 private:
     using parts_type = node_parts<Storage, Transport, StateMachine, SnapshotStore, Policies>;
 
-    // Wakes the drive if it has called wake_on_calls(). drive::loop never does, because it polls
-    // after every call anyway.
+    // Wakes the drive, which calls poll(), if it has asked for that with wake_on_calls().
+    // drive::loop never asks, because it polls after every call into the node anyway.
     void wake_if_requested() noexcept {
         if (!wakes_on_calls_) [[likely]]
             return;

@@ -1,6 +1,7 @@
 #pragma once
-// The functions of the handle that do not depend on the type of the state machine. A blocking
-// function puts a request into the node's mailbox, and waits until the event loop completes it.
+// The functions of replicated<Machine> that do not depend on the type of the state machine. A
+// blocking function puts a request into the node's mailbox, and waits until the event loop
+// completes it.
 
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/replicated.hpp>
@@ -53,8 +54,8 @@ error node_handle::submit_and_wait(waited<Request>& request, operation::kind kin
 }
 
 // Repeats `attempt` until `deadline` while it fails because the node is still recovering or knows
-// no leader. The node holds most such requests itself, but not all: for example, it rejects a read
-// whose leader has stepped down in the meantime.
+// no leader. The node itself delays most requests until it can serve them, but not all. For
+// example, it rejects a read if the leader steps down while the read is in progress.
 template <class Attempt>
 error node_handle::retry_until(instant deadline, Attempt attempt) {
     for (error previous;;) {
@@ -112,8 +113,8 @@ RAFTKIT_INLINE result<node_id> node_handle::wait_for_leader(any_duration timeout
     error why = retry_until(deadline, [&] { return wait_until_serving(deadline, found); });
     if (!why) return found;
     const node_status now = status();
-    // With a very short timeout, the node rejects the request as expired even if it knows a leader,
-    // so the status decides.
+    // With a very short timeout, the node rejects the request as expired even if it knows a leader.
+    // After a timeout, the result is therefore taken from the node's status.
     if (why.code == errc::timed_out) {
         if (now.leader && now.phase == node_phase::serving) return now.leader;
         why = {now.leader ? errc::not_started : errc::not_leader, 0, request_errors.request};

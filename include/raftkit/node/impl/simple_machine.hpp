@@ -1,6 +1,6 @@
 #pragma once
-// The snapshot image and the restore writer of simple state machines. They convert between a copy
-// of the state and the chunks of a snapshot.
+// The snapshot image and the restore writer that the library provides for a state machine with the
+// simple interface. They convert between a copy of the state and the chunks of a snapshot.
 
 #include <algorithm>
 #include <cstring>

@@ -1,7 +1,7 @@
 #pragma once
-// Tracks the progress of saves, transfers and restores, and reports it to the observer once per
-// `progress_interval`. A node runs one operation of each kind at a time, except that it can send
-// to several peers.
+// Tracks the progress of saving, sending, receiving and restoring snapshots, and reports it to the
+// observer once per `progress_interval`. A node runs one operation of each kind at a time, except
+// that it can send to several peers.
 
 #include <algorithm>
 #include <optional>
@@ -13,7 +13,7 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-/// The progress of one save, transfer or restore.
+/// The progress of one operation that saves, transfers or restores a snapshot.
 struct snapshot_move {
     bulk_use use{};
     node_id peer;  ///< The other node of a transfer.
@@ -65,7 +65,8 @@ public:
         one->report_at = parts_.now + parts_.options.progress_interval;
         report(*one);
     }
-    /// Ends a successful operation, reports it even if it was short, and returns its duration.
+    /// Stops tracking a successful operation, and returns its duration. The observer receives a
+    /// final report even if the operation took less than `progress_interval`.
     duration complete(bulk_use use, u64 bytes, node_id peer = {}) {
         std::optional<snapshot_move> gone = end(use, peer);
         if (!gone) return {};  // The operation was not tracked.

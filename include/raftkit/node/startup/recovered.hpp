@@ -6,8 +6,8 @@
 //   store.recover, list ------------+--> recovered --reconcile--> replay, keep_log,
 //   machine.durable_index ----------+                             reset_to_snapshot, damage
 //
-// The core carries out reset_to_snapshot itself, as its first write, and delays everything that
-// depends on that write.
+// If the plan is reset_to_snapshot, the core itself resets the log to the snapshot. That reset is
+// the core's first write, and the core delays everything that depends on it.
 
 #include <algorithm>
 #include <optional>
@@ -57,10 +57,13 @@ inline bool superseded(const recovered_log& log, log_id applied) {
 }
 }  // namespace detail
 
-/// Checks `plan` against the last entry that a durable state machine has applied. That entry was
-/// committed and durable, so the log must contain it. Otherwise new entries up to its index would
-/// silently never be applied. After an interrupted install, the snapshot may contain the entry
-/// instead. An entry before the log's base cannot be compared, and the snapshot replaces it anyway.
+/// Checks `plan` against `durable`, the last entry that a durable state machine has applied.
+/// Returns `plan` if the check passes, and otherwise a plan that reports corruption.
+///
+/// The applied entry was committed and durable, so the log must contain it. Otherwise new entries
+/// up to its index would silently never be applied. After an interrupted snapshot installation, the
+/// snapshot may contain the entry instead. An entry before the log's base is not checked, because
+/// its term is unknown and restoring the snapshot replaces the state anyway.
 inline core::start_plan judge_machine(const core::recovered& seen, const core::start_plan& plan,
                                       log_id durable) noexcept {
     if (plan.action == core::start_action::damaged || !durable.index) return plan;
@@ -91,12 +94,15 @@ namespace detail {
 
 // Describes the state machine at startup.
 struct found_machine {
-    std::optional<log_id> at;  // Empty if it is not durable, or if its state is discarded.
+    // The last entry that the state machine has applied. Empty if the state machine is not durable,
+    // or if its state is being discarded.
+    std::optional<log_id> at;
     bool cuts_log = false;
 };
 
-// Applies the start table in core/README.md to the result of gather(). Updates `seen` if a durable
-// state machine can continue from the log without a restore.
+// Chooses how to start from `seen`, the result of gather(), by the table of start cases in
+// core/README.md. Updates `seen` if a durable state machine can continue from the log without
+// restoring a snapshot.
 inline core::start_plan plan_start(core::recovered& seen, const found_machine& machine) noexcept {
     const log_id durable = machine.at.value_or(log_id{});
     const bool log_goes_on = durable.index && durable.index >= seen.base.at.index;
@@ -106,9 +112,10 @@ inline core::start_plan plan_start(core::recovered& seen, const found_machine& m
         plan.first = std::max(plan.first, durable.index.next());
         plan.why = node_errors.state_before_log;
     }
-    // A state machine records only commands, so it seems to be behind a local snapshot that ends
-    // with a no-op entry. A received snapshot is still restored: a crash may have interrupted its
-    // install.
+    // A durable state machine records only the indexes of commands, so it seems to be behind a
+    // snapshot of its own state that ends with a no-op entry. Such a snapshot need not be restored.
+    // A snapshot from the leader is still restored, because a crash may have interrupted its
+    // installation.
     if (plan.action == core::start_action::keep_log && log_goes_on &&
         seen.snapshot->origin == snapshot_origin::captured) {
         seen.restore_skipped = true;
@@ -119,7 +126,8 @@ inline core::start_plan plan_start(core::recovered& seen, const found_machine& m
 
 }  // namespace detail
 
-/// Returns true for a log that has never been written. Only such a log uses the bootstrap list.
+/// Returns true for a log that has never been written. Only such a log is initialized from the
+/// bootstrap configuration.
 template <class Log>
 bool never_used(const Log& seen) noexcept {
     return !seen.base.at.index && !seen.last.index && seen.base.members.members.empty() &&
@@ -137,7 +145,8 @@ inline bool others_vote(const configuration& members, node_id self) noexcept {
     return false;
 }
 
-// A node that may have lost its vote must not vote again (core/README.md, rule R5).
+// The error text for corruption that a node cannot repair in its data directory. For example, a
+// node that may have lost its vote must not vote again (core/README.md, rule R5).
 namespace detail {
 inline constexpr const char* beyond_repair = node_errors.beyond_repair;
 }

@@ -1,6 +1,7 @@
 #pragma once
-// Parses a key file for codec::sealed. Each line is ID:HEX, where ID is a number that snapshots
-// record and HEX is a key of 64 hex digits. New snapshots use the key on the last line.
+// Parses a key file for codec::sealed, which encrypts snapshots. Each line is ID:HEX, where HEX is
+// a key of 64 hex digits, and ID is the number by which a snapshot refers to its key. New snapshots
+// use the key on the last line.
 //
 //   # since January
 //   1:6f1c...9a

@@ -1,5 +1,5 @@
 #pragma once
-// The implementation of on_loop, which submits a job to the node's mailbox.
+// The implementation of the on_loop executor, which runs a job on the node's event loop.
 
 #include <raftkit/policy/execute.hpp>
 #include <raftkit/port/mailbox.hpp>

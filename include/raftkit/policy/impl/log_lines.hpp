@@ -22,16 +22,18 @@ namespace log_text {
 constexpr unsigned long long n(u64 value) noexcept { return value; }
 constexpr double in_seconds(duration took) noexcept { return static_cast<double>(took.ns) / 1e9; }
 
-// Returns the key under which lines count as repeats: the same event, peer and error location.
+// Returns the key by which repeated log lines are recognized. Two lines are repeats if they have
+// the same event, peer and error::where.
 inline u64 key_of(char event, u64 peer = 0, const char* where = "") noexcept {
     return reinterpret_cast<std::uintptr_t>(where) ^ (peer * 256 + u64(event)) << 40;
 }
 
 inline constexpr duration pause_min = seconds(1), pause_max = minutes(10);
 
-// Returns how long to suppress repeats after writing a line. `last` is the previous pause, or 0 if
-// there was none, and `quiet` is the time since it ended. The pause grows even if nothing was
-// suppressed, because a line that recurs every two seconds would otherwise fill the log.
+// Returns how long to suppress repeats of a line that has just been written. `last` is the previous
+// suppression period, or 0 if there was none, and `quiet` is the time since that period ended. The
+// period grows even if nothing was suppressed, because a line that recurs every two seconds would
+// otherwise fill the log.
 constexpr duration next_pause(duration last, duration quiet) noexcept {
     return quiet >= pause_max ? pause_min : std::clamp(last + last, pause_min, pause_max);
 }
@@ -238,7 +240,7 @@ RAFTKIT_INLINE void log_lines::say(level least, u64 key, const char* format, ...
 
     auto found = std::find_if(before_.begin(), before_.end(),
                               [key](const repeated& each) { return each.key == key; });
-    if (found == before_.end()) {  // evict the entry whose pause ends earliest
+    if (found == before_.end()) {  // Reuse the slot whose suppression period ends first.
         found = std::min_element(
             before_.begin(), before_.end(),
             [](const repeated& a, const repeated& b) { return a.until < b.until; });

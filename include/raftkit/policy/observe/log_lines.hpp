@@ -1,6 +1,6 @@
 #pragma once
-// An observer that logs a node's events to stderr as timestamped lines. It drops a line rather than
-// wait for stderr. Repeats of a line are suppressed for a while, and then reported with a count.
+// An observer that logs a node's events to stderr as timestamped lines. If stderr would block, the
+// line is dropped. Repeats of a line are suppressed for a while, and then reported with a count.
 //
 //   struct rules : default_policies { presets::log_lines observer{}; };
 //
@@ -32,11 +32,11 @@ public:
     damage* first_damage = nullptr;
     /// If not null, a hint on how to turn off this log. It is appended to the first line only.
     const char* turned_off = nullptr;
-    /// If not null, receives every line about a problem and every line from line(), without the
-    /// newline and regardless of `shows`. An application can use it to show recent problems
-    /// elsewhere.
+    /// If not null, this callback receives every log line about a problem and every message passed
+    /// to line(), regardless of `shows`. The text has no newline. An application can use the
+    /// callback to show recent problems elsewhere.
     void (*keep)(void* with, std::string_view line) noexcept = nullptr;
-    /// The first argument of `keep`.
+    /// The context pointer that is passed to the `keep` callback as its first argument.
     void* keep_with = nullptr;
 
     void on(const role_changed& now) noexcept;
@@ -58,7 +58,8 @@ public:
     void on(const peer_changed& now) noexcept;
     void on(const phase_changed& now) noexcept;
     void on(const log_archived& now) noexcept;
-    /// Uses this event, which occurs once a minute, to write suppressed lines that are due.
+    /// Writes the suppressed lines that are due. The disk_measured event serves only as a timer
+    /// here, because it occurs once a minute.
     void on(const disk_measured&) noexcept;
     void on(const damage_found& now) noexcept;
     void on(const divergence_found& now) noexcept;
@@ -70,14 +71,15 @@ public:
     [[gnu::format(printf, 2, 3)]] void line(const char* format, ...) noexcept;
 
 private:
-    // Delays of this length affect other nodes, because election timeouts are about as long.
+    // A log write or an `apply` that takes this long is logged as a problem. Such a delay affects
+    // other nodes, because election timeouts are about as long.
     static constexpr duration slow = seconds(1);
     static constexpr duration long_snapshot = seconds(10);
     static constexpr std::size_t text_max = 900;
 
-    // The suppression state of a recurring line. Its latest occurrence is written when `pause`
-    // ends. The pause doubles each time the line is written, and resets after ten minutes without
-    // the line.
+    // The suppression state of a recurring log line. Repeats are counted for the duration `pause`,
+    // and the latest of them is then written. `pause` doubles each time the line is written, and is
+    // reset after ten minutes without the line.
     struct repeated {
         u64 key = 0, held_back = 0;
         instant until{};

@@ -88,14 +88,16 @@ struct last_words {
     char text[1000];
 };
 
-// Prints the message for a failure that stops the node but not necessarily the process.
+// Prints `words` to stderr. It is used for a state machine failure that stops the node but not
+// necessarily the process.
 [[gnu::cold, gnu::noinline]] inline void say_last_words(const last_words& words) noexcept {
     std::fprintf(stderr, "%s\n", words.text);
 }
 
 #if defined(__cpp_exceptions)
 
-// The message is stored inline, because the process may have run out of memory.
+// The exception that replaces one thrown by the state machine. It stores its message without
+// allocating, because the process may have run out of memory.
 class machine_threw : public std::exception {
 public:
     explicit machine_threw(const last_words& words) noexcept : words_(words) {}

@@ -1,7 +1,7 @@
 #pragma once
 // Adds the deduplication table to a state machine's snapshots, and removes it again on restore. The
-// table is a section that precedes the state machine's sections, and the state machine never sees
-// it. Every delta contains the entire table.
+// table is a section (named "once") that precedes the state machine's sections, and the state
+// machine never sees it. Every incremental snapshot contains the entire table.
 //
 //   full    [once][state ...]          chain   [once][state ...][once][changes ...]
 
@@ -18,7 +18,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// A snapshot image that yields the table's section, followed by the sections of `Image`.
+// A snapshot image that yields the deduplication table as its first section, followed by the
+// sections of `Image`.
 template <class Image>
 class once_image {
 public:
@@ -60,16 +61,18 @@ private:
     }
 
     bool keyed_;
-    std::optional<any_member::once::table::frozen> table_;  // reset after its last byte
+    // The deduplication table that remains to be written. It is reset after its last byte.
+    std::optional<any_member::once::table::frozen> table_;
     std::vector<std::byte> bytes_;
     std::size_t given_ = 0;
     Image inner_;
     u32 sections_ = 0;  // the number of the state machine's sections that are complete
 };
 
-// Extracts the tables from a snapshot's chunks, and renumbers the remaining sections. Chunks carry
-// no section names, so a table is recognized by its magic bytes. The section that directly follows
-// a table is never treated as one.
+// Extracts the deduplication tables from a snapshot's chunks, and renumbers the remaining sections.
+// A chain of incremental snapshots has one table for each snapshot. Chunks carry no section names,
+// so a table is recognized by its magic bytes. The section that directly follows a table always
+// belongs to the state machine, even if it starts with those bytes.
 class once_splitter {
 public:
     // If `may_begin` is false, the snapshot is known to have no table and is passed on unchanged.
@@ -86,7 +89,9 @@ private:
 
     any_member::once::bounds bounds_;
     std::optional<any_member::once::table> table_;
-    std::vector<std::byte> held_;  // a partial table, or too few bytes to check the magic
+    // Buffers a table until it is complete, or the start of a section until there are enough bytes
+    // to compare with the table's magic bytes.
+    std::vector<std::byte> held_;
     bool undecided_, in_table_ = false, looks_;
     u32 tables_ = 0;
 };

@@ -1,16 +1,17 @@
 #pragma once
-// The portable form of a reply: the bytes that are forwarded to another member, stored in the
-// session table and covered by its digest. It has the layout of the C++ object, as in 0.2, with
-// these differences:
+// Defines the portable form of a reply, which does not depend on the process that produced it. This
+// form is forwarded to other members, stored in the deduplication table and covered by the table's
+// digest. It consists of the bytes of the C++ object, which version 0.2 uses unchanged, with these
+// differences:
 //
 //   padding, and the unused part of an optional or a result    zero
 //   error::where of an `error` or a failed `result<T>`         zero; its text and a NUL follow the
 //                                                              object, unless the code is `ok`
 //   any other pointer or view                                  there is no portable form
 //
-// A 0.2 node can therefore read every portable reply except a failure, which it reports as
-// `reply_lost` because of its size. docs/guides/exactly-once.md lists the types that cannot be
-// inspected.
+// A version 0.2 node can therefore read every portable reply except a failure. The appended text
+// makes a failure longer than the node expects, so it reports `reply_lost`.
+// docs/guides/exactly-once.md lists the reply types whose padding and pointers cannot be detected.
 
 #include <cstddef>
 #include <cstring>
@@ -29,28 +30,31 @@ namespace detail {
 
 inline constexpr std::size_t portable_error_text_max = 255;
 
-/// Describes how the bytes of a T are made portable.
+/// Describes how the bytes of a T are made portable, that is, free of pointers and of padding with
+/// arbitrary contents.
 template <class T>
 struct portable_value {
-    /// sanitize() rejects some or all values.
+    /// True if a T can contain a pointer, so that sanitize() rejects some or all values.
     static constexpr bool dropped = contains_pointer<T>();
-    /// The bytes may contain padding that sanitize() cannot find.
+    /// True if a T might contain padding that sanitize() cannot locate and therefore cannot zero.
     static constexpr bool opaque =
         !dropped && !known_layout<T> && !std::has_unique_object_representations_v<T>;
-    /// The portable form may differ from the bytes of the object.
+    /// True if sanitize() might change or reject the bytes of a T, so that it cannot be skipped.
     static constexpr bool converted =
         dropped || (known_layout<T> && !std::has_unique_object_representations_v<T> &&
                     !std::is_same_v<T, float> && !std::is_same_v<T, double>);
 
-    /// Clears every byte that is not part of the value. Returns false if it contains a pointer.
+    /// Zeroes the padding in `object`, which holds the bytes of a T. Returns false if T contains a
+    /// pointer, which another process could not use.
     static bool sanitize([[maybe_unused]] char* object) noexcept {
         if constexpr (converted && !dropped) clear_padding<T>(object);
         return !dropped;
     }
 };
 
-/// Clears an object of `Size` bytes except for the flag at offset `Flag`, and for the `Active`
-/// member of the union with which the object begins.
+/// Zeroes the unused bytes of an optional or a result, which is `Size` bytes long. The object
+/// begins with a union whose active member has the type `Active`, and has a bool at offset `Flag`.
+/// The active member is left unchanged, and the bool is normalized to 0 or 1.
 template <class Active, std::size_t Flag, std::size_t Size>
 void clear_around(char* object) noexcept {
     const bool flag = object[Flag] != 0;
@@ -58,7 +62,8 @@ void clear_around(char* object) noexcept {
     object[Flag] = flag ? 1 : 0;
 }
 
-// libstdc++ and libc++ both place the flag directly after the value.
+// This specialization depends on the layout of std::optional. libstdc++ and libc++ both place the
+// has-value flag directly after the value.
 template <class T>
     requires(sizeof(std::optional<T>) == sizeof(T) + alignof(T))
 struct portable_value<std::optional<T>> {
@@ -73,7 +78,9 @@ struct portable_value<std::optional<T>> {
     }
 };
 
-/// Extends portable_value for a top-level reply, the only place where an error keeps its text.
+/// Extends portable_value for the type of a whole reply. If the reply itself is an `error` or a
+/// failed `result`, the text of error::where is sent with it. An error nested in another type does
+/// not get this treatment.
 template <class Reply>
 struct portable_reply : portable_value<Reply> {
     /// Returns true if the object begins with an `error`.
@@ -101,7 +108,8 @@ template <class T>
 struct portable_reply<result<T>> {
     using value = portable_value<std::remove_cv_t<T>>;
     static constexpr bool dropped = value::dropped, opaque = value::opaque, converted = true;
-    // A result is a union of the value and the error, followed by a flag.
+    // A result<T> is laid out as a union of the value and the error, followed by a bool that is
+    // true if it holds a value. `flag` is the offset of that bool.
     static constexpr std::size_t size = sizeof(result<T>), flag = size - alignof(result<T>);
 
     static bool holds_error(const char* object) noexcept { return object[flag] == 0; }
@@ -115,8 +123,9 @@ struct portable_reply<result<T>> {
     }
 };
 
-/// The functions of a reply_codec. They leave bytes of an unexpected size unchanged: those belong
-/// to an application with another reply type, and decode_reply() rejects them.
+/// Implements the functions of a reply_codec for the type `Reply`. They leave a reply of an
+/// unexpected size unchanged. Such a reply comes from an application version with another reply
+/// type, and decode_reply() rejects it later.
 template <class Reply>
 struct reply_conversions {
     using form = portable_reply<Reply>;
@@ -140,7 +149,8 @@ struct reply_conversions {
     static bool to_local(std::string& reply) {
         if (reply.size() < sizeof(Reply) || !form::holds_error(reply.data()))
             return sanitize(reply);
-        // The raw bytes of 0.2 have no text, and their pointer belongs to another process.
+        // An error from a version 0.2 node has no text appended, and its `where` pointer is not
+        // valid in this process. Its `where` therefore becomes "".
         const char* where = "";
         if (reply.size() > sizeof(Reply)) {
             const std::string_view text(reply.c_str() + sizeof(Reply));

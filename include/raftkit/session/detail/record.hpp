@@ -36,9 +36,10 @@ struct request_run {
 
 class session_record {
 public:
-    // The sizes that count towards bounds::table_bytes. They approximate the real memory use, but
-    // are constants so that every host makes the same decisions. A session is always charged for
-    // its first runs, and short replies are free.
+    // The numbers of bytes that a session and each of its runs of results count towards
+    // bounds::table_bytes. They approximate the real memory use, but are constants so that every
+    // member finds the table full at the same point. A session always counts as having at least
+    // `runs_prepaid` runs, and a reply of up to `reply_bytes_prepaid` bytes adds nothing.
     static constexpr u64 own_bytes = 512, run_bytes = 64;
     static constexpr std::size_t runs_prepaid = 3, reply_bytes_prepaid = 15;
     static constexpr u64 cost_of(std::size_t reply_bytes) noexcept {
@@ -46,7 +47,9 @@ public:
     }
 
     instant expires{};
-    u64 generation = 0;  // the table's generation when this record was created or copied
+    // The table's copy-on-write generation when this record was created or copied. A record of an
+    // earlier generation may be shared with a snapshot, and must be copied before it is changed.
+    u64 generation = 0;
 
     u64 answered() const noexcept { return answered_; }
     std::span<const request_run> runs() const noexcept { return std::span(runs_).subspan(head_); }
@@ -54,7 +57,8 @@ public:
     u64 bytes() const noexcept {
         return own_bytes + run_bytes * std::max(runs().size(), runs_prepaid) + reply_bytes_;
     }
-    // Returns the highest request number that has a result or is forgotten, or 0 if there is none.
+    // Returns the highest request number that has a stored result or is below answered(), or 0 if
+    // there is none.
     u64 highest() const noexcept { return runs().empty() ? answered_ - 1 : runs_.back().last; }
     const request_run* find(u64 number) const noexcept {
         const std::size_t at = place_of(number);
@@ -65,8 +69,9 @@ public:
     void forget_below(u64 number) noexcept;
     // Records a result. `number` must be at least answered(), and must not have a result yet.
     void add(u64 number, request_end end, std::string_view reply);
-    // A fast path for forget_below() followed by add(), for when the session's only run grows by
-    // one and bytes() stays the same. Otherwise it returns false and changes nothing.
+    // A fast path for forget_below(answered) followed by add(). It applies if the session has one
+    // run of results, `number` directly follows that run with the same reply, and bytes() stays the
+    // same. Returns true if it applied. Otherwise it returns false and changes nothing.
     bool prolong(u64 number, u64 answered, std::string_view reply) noexcept {
         if (runs_.size() != head_ + 1 || answered > number) return false;
         request_run& only = runs_.back();
@@ -80,7 +85,8 @@ public:
     }
     // Appends `run` after all other runs, without merging it.
     void append(request_run run) { insert(runs_.size(), std::move(run)); }
-    // Changes the oldest run that has a reply to `reply_lost`. replies() must be greater than 0.
+    // Discards the reply of the oldest run that still has one, and marks that run `reply_lost`.
+    // replies() must be greater than 0.
     void lose_oldest_reply() noexcept;
     /// Implements table::rewrite_replies() for this session. Runs that become equal are merged.
     void rewrite_replies(bool (*rewrite)(std::string& reply));

@@ -1,12 +1,14 @@
 #pragma once
-// Prepares what the core starts with. On a first start that is the bootstrap list, a snapshot of
-// another cluster, or nothing for a node that waits to be added.
+// Prepares the initial state of the consensus core. On a first start, that state comes from the
+// bootstrap configuration or from a snapshot of another cluster. It is empty for a node that waits
+// to be added to a cluster.
 //
 //   import_snapshot()  read the disk ─▶ if it is empty, publish the snapshot, marked `installing`
 //   open()             read_disk() ─▶ recover() ─▶ initial_writes() ─▶ take_state()
 //
 // Invariants: the disk is read once. A failed import also fails open(), so that the node cannot
-// start without the requested state. After a crash, the next open() completes a marked import.
+// start without the requested state. After a crash, the next open() completes an import whose
+// snapshot is still marked `installing`.
 
 #include <array>
 
@@ -22,10 +24,12 @@ public:
     bootstrap(Parts& parts, corruption_handler<typename Parts::policies_type>& corruption) noexcept
         : parts_(parts), startup_(parts, corruption) {}
 
-    /// The snapshots found by recover(), until the first poll() supplies the current time.
+    /// Holds the snapshots that recover() found. The driver passes them to the snapshot code in the
+    /// first poll(), when it knows the current time, and then clears this member.
     std::optional<std::vector<snapshot_manifest>> listing;
 
-    /// Implements node::bootstrap_from().
+    /// Implements node::bootstrap_from(). Returns true if the snapshot was imported, and false if
+    /// the import was skipped, as it is for a node that already has a state.
     result<bool> import_snapshot(auto& snapshot) {
         const error no_list{errc::invalid_option, 0, option_errors.bootstrap_missing};
         if (parts_.storage_open) return error{errc::busy, 0, node_errors.late_bootstrap};
@@ -34,9 +38,11 @@ public:
         return import_error_ ? import_error_ : import_if_empty(snapshot);
     }
 
-    /// Implements node::bootstrap_if_new(). A directory without an identity is new, and its cluster
-    /// id depends on the snapshot. An interrupted first start may have left an identity but no
-    /// state.
+    /// Implements node::bootstrap_if_new(), and returns whether a snapshot was imported.
+    ///
+    /// A data directory without a stored identity is new. It cannot be opened before the snapshot,
+    /// because its cluster id is derived from the snapshot's digest. A directory with an identity
+    /// must still be read, because an interrupted first start may have left it without a state.
     result<bool> import_snapshot_if_new(auto& open_snapshot) {
         if (!parts_.storage_open && parts_.options.bootstrap &&
             storage_adapter::stored_identity(parts_.storage).why().code != errc::not_found) {
@@ -59,8 +65,8 @@ public:
     }
     const recovered_log& log() const noexcept { return disk_->log; }
 
-    /// Repairs corruption as the policy allows, computes state(), and returns the stored
-    /// snapshots. Requires read_disk().
+    /// Repairs corruption as far as the corruption policy allows, computes state(), and returns the
+    /// stored snapshots. read_disk() must have succeeded before this call.
     result<std::vector<snapshot_manifest>> recover() {
         RAFTKIT_ASSERT(disk_.has_value());
         on_disk found = std::move(*disk_);
@@ -74,14 +80,16 @@ public:
     const core::recovered& state() const noexcept { return *recovered_; }
     core::recovered take_state() noexcept { return *std::exchange(recovered_, std::nullopt); }
 
-    /// Returns the writes that must be durable before a first start sends any message. They store
-    /// the bootstrap list as the log's base, or record that the node has none. Unneeded writes have
-    /// ticket 0. The batches point into state().
+    /// Returns the two writes that must be durable before a node that starts for the first time
+    /// sends any message. The first records whether the node lacks a bootstrap configuration, and
+    /// the second stores that configuration as the log's base. A write that is not needed has the
+    /// id 0. Both writes point into state().
     std::array<persist_batch, 2> initial_writes() {
         core::recovered& start = *recovered_;
         persist_batch book, list;
         if (!is_blank(start) && !after_import_) return {book, list};
-        // A repair may leave the log empty, but that does not make an added member a founder (M2).
+        // A repair may leave the log empty. A member that was added to a running cluster must not
+        // then act as one of its founders (node/README.md, rule M2).
         const bool repaired = start.fence.has_value();
         const bool has_list = after_import_ || (parts_.options.bootstrap.has_value() &&
                                                 !core::asks_to_return(parts_.self.incarnation));

@@ -24,8 +24,9 @@ public:
         raftkit::tell(policies_.observer, damage_found{found, damage_verdict::repair});
         last_ = found;
     }
-    /// Returns the error that stops the node, whose log stays unchanged. If `remedy` is null, the
-    /// error describes the corruption instead.
+    /// Reports that the corruption will not be repaired, and returns the error that stops the node.
+    /// The log stays unchanged. The error's text is `remedy`, or a description of the corruption if
+    /// `remedy` is null.
     error reject(const damage& found, const char* remedy) {
         raftkit::tell(policies_.observer, damage_found{found, damage_verdict::refuse});
         last_ = found;

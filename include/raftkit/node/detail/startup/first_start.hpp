@@ -27,7 +27,7 @@ struct join_steps {
 /// waiting.
 std::string first_start_text(const node_status& now, const join_steps& how = {});
 /// Returns a message that names the peer `now.differs`, which was started for a different cluster,
-/// and gives the remedy. Requires: `now.differs` is not 0.
+/// and tells the operator how to fix the mismatch. Requires: `now.differs` is not 0.
 std::string other_cluster_text(const node_status& now, const join_steps& how);
 // Returns `why`, the error of a call. If the call found no leader because the node is still waiting
 // in its first start, the returned `where` says what the node is waiting for.
@@ -42,8 +42,8 @@ public:
     presets::log_lines* to = nullptr;
     join_steps how;
 
-    /// Call this once after opening the node. Returns whether look() must be called after each
-    /// poll.
+    /// Logs a line if the data directory is new. Call it once, after opening the node. Returns true
+    /// if the node is waiting, in which case the caller must call look() after each poll.
     bool begin(const node_status& now, const std::string& directory);
     /// Logs a line if the reason for the wait has changed. Returns whether the node is still
     /// waiting.

@@ -6,7 +6,9 @@
 //   No snapshot connects to an intact log            The node waits for the leader's snapshot.
 //   Anything else, or no other voter has the data    The node fails, and needs a new directory.
 //
-// The core then fetches the missing data from the leader, and lifts the fence.
+// A fenced node may have lost entries that it had acknowledged, so its part in elections is
+// restricted (core/README.md, rules R1 and R2). The core fetches the missing data from the leader,
+// and then lifts the fence.
 
 #include <raftkit/node/detail/startup/startup.hpp>
 
@@ -14,8 +16,9 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// `durable` is the last entry that a durable state machine contains. On success the log is intact,
-// durable and fenced, and the first snapshot in the listing, if any, is readable.
+// Repairs the corrupt log in `found`. `durable` is the last entry that a durable state machine has
+// applied. On success, the log is intact and has a durable fence, which records that it may have
+// lost acknowledged entries. The newest snapshot in `found.listing`, if any, is then readable.
 template <class Parts>
 error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& durable) {
     const identity& who = found.who;
@@ -33,8 +36,9 @@ error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& du
         }
         log_base sound;
         bool saved = corrupt.size() < listing.size();
-        // If the log is compacted at the state machine's position, a snapshot before the log's
-        // start may be arbitrarily old, and so may its configuration.
+        // Some state machines let the log be compacted up to their own durable index. A snapshot
+        // that ends before the log's start may then be arbitrarily old, and so may its
+        // configuration, so the repair must not use that snapshot.
         if (saved && cuts_log(parts_.machine))
             saved = listing[corrupt.size()].meta.id.at.index >= log.base.at.index;
         if (saved) {
@@ -46,8 +50,9 @@ error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& du
                                                             : log.base.members;
         if (!others_vote(members, parts_.self.self))
             return corruption_.reject(seen, node_errors.no_copy_to_repair);
-        // Quarantine the corrupt snapshots first. A log that restarts at the intact snapshot would
-        // end before them, and the next start would mistake that for lost entries.
+        // Move the corrupt snapshots out of the store before repairing the log. If the log restarts
+        // at an older, intact snapshot, it ends before the corrupt snapshots, and the next start
+        // would wrongly conclude from them that log entries were lost.
         report_damage(parts_, corrupt);
         const result<bool> another = set_aside_first(parts_.snapshots, listing, corrupt.size());
         if (!another) return another.why();
@@ -70,9 +75,12 @@ error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& du
     return corruption_.reject(seen, beyond_repair);
 }
 
-// Handles a start for which no plan exists. The leader can help only if the log is intact and just
-// the snapshot is missing. Returns true if quarantining a snapshot has uncovered an older one of
-// its chain, so that the caller must plan again.
+// Handles a start in which the log and the snapshots do not yield a usable state. If the log is
+// intact and only the snapshot is missing, the node can start and wait for the leader's snapshot.
+// Otherwise the start fails.
+//
+// Returns false if `start` is ready to use. Returns true if the caller must plan again, because
+// removing a corrupt delta snapshot has exposed an older snapshot that was not examined yet.
 template <class Parts>
 result<bool> startup<Parts>::start_without_state(chosen_start& start,
                                                  std::vector<snapshot_manifest>& listing) {
@@ -94,7 +102,7 @@ result<bool> startup<Parts>::start_without_state(chosen_start& start,
     start.seen.restore_skipped = false;
     start.seen.machine_applied = {};
     if (!start.corrupt.empty())
-        start.corrupt.erase(start.corrupt.begin());  // It is reported below.
+        start.corrupt.erase(start.corrupt.begin());  // report_repair() below reports this one.
     corruption_.report_repair(seen);
     return false;
 }

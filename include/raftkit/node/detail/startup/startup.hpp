@@ -49,7 +49,7 @@ private:
     [[gnu::cold]] result<u64> cluster_id();
     [[gnu::cold]] void locate(damage& seen, const store_report& report);
 
-    // These two functions are defined in repair.hpp.
+    // repair_log() and start_without_state() are defined in repair.hpp.
     [[gnu::cold]] error repair_log(on_disk& found, const std::optional<log_id>& durable);
     result<bool> start_without_state(chosen_start& start, std::vector<snapshot_manifest>& listing);
 
@@ -100,7 +100,8 @@ result<u64> startup<Parts>::cluster_id() {
                                    parts_.imported_state);
     const result<identity> stored = storage_adapter::stored_identity(parts_.storage);
     if (!stored) return stored.why().code == errc::not_found ? result<u64>(made) : stored.why();
-    // With a different name, the storage will reject the directory as another cluster's.
+    // If the cluster name has changed, return the newly derived id. The storage then rejects the
+    // data directory because it belongs to another cluster.
     return same_cluster_name(stored->cluster, made) ? stored->cluster : made;
 }
 
@@ -141,8 +142,9 @@ result<core::recovered> startup<Parts>::plan(on_disk& found) {
     return std::move(seen);
 }
 
-// Names the file that an operator should look at: the quarantined snapshot if the log needs one, or
-// else the affected log file.
+// Stores in `seen` the file that an operator should look at. If the log needs a snapshot and the
+// store has found a corrupt one, that is the snapshot's file. Otherwise it is the affected log
+// file.
 template <class Parts>
 void startup<Parts>::locate(damage& seen, const store_report& report) {
     if (seen.part == damaged_part::no_snapshot && !report.found.empty()) {
@@ -150,7 +152,8 @@ void startup<Parts>::locate(damage& seen, const store_report& report) {
         seen.offset = report.found.front().offset;
         return;
     }
-    // In this case the state machine's files are at fault, not the log's.
+    // If the log is compacted up to the state machine's durable index, a missing state means that
+    // the state machine's own files are at fault. No log file is named in that case.
     if (seen.part == damaged_part::no_snapshot && cuts_log(parts_.machine)) return;
     storage_adapter::locate(parts_.storage, seen);
 }
