@@ -120,6 +120,8 @@ struct bulk_envelope {
 static_assert(std::is_trivially_copyable_v<envelope> &&
               std::is_trivially_copyable_v<bulk_envelope>);
 
+namespace detail {
+
 /// Identifies the content of a frame (transport/wire.hpp). Extension messages use 13 to 17.
 enum class frame_kind : u8 {
     hello = 1,
@@ -135,8 +137,6 @@ enum class frame_kind : u8 {
     snapshot_want,
     snapshot_piece
 };
-
-namespace detail {
 
 template <>
 struct message_schema<vote_request> : with_kind<frame_kind::vote_request> {

@@ -23,6 +23,9 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+/// Identifies the content of a frame. core/message.hpp lists the values.
+using detail::frame_kind;
+
 /// The protocol version in the header of every frame that encode() writes.
 inline constexpr u8 wire_version = 1;
 /// The first field of every hello.
