@@ -167,7 +167,8 @@ RAFTKIT_INLINE result<void> node_handle::change_members(configuration next, dura
     request.force = force;
     request.deadline = monotonic_now() + timeout;
     request.next = std::move(next);
-    return explain_first_start(submit_and_wait(request, operation::kind::change), status());
+    const error why = submit_and_wait(request, operation::kind::change);
+    return explain_first_start(why, status());
 }
 
 RAFTKIT_INLINE result<void> node_handle::replace_member(node_id old_id, node_id new_id,
@@ -178,20 +179,23 @@ RAFTKIT_INLINE result<void> node_handle::replace_member(node_id old_id, node_id 
     request.gone = old_id;
     request.fresh = new_id;
     request.address = address;
-    return explain_first_start(submit_and_wait(request, operation::kind::replace_member), status());
+    const error why = submit_and_wait(request, operation::kind::replace_member);
+    return explain_first_start(why, status());
 }
 
 RAFTKIT_INLINE result<void> node_handle::raise_level(any_duration timeout) {
     waited<operation> request;
     request.deadline = monotonic_now() + timeout;
-    return explain_first_start(submit_and_wait(request, operation::kind::raise_level), status());
+    const error why = submit_and_wait(request, operation::kind::raise_level);
+    return explain_first_start(why, status());
 }
 
 RAFTKIT_INLINE result<void> node_handle::transfer(node_id to, duration timeout) {
     waited<leadership_transfer> request;
     request.deadline = monotonic_now() + timeout;
     request.to = to;
-    return explain_first_start(submit_and_wait(request, operation::kind::transfer), status());
+    const error why = submit_and_wait(request, operation::kind::transfer);
+    return explain_first_start(why, status());
 }
 
 RAFTKIT_INLINE result<snapshot_id> node_handle::snapshot(duration timeout) {
