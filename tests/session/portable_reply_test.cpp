@@ -7,7 +7,7 @@
 
 #include <array>
 
-#include <raftkit/node/detail/requests/reply.hpp>
+#include <raftkit/node/replicated.hpp>
 
 using namespace raftkit;
 using namespace std::string_literals;
