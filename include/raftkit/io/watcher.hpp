@@ -5,9 +5,12 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-inline constexpr u32 poll_in = 1;     ///< Readable, or a connection awaits accept().
-inline constexpr u32 poll_out = 2;    ///< Writable, or connect() has completed.
-inline constexpr u32 poll_error = 4;  ///< Failed or hung up. This event is always reported.
+/// The descriptor is readable, or a connection awaits accept().
+inline constexpr u32 poll_in = 1;
+inline constexpr u32 poll_out = 2;  ///< The descriptor is writable, or connect() has completed.
+/// The descriptor has failed or was hung up. The poller reports this event even if it was not
+/// requested.
+inline constexpr u32 poll_error = 4;
 
 /// The poller calls `ready` with the poll_ bits of the events that occurred on `fd`.
 struct watcher {

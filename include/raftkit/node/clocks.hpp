@@ -12,7 +12,8 @@ using clock_fn = instant (*)() noexcept;
 /// a simulation, the node neither measures durations nor timestamps commands, and its behaviour
 /// depends only on its inputs.
 struct node_clocks {
-    /// Measures durations, and enforces the option `apply_slice`.
+    /// The node uses this clock to measure durations, and to enforce the option `apply_slice`,
+    /// which limits how long one step of applying entries may take.
     clock_fn monotonic = nullptr;
     /// Returns the wall-clock time with which commands are timestamped.
     i64 (*unix_ns)() noexcept = nullptr;

@@ -48,8 +48,8 @@ public:
         }
         return false;
     }
-    // Returns `open()`. While that fails for lack of descriptors, releases a reserved one and
-    // retries.
+    // Calls `open()` and returns its result. As long as the call fails because no descriptor is
+    // available, closes one reserved descriptor and retries.
     template <class Open>
     int open_with(Open open) noexcept {
         int made = open();

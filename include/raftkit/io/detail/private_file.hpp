@@ -29,8 +29,9 @@ constexpr bool is_private(u32 mode, u32 owner) noexcept {
     return (mode & (owner == 0 ? 037u : 077u)) == 0;
 }
 
-// Reads the file directly into `into`, so that no other buffer keeps a copy. Blocks. If the result
-// fills `into`, the file may be longer. `readers::anybody` skips the check of the mode.
+// Reads the file directly into `into`, so that no other buffer keeps a copy. The call blocks. If
+// the bytes read fill `into`, the file may be longer. `readers::anybody` skips the check of the
+// file's permissions.
 inline result<private_contents> read_private_file(const std::string& path, mutable_byte_span into,
                                                   readers who = readers::owner) {
     const posix_file file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY));
@@ -40,8 +41,8 @@ inline result<private_contents> read_private_file(const std::string& path, mutab
     if (S_ISDIR(facts.st_mode))
         return about({errc::invalid_option, 0, io_errors.is_directory}, path);
     private_contents made{0, S_ISREG(facts.st_mode)};
-    // The mode does not matter for a pipe, which stores nothing, or for a file without a name
-    // (memfd_create), which no path reaches.
+    // Permissions are not checked for a pipe, which stores nothing, or for a file without a name
+    // (memfd_create), which cannot be opened by path.
     const bool guarded = who == readers::owner && made.repeatable && facts.st_nlink != 0;
     if (guarded && !is_private(facts.st_mode, facts.st_uid)) {
         std::array<char, 16> mode{};

@@ -118,7 +118,7 @@ inline void* resolver::run(void* with) noexcept {
     while (!to.answers.compare_exchange_weak(made.next, &made, std::memory_order_release,
                                              std::memory_order_relaxed)) {
     }
-    (void)lookup->into.release();  // the list owns it now
+    (void)lookup->into.release();  // The list `to.answers` owns the answer now.
     to.wakes.wake();
     leave(&to);
     return nullptr;

@@ -1,6 +1,7 @@
 #pragma once
-// The drives in precompiled mode. Each one points to an ordinary drive that impl.cpp compiles. The
-// member functions are the same as in drive/impl/loop.hpp and drive/impl/manual.hpp.
+// The drives of precompiled mode. A drive is the object that calls a node's poll(). Each class here
+// holds a pointer to an ordinary drive that impl.cpp compiles, and has the same member functions as
+// its counterpart in drive/impl/loop.hpp or drive/impl/manual.hpp.
 
 #include <raftkit/fwd.hpp>
 #include <raftkit/io/watcher.hpp>

@@ -43,7 +43,8 @@ constexpr u32 event_mask(event_list<Events...>) noexcept {
     return ((hears<Observer, Events> ? u32{1} << event_index<Events> : 0) | ...);
 }
 
-// Passes `payload`, whose type has the given index, to the observer.
+// Passes the event at `payload` to the observer. `index` is the position of the event's type in
+// `Events`.
 template <class Observer, class... Events>
 void dispatch_event(event_list<Events...>, Observer& observer, u32 index,
                     const void* payload) noexcept {
@@ -77,7 +78,8 @@ struct policy_calls {
     void (*work_on)(void*, operation&) noexcept;
     bool applies_in_poll, keeps_for_ever;
     u32 event_mask;  // One bit for each event that the observer handles.
-    // Each of the following pointers is null if the policies lack that optional member.
+    // Each of the following pointers is null if the policies lack the optional member that it
+    // calls.
     void (*notify)(void*, u32 index, const void* payload) noexcept;
     instant (*trigger_wakes)(const void*, const growth&) noexcept;
     instant (*compaction_wakes)(const void*, const log_shape&) noexcept;
@@ -160,7 +162,8 @@ struct observer_proxy : policy_proxy {
 };
 
 struct quota_proxy : policy_proxy {
-    // If the policies have no quota, take() always succeeds.
+    // A claim on the quota that limits concurrent snapshot work. If the policies have no quota,
+    // take() always succeeds.
     class slot {
     public:
         slot(const quota_proxy& from, bulk_use use, completion_port to)
@@ -184,7 +187,8 @@ struct quota_proxy : policy_proxy {
 };
 
 struct archive_proxy : policy_proxy {
-    // Returns an owner of the archive job, which holds null if the policies have no archive.
+    // Creates the job that writes to the archive, and returns it in the owning pointer `Owner`. The
+    // pointer is null if the policies have no archive.
     template <class Owner>
     Owner make_work(file_snapshots& from, completion_port to) {
         if (calls->archive_work_new == nullptr) return {nullptr, nullptr};

@@ -40,7 +40,8 @@ public:
         each(*this, [&](auto& activity) { found = found || activity.stepped(job, node); });
         return found;
     }
-    /// Returns false if the read from the log belongs to the core.
+    /// Passes a completed read from the log to the background task that requested it. Returns false
+    /// if no task did, which means that the read belongs to the consensus core.
     bool loaded(raftkit::loaded& read) noexcept {
         bool found = false;
         each(*this, [&](auto& activity) {

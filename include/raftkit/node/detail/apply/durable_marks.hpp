@@ -1,8 +1,9 @@
 #pragma once
-// Marks replace snapshots when the log is compacted at the state machine's durable_index(). When
-// the trigger would start a save, the node only sets a mark. The trigger and compaction policies
-// see marks as snapshots of size 0, so they work unchanged. Marks decide when the log is compacted;
-// only synced() decides which entries are safe to discard.
+// A mark is a log position that takes the place of a snapshot when the log is compacted at the
+// state machine's durable_index(). When the trigger policy asks for a snapshot, the node only sets
+// a mark at the applied index. The trigger and compaction policies see marks as snapshots of size
+// 0, so they work unchanged. Marks decide when the log is compacted; only synced() decides which
+// entries are safe to discard.
 //
 //              previous mark     synced   mark    applied
 //   log  . . . . . .|==============|=======|========|====]
@@ -19,14 +20,16 @@ namespace detail {
 
 class durable_marks {
 public:
-    /// Sets a mark. Returns false if nothing has been applied since the previous mark.
+    /// Sets a mark at `applied`, which the policies treat as a snapshot. Returns false, and sets no
+    /// mark, if nothing has been applied since the previous mark.
     bool mark(log_id applied, instant now) noexcept {
         if (applied.index <= mark_.index) return false;
         previous_ = std::exchange(mark_, applied).index;
         marked_at_ = now;
         return true;
     }
-    /// Records the durable index. Returns true if it had limited compaction and has now advanced.
+    /// Records that the state machine is durable up to `upto`. Returns true if compaction should be
+    /// retried, because the durable index was behind the latest mark and has now advanced.
     bool machine_synced(index_t upto) noexcept {
         const index_t before = std::exchange(synced_, upto);
         return before < upto && before < mark_.index;

@@ -65,7 +65,8 @@ struct machine_calls {
     bool (*reads_schema)(u32 schema) noexcept;
     u32 schema = 0, commands = 0;
     bool in_place = false, no_state = false, cuts_log = false, needs_time = false;
-    // Each of these pointers is null if the state machine lacks the member function.
+    // Each of the following pointers is null if the state machine lacks the optional member
+    // function that it calls.
     u64 (*digest)(const void*) noexcept = nullptr;
     log_id (*durable_index)(const void*) noexcept = nullptr;
     void (*on_membership)(void*, log_id, const configuration&) = nullptr;
@@ -73,8 +74,9 @@ struct machine_calls {
     const reply_codec* (*reply_encoding)(const void*) noexcept = nullptr;
 };
 
-// Refers to a state machine, and does not own it. concepts/refinements.hpp calls the functions that
-// report the state machine's optional features.
+// A non-owning, type-erased reference to a state machine. Its optional features are known only at
+// run time, so the helpers in concepts/refinements.hpp query them through member functions such as
+// is_durable().
 class machine_proxy : public stand_in {
 public:
     machine_proxy(void* machine, const machine_calls& table) noexcept
@@ -143,8 +145,8 @@ template <class Writer>
 writer_proxy make_writer_proxy(Writer writer) {
     return {erased_ptr(new Writer(std::move(writer))), writer_calls_of<Writer>};
 }
-// All simple state machines share one image type and one writer type, so impl.cpp compiles the
-// tables for those.
+// All simple state machines share one image type and one writer type. These overloads are defined
+// in impl.cpp, so that the function tables for those two types are compiled only once.
 image_proxy make_image_proxy(simple_image&& image);
 writer_proxy make_writer_proxy(simple_restore_writer&& writer);
 

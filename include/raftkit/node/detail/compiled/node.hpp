@@ -36,7 +36,8 @@ public:
     result<bool> bootstrap_from(Reader& snapshot) {
         return bootstrap_from_proxy({&snapshot, reader_calls_of<Reader>});
     }
-    // `Opened` is a template parameter so that only callers of this function instantiate that type.
+    // `Opened` is a template parameter so that result<reader_proxy> is instantiated only in
+    // translation units that call this function.
     template <class Open, class Opened = result<reader_proxy>>
     result<bool> bootstrap_if_new(Open& open_snapshot) {
         return bootstrap_if_new_proxy(
@@ -97,7 +98,8 @@ file_snapshots underlying_files(const metadata_snapshots<Store>& store) noexcept
     return store.inside();
 }
 
-// As a base class, this keeps the state machine alive for longer than the erased_node that uses it.
+// Holds the state machine of a precompiled_node. It is the first base class, so the state machine
+// is constructed before the erased_node that uses it, and destroyed after it.
 template <class StateMachine>
 struct machine_holder {
     StateMachine held_machine;
@@ -120,11 +122,12 @@ public:
     Policies& policies() noexcept { return policies_; }
 
 private:
-    // Destroyed first, so that the executors join their threads while the node still exists.
+    // The policies are destroyed before the base classes, so that their executors join their
+    // threads while the erased_node still exists.
     [[no_unique_address]] Policies policies_;
 };
 
-// Gives the drives access to the implementation of a raftkit::node.
+// Gives drive::loop and drive::manual access to the private implementation of a raftkit::node.
 struct node_access {
     template <class Node>
     static auto impl(Node& node) noexcept -> decltype((node.impl_)) {

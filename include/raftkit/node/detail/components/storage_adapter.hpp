@@ -49,8 +49,8 @@ void limit_batches([[maybe_unused]] Storage& storage, [[maybe_unused]] u32 count
     if constexpr (need::storage_batches_max<Storage>) storage.batches_max(count);
 }
 
-/// Reads the directory's identity. Fails with `not_found` if none is stored, or if the storage
-/// lacks stored_identity().
+/// Reads the node identity that is stored in the data directory. Fails with `not_found` if none is
+/// stored, or if the storage lacks stored_identity().
 template <class Storage>
 result<identity> stored_identity([[maybe_unused]] Storage& storage) {
     if constexpr (need::storage_stored_identity<Storage>) return storage.stored_identity();

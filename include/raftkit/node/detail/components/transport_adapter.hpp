@@ -29,14 +29,15 @@ void set_frame_limits([[maybe_unused]] Transport& transport, const node_options&
         transport.expect_frames(need::frame_sizes::for_payload(payload));
 }
 
-/// Closes the connection that delivered corrupt data. Returns false if the transport cannot.
+/// Closes the connection to `peer`, which has delivered corrupt data. Returns false if the
+/// transport does not support this operation.
 template <class Transport>
 bool distrust([[maybe_unused]] Transport& transport, [[maybe_unused]] node_id peer) noexcept {
     if constexpr (need::transport_distrust<Transport>) transport.distrust(peer);
     return need::transport_distrust<Transport>;
 }
 
-/// A transport's report that one of the two sides has rejected a connection.
+/// A transport's report that this node or a peer has rejected the connection between them.
 template <class Report>
 concept rejection_report = requires(const Report& report) {
     { report.peer } -> std::convertible_to<node_id>;
@@ -54,7 +55,8 @@ concept unreachable_report = requires(const Report& report) {
 struct rejection {
     rejected event;
     bool by_peer = false, other_cluster = false, other_directory = false;
-    u64 cluster = 0, incarnation = 0;  // The peer's cluster id and directory, or 0 if unknown.
+    // The peer's cluster id, and the id of its data directory. Each is 0 if unknown.
+    u64 cluster = 0, incarnation = 0;
 };
 
 rejection read_rejection(const rejection_report auto& report) noexcept {

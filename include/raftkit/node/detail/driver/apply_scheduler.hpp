@@ -25,7 +25,8 @@ public:
     instant next_read_timeout() const noexcept { return running_ ? never : applier_.reads_due(); }
     void begin_poll() noexcept { slice_used_ = false; }
 
-    /// Runs or starts a step if one is due. Returns true if a step has completed on this thread.
+    /// Lets the applier apply the next committed entries if it has work, either on this thread or
+    /// as a job on `executor`. Returns true only if such a step ran on this thread.
     bool step(auto& executor) noexcept {
         if (!is_due()) return false;
         if (detail::applies_in_poll(executor)) {
@@ -60,9 +61,12 @@ private:
     node_state& state_;
     Applier& applier_;
     bool running_ = false, slice_used_ = false;
-    bool unfinished_ = false;      // The last step left work behind.
-    bool job_unfinished_ = false;  // The executor's thread writes its result here.
-    duration job_slice_{};  // A copy, because reconfigure() may replace the options during a step.
+    bool unfinished_ = false;  // The applier still had work at the end of its last step.
+    // The executor's thread stores here whether its step left work unfinished.
+    bool job_unfinished_ = false;
+    // A copy of the option `apply_slice`, because reconfigure() may replace the options during a
+    // step.
+    duration job_slice_{};
 };
 
 }  // namespace detail

@@ -2,8 +2,9 @@
 // Passes the core's writes, reads and compactions to the storage, and tracks which writes are
 // durable.
 //
-// A first start writes bootstrap records before the core exists. They use the first tickets, so the
-// log writer shifts the core's tickets past them, and shifts them back when the storage answers.
+// A ticket is the sequence number of a write. On its first start, a node writes bootstrap records
+// before the core exists, and those writes use the first tickets. The log writer therefore adds an
+// offset to the core's tickets, and subtracts it when the storage reports a write as durable.
 //
 // Invariants: the durable ticket never decreases, and the core starts only after the bootstrap
 // records are durable. Event loop only.
@@ -20,18 +21,21 @@ public:
     log_writer(node_state& state, Storage& storage, Policies& policies) noexcept
         : state_(state), storage_(storage), policies_(policies) {}
 
-    /// Reserves the tickets up to `last` for the bootstrap records.
+    /// Reserves the tickets (write sequence numbers) up to `last` for the bootstrap records, which
+    /// are written before the core exists.
     void reserve_bootstrap_tickets(ticket last) noexcept { bootstrap_ticket_ = last; }
     bool bootstrap_is_durable() const noexcept { return durable_ >= bootstrap_ticket_; }
     ticket to_storage_ticket(ticket id) const noexcept {
         return {id.value + bootstrap_ticket_.value};
     }
-    /// Returns 0 for the ticket of a bootstrap record.
+    /// Converts a ticket (write sequence number) from the storage's numbering to the core's.
+    /// Returns 0 for a bootstrap record, which the core did not write.
     ticket to_core_ticket(ticket id) const noexcept {
         return {id.value - std::min(id, bootstrap_ticket_).value};
     }
 
-    /// Writes `batch`. Returns the storage's answer if it contains progress or an error.
+    /// Passes `batch` to the storage. Returns the storage's result if more writes have become
+    /// durable or an error has occurred, and std::nullopt otherwise.
     std::optional<persisted> write(const persist_batch& batch) noexcept {
         RAFTKIT_ASSERT(state_.storage_open);
         for (const run_view& entries : batch.append) {
@@ -52,18 +56,20 @@ public:
         raftkit::tell(policies_.observer, compacted{todo.rare.compact->at.index.next()});
     }
 
-    /// Starts the gathered writes. Returns the storage's answer if it contains anything new.
+    /// Starts the writes that the storage has buffered. Returns the storage's result if it reports
+    /// newly durable writes, an error or a new log size, and std::nullopt otherwise.
     std::optional<persisted> flush() noexcept {
         if (!state_.storage_open) return std::nullopt;
         const std::optional<persisted> done = storage_adapter::flush(storage_);
-        // A compaction has no ticket, and shows only as a change of the log's size.
+        // The storage does not acknowledge a compaction as it does a write. A completed compaction
+        // shows only as a change of the log's size.
         const bool resized = done && done->log_bytes != 0 && done->log_bytes != state_.log_bytes;
         return done && (done->upto > durable_ || done->status || resized) ? done : std::nullopt;
     }
 
-    /// Decides whether the flush should wait until the end of the iteration. A leader defers a
-    /// blocking flush so that it answers its clients first. A follower flushes at once, because its
-    /// leader is waiting for the acknowledgement.
+    /// Returns true if the flush is deferred until the end of the event-loop iteration. A leader
+    /// defers a blocking flush so that it answers its clients first. A follower flushes at once,
+    /// because its leader is waiting for the acknowledgement.
     bool try_defer_flush() noexcept {
         return flush_deferred_ = storage_adapter::flush_blocks(storage_) && state_.leads();
     }
@@ -80,7 +86,8 @@ public:
         before_blocking_context_ = context;
     }
 
-    /// Records an answer of the storage, and reports it to the observer and the throttle.
+    /// Records the storage's progress in writing the log, and reports it to the observer and
+    /// throttle policies.
     void record(const persisted& done) noexcept {
         if (done.log_bytes != 0) state_.log_bytes = done.log_bytes;
         raftkit::tell(policies_.observer, log_persisted{done.upto, done.log_bytes, done.write,
@@ -93,8 +100,8 @@ public:
         durable_ = std::max(durable_, done.upto);
     }
 
-    /// Runs the storage's periodic work. Returns true if that work may have failed, which only a
-    /// flush reveals.
+    /// Runs the storage's periodic work. Returns true if that work may have failed. The caller must
+    /// then call flush(), because the storage reports the error only there.
     bool tick() noexcept {
         if (state_.storage_open) next_tick_ = storage_adapter::tick(storage_, state_.now);
         return need::storage_tick<Storage> && next_tick_ <= state_.now;

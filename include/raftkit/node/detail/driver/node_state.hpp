@@ -21,7 +21,8 @@ namespace detail {
 struct node_state {
     node_id leader() const noexcept { return core ? core->leader() : node_id{}; }
     bool leads() const noexcept { return core && core->leads(); }
-    /// A witness does not count as a leader, because it is about to transfer leadership.
+    /// Returns true if a leader is known. If this node leads but is a witness, the result is false,
+    /// because the node is about to transfer leadership.
     bool knows_leader() const noexcept { return leads() ? !is_witness : bool(leader()); }
     /// Returns true if `request` should be held until a leader is known, instead of failing now.
     bool should_wait_for_leader(const operation& request) const noexcept {
@@ -30,8 +31,9 @@ struct node_state {
                !request.cancel_asked.load(std::memory_order_relaxed);
     }
 
-    /// Reads the clock again if leases are enabled. An iteration can be long, and with its starting
-    /// time a lease would seem to last too long and a follower's promise would expire too early.
+    /// Reads the clock again if leases are enabled, because an event-loop iteration can take long.
+    /// With the time from the start of the iteration, a leader would use its lease for too long,
+    /// and a follower's promise not to vote for another candidate would expire too early.
     void refresh_time() noexcept {
         if (!options.lease_reads || clocks.monotonic == nullptr || !core) return;
         now = std::max(now, clocks.monotonic());
@@ -54,7 +56,8 @@ struct node_state {
     }
     completion_port port() noexcept { return {&inbox}; }
 
-    // Successful proposals and reads reach the applier directly, not through this pointer.
+    // Queues the callback of a completed operation in the applier. Successful proposals and reads
+    // reach the applier directly, not through this pointer.
     void (*queue_completion)(node_state&, operation&, error, buffer&&) noexcept = nullptr;
     node_options options;
     node_clocks clocks;
@@ -64,10 +67,13 @@ struct node_state {
 
     // Constant properties of the state machine.
     bool is_witness = false, machine_needs_time = false;
-    const reply_codec* reply_converter = nullptr;  // Null if replies need no conversion.
+    // Converts replies to and from the encoding in which they are sent to other nodes. Null if
+    // replies need no conversion.
+    const reply_codec* reply_converter = nullptr;
 
     digest128 imported_state{};  // The digest of the snapshot given to bootstrap_from(), or 0.
-    bool founded_here = false;   // This process wrote the bootstrap list to an empty directory.
+    // True if this process wrote the bootstrap configuration to an empty data directory.
+    bool founded_here = false;
     node_phase phase = node_phase::recovering;
     bool closing = false, storage_open = false, transport_open = false;
     error failure;  // The fatal error that stopped the node, if any.

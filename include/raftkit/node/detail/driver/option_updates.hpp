@@ -24,7 +24,8 @@ public:
     result<void> submit(const node_options& next, auto&& validate) noexcept {
         std::unique_ptr<node_options> copy(new (std::nothrow) node_options(next));
         if (copy == nullptr) return error{errc::busy, 0, "reconfigure: out of memory"};
-        // open() derives the bootstrap list from the addresses, so the caller may not know it.
+        // open() may have derived the bootstrap configuration from the peers' addresses, so the
+        // caller may not know it. If `next` has none, the initial one is kept.
         if (!copy->bootstrap) copy->bootstrap = initial_.bootstrap;
         if (result<void> valid = validate(*copy); !valid) return valid.why();
         const auto fixed = [](const char* row) { return error{errc::invalid_option, 0, row}; };

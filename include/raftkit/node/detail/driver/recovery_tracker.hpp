@@ -37,7 +37,8 @@ public:
         snapshots_->restore_at_startup(*snapshot);
     }
 
-    /// Enters the next phases if their conditions hold. Returns an error if the node must stop.
+    /// Moves the node through the recovery phases as far as their conditions hold. Returns an error
+    /// if the node must stop.
     error advance(auto& corruption, auto&& enter) noexcept {
         report_progress();
         const auto replay_after_install = [&] {
@@ -61,8 +62,9 @@ public:
         return {};
     }
 
-    /// Reports that the node has left the phase `before`. A restore or replay that has succeeded
-    /// first reports its total, however short it was.
+    /// Notifies the observer that the node has left the phase `before`. If that phase was a
+    /// successful restore or replay, the observer first receives a final progress event, however
+    /// short the phase was.
     void report_phase_change(node_phase before) noexcept {
         const auto clock = state_.clocks.monotonic;
         const instant at = clock != nullptr ? clock() : state_.now;
@@ -82,7 +84,8 @@ public:
 
     void describe(node_status& into) const noexcept {
         into.recovery = progress_;
-        // The entries in the snapshot that is being restored will never be applied one by one.
+        // The snapshot that is being restored counts as applied, because its entries will never be
+        // applied one by one.
         if (restoring_) into.applied = std::max(into.applied, into.snapshot);
     }
 

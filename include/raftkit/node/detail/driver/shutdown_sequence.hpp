@@ -1,6 +1,6 @@
 #pragma once
-// Times the steps of a graceful shutdown. A leader first transfers leadership. A running snapshot
-// may then finish until the deadline, while transfers and installs are cancelled.
+// Times the steps of a graceful shutdown. A leader first transfers leadership. A snapshot that is
+// being saved then has until the deadline to finish. Snapshot transfers and installs are cancelled.
 //
 // Invariant: the deadline only moves earlier. Event loop only.
 
@@ -44,7 +44,8 @@ public:
         if (snapshots == nullptr || snapshots->idle()) return true;
         const bool saving = snapshots->saves().phase() != save_phase::idle;
         const bool late = state_.now >= close_at_;
-        // Cancelling the transfers can let a save begin, which is cancelled at the deadline.
+        // Cancelling the snapshot transfers can allow a new snapshot save to begin. cancel_all() is
+        // therefore called again at the deadline.
         if (late ? !cancelled_at_deadline_ : !saving && !cancelled_) {
             cancelled_ = true;
             cancelled_at_deadline_ = late;
@@ -59,7 +60,8 @@ public:
     }
 
 private:
-    // A transfer that can succeed takes a round trip or two, and the caller of stop() is waiting.
+    // The longest wait for the leadership transfer. It is short because a successful transfer takes
+    // only a round trip or two, and the caller of stop() is waiting.
     static constexpr duration transfer_max = seconds(1);
 
     node_state& state_;

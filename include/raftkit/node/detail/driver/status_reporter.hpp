@@ -31,11 +31,11 @@ public:
     void set_polling_thread(const void* thread) noexcept {
         polling_thread_.store(thread, std::memory_order_relaxed);
     }
-    /// Thread-safe.
+    /// Returns true if the calling thread is the one that polls the node. Thread-safe.
     bool on_polling_thread() const noexcept {
         return polling_thread_.load(std::memory_order_relaxed) == this_thread();
     }
-    /// Thread-safe.
+    /// Returns the most recently published status. Thread-safe.
     node_status published() const noexcept { return published_.read(); }
     bool publish_is_due() const noexcept { return state_.now - published_at_ >= milliseconds(1); }
 
@@ -59,8 +59,9 @@ public:
         notify_(committed{reported_commit_});
     }
 
-    /// Records an AppendEntries from the leader. Readiness cannot rely on the core for this: a
-    /// learner never campaigns, so its core keeps naming a leader that has gone silent.
+    /// Records that an AppendEntries has arrived from the leader. The readiness check needs this
+    /// time because the core's leader id can be stale: a learner never campaigns, so its core keeps
+    /// naming a leader that has gone silent.
     void on_leader_heard() noexcept { leader_heard_at_ = state_.now; }
 
     void describe_node(node_status& into) const noexcept {
@@ -82,8 +83,9 @@ public:
         }
     }
 
-    /// Adds the snapshot fields. `listing` holds the stored snapshots until the first poll() passes
-    /// them to `snapshots`. An installed snapshot appears only once the state machine holds it.
+    /// Fills in the snapshot fields of `into`. `listing` holds the stored snapshots until the first
+    /// poll() passes them to `snapshots`. A snapshot from the leader is reported only once the
+    /// state machine has been restored from it.
     static void describe_snapshots(node_status& into, const auto* snapshots,
                                    const std::optional<std::vector<snapshot_manifest>>& listing) {
         into.commit = std::max(into.commit, into.applied);
@@ -111,7 +113,8 @@ public:
         into.snapshot_term = into.newest_snapshot.at.term;
     }
 
-    /// Derives the readiness from the other fields. Each call is also an observation of the lag.
+    /// Derives `into.readiness` from the other fields of `into`. Each call also updates the
+    /// measurement of how far this node lags behind the leader's commit index.
     void describe_readiness(node_status& into) const noexcept {
         using node_readiness::state;
         const bool stopping = into.closing || into.stopped || into.phase == node_phase::failed ||

@@ -1,6 +1,8 @@
 #pragma once
 // Changes the membership automatically (node/README.md). The leader applies the first rule that
-// holds, and makes at most one change per `care.steady`.
+// holds, and makes at most one change per `care.steady`. In the table, `away` is the
+// configuration's list of pending voters, and a standby is a learner that offers to replace a
+// voter.
 //
 //   Condition                                                       Action
 //   A change is in progress, or most voters are silent.             None.
@@ -24,14 +26,16 @@ public:
     explicit autopilot(const auto& context) noexcept
         : leader_duty(context.state), peers_(context.peers), notify_(context.notify) {}
 
-    /// Records that a different data directory answered at a member's address.
+    /// Records that a node with a different data directory answered at a member's address, if that
+    /// node was wiped and asks to rejoin the cluster.
     void on_other_directory(node_id id, u64 incarnation) noexcept {
         tracked_peer* peer = find(id);
         if (peer == nullptr || !core::asks_to_return(incarnation)) return;
         peer->rejoining_as = incarnation;
         peer->asked_at = state_.now;
     }
-    /// Records that a member knows this node by an earlier data directory.
+    /// Records that the member `id` has rejected this node, because it associates this node's id
+    /// with an earlier data directory.
     void on_rejected_by(node_id id) noexcept { rejected_by_ = id; }
 
     void advance() noexcept {
@@ -52,7 +56,8 @@ private:
     struct tracked_peer {
         node_id id;
         instant silent_since = never, keeps_up_since = never, rejects_us_since = never;
-        u64 rejoining_as = 0;  // The incarnation that asks to rejoin under this id, or 0.
+        // The id of the new data directory with which this peer asks to rejoin, or 0.
+        u64 rejoining_as = 0;
         instant asked_at{};
     };
 
@@ -64,7 +69,8 @@ private:
     bool has_lasted(instant since, duration time) const noexcept {
         return since != never && state_.now - since >= time;
     }
-    // Keeps the first reason for waiting, for the status. Returns false for the caller to pass on.
+    // Records why the autopilot is waiting, for status(). Only the first reason in each check is
+    // kept. Always returns false, so that a rule that does not apply can return the result.
     bool wait_for(wait reason, node_id id) noexcept {
         if (waiting_.waits_for == wait::nothing) waiting_ = {reason, id};
         return false;
@@ -74,7 +80,9 @@ private:
         next_check_ = state_.now + state_.options.heartbeat_interval;
         waiting_ = {};
         const configuration& now = state_.core->members();
-        tracked_.reserve(now.members.size());  // Followers too, so that a new leader need not.
+        // Followers also reserve this memory, so that they need not allocate when they become
+        // leader.
+        tracked_.reserve(now.members.size());
         const node_id rejected_by = std::exchange(rejected_by_, {});
         if (!state_.leads() || state_.closing) return tracked_.clear();
         const core::status& status = state_.core->status();
@@ -89,8 +97,9 @@ private:
                add_removed(now) || promote(now) || replace_silent(now));
     }
 
-    // Returns true if most voters answer. Under load no follower has the whole log, so a follower
-    // keeps up if it has the commit index of the last check.
+    // Updates the record of each peer, and returns true if a majority of the voters responds. Under
+    // load no follower has the whole log, so a follower counts as keeping up if it has reached the
+    // commit index of the previous check.
     bool track_peers(const core::status& now) noexcept {
         const configuration& members = state_.core->members();
         tracked_.erase_if(
@@ -103,7 +112,8 @@ private:
             tracked_peer& tracked = known != nullptr ? *known : tracked_.push_back({peer.id});
             const bool near =
                 peer.match >= previous_commit_ || peer.lag <= state_.options.promotion_lag_max;
-            // A peer that has not yet acknowledged a new configuration does not lose its record.
+            // If a peer keeps up but has not yet acknowledged the latest configuration, its
+            // `keeps_up_since` stays unchanged.
             if (!peer.active || !near) {
                 tracked.keeps_up_since = never;
             } else if (peer.match >= members.index) {
@@ -118,11 +128,14 @@ private:
         return answering > voters / 2;
     }
 
-    // Each of the following rules returns true if it applies, now or once `care.steady` has passed.
+    // Each of the following functions implements one rule. It returns true if the rule has acted,
+    // or will act once `care.steady` has passed since the last change. Later rules are then
+    // skipped.
 
-    // A member of version 0.2 that missed this node's replacement rejects it until another leader
-    // informs that member. The successor is the next voter by id, wrapping around, because two
-    // rejected nodes would otherwise choose each other forever.
+    // Transfers leadership if a member keeps rejecting this leader. A member that runs version 0.2
+    // and missed the replacement of this node's data directory does so until it catches up from
+    // another leader. The successor is the next voter by id, wrapping around, because two rejected
+    // nodes could otherwise choose each other forever.
     bool transfer_if_rejected(const configuration& now, tracked_peer* rejecter) noexcept {
         if (rejecter == nullptr) return false;
         rejecter->rejects_us_since = earliest(rejecter->rejects_us_since, state_.now);
@@ -156,7 +169,8 @@ private:
             if (!to_vote || !asks) continue;
             if (!care.takes_back || now.level == 1)
                 return wait_for(care.takes_back ? wait::level : wait::option, peer.id);
-            // The request must be recent: the node may have been stopped to get its own disk back.
+            // The request to rejoin must be recent, because an operator may since have stopped the
+            // wiped node to reattach its original disk.
             const bool still_asks = since_request < state_.options.election_timeout_min;
             if (!has_lasted(peer.silent_since, care.return_after) || !still_asks) {
                 wait_for(wait::silence, peer.id);
@@ -170,8 +184,9 @@ private:
         return false;
     }
 
-    // A voter that has not stored the removal would reject the new directory. The leader must also
-    // have stopped replicating to the old directory.
+    // Adds a wiped node back as a learner after its removal. This waits until every active voter
+    // has stored the removal, because a voter would otherwise reject the node's new data directory.
+    // It also waits until the leader has stopped replicating to the old one.
     bool add_removed(const configuration& now) noexcept {
         const core::status& status = state_.core->status();
         for (const member& each : now.away) {
@@ -191,7 +206,9 @@ private:
         return false;
     }
 
-    // A standby may take the vote of a wiped node, but not a vote that an operator has reserved.
+    // Promotes a pending voter (an entry of `away`) that has caught up. A standby learner may be
+    // promoted in place of a wiped node, but not in place of a pending voter that an operator has
+    // added.
     bool promote(const configuration& now) noexcept {
         for (const member& each : now.away) {
             const tracked_peer* peer = find(each.id);
@@ -238,7 +255,8 @@ private:
         return {};
     }
 
-    // Returns false if the core rejects the change, so that the next rule is tried.
+    // Proposes the configuration `next`, unless the last change was less than `care.steady` ago.
+    // Returns false only if the core rejects the change, so that the next rule is tried.
     bool change(configuration next, core::member_cared event) noexcept {
         RAFTKIT_ASSERT(state_.leads());
         if (!has_lasted(changed_at_, state_.options.care.steady)) return true;

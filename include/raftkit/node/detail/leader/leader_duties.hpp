@@ -13,7 +13,8 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-/// The objects from which the constructor of a duty may choose.
+/// The objects that are passed to the constructor of every leader duty. Each duty keeps the ones
+/// that it needs.
 template <class Types>
 struct duty_context {
     node_state& state;

@@ -1,11 +1,11 @@
 #pragma once
-// The interface of a leader duty: periodic work that decides from the configuration and the core's
-// status, so that the next leader can continue it. Duties run on every node, and check for
-// themselves whether the node leads.
+// The interface of a leader duty, which is periodic work that the leader does. A duty bases its
+// decisions on the configuration and the core's status, so that the next leader can continue the
+// work. Duties run on every node, and check for themselves whether the node leads.
 //
-// To add a duty, derive from this class, hide the hooks that it needs, and add one line to
-// leader_duties.hpp. The constructor takes what it needs from the `duty_context` defined there.
-// Event loop only.
+// To add a duty, derive from this class, redeclare the hooks that the duty needs, and add one line
+// to leader_duties.hpp. The constructor takes its dependencies from the `duty_context` defined
+// there. Event loop only.
 
 #include <raftkit/node/detail/driver/node_state.hpp>
 #include <raftkit/node/status.hpp>
@@ -23,7 +23,8 @@ public:
     /// Returns when the duty needs a poll() even if nothing else happens.
     static instant deadline() noexcept { return never; }
     static void on_role_change(const role_change&) noexcept {}
-    /// Runs after the write that added or removed a configuration has been passed to the storage.
+    /// Runs after a write that appends or truncates a configuration entry has been passed to the
+    /// storage.
     static void on_configuration_change() noexcept {}
     /// Fails the operations that the duty holds, because the node is stopping.
     static void fail_requests(errc) noexcept {}

@@ -27,7 +27,9 @@ public:
     void advance() noexcept {
         if (!state_.leads() || state_.closing) return;
         const core::status& now = state_.core->status();
-        if (!now.transfer_target && !transfer_begun_) reason_ = {};  // No follower took over.
+        // If the leadership transfer has ended and this node still leads, its reason no longer
+        // applies.
+        if (!now.transfer_target && !transfer_begun_) reason_ = {};
         check_disk_speed(now);
         const space_shortage shortage = admission_.recheck_shortage();
         if (shortage == space_shortage::persists) transfer_for_space(now);
@@ -49,10 +51,12 @@ public:
         if (reason_) unhealthy_until_ = state_.now + minutes(1);
         lacked_space_ |= reason_.code == errc::no_space;
     }
-    /// Returns why this duty caused the last role change, or no error if it did not.
+    /// Returns the disk problem for which this node gave up leadership, and clears it. Returns no
+    /// error if the last role change had another cause.
     error take_step_down_reason() noexcept { return std::exchange(reason_, error{}); }
 
-    /// Returns true if the node could serve as a leader. A witness leads only to pass on entries.
+    /// Returns true if the node is fit to serve as a leader. A witness never is, because it leads
+    /// only to pass its entries to the other voters.
     bool can_lead() noexcept {
         if (lacked_space_ && state_.now >= unhealthy_until_) {
             lacked_space_ = !admission_.has_space_for(state_.options.message_bytes_max);
@@ -72,7 +76,8 @@ private:
         }
     };
 
-    // While its own disk hangs, a leader still sends heartbeats and commits, so no follower
+    // Transfers leadership if committed entries take too long to become durable on this leader.
+    // While its disk hangs, a leader still sends heartbeats and commits entries, so no follower
     // campaigns. But it applies only locally durable entries, so its clients get no replies.
     void check_disk_speed(const core::status& now) noexcept {
         if (now.stable >= awaited_) {
@@ -89,7 +94,8 @@ private:
             reason_ = why;
             return state_.core->step_aside();
         }
-        // Only a slow disk backs off, as all disks may be slow. A disk that hangs cannot wait.
+        // If the disk is slow but makes progress, leadership transfers are rate-limited, because
+        // all disks may be slow. If the disk makes no progress, the leader transfers at once.
         if (stable_before_ != now.stable && state_.now < slow_disk_.until) return;
         transfer_begun_ = true;
         if (state_.now > slow_disk_.until + slow_disk_.pause) slow_disk_ = {};
@@ -97,10 +103,12 @@ private:
         transfer({}, why);
     }
 
-    // If all disks are full, nothing is appended and every voter is up to date. Passing leadership
-    // around every second would then use up the space that each log reserves for terms and votes.
+    // Transfers leadership because the log is full, with a long back-off. If all disks are full,
+    // nothing is appended and every voter is up to date. Passing leadership around every second
+    // would then use up the space that each log reserves for terms and votes.
     void transfer_for_space(const core::status& now) noexcept {
-        // Each leader appends one entry. Any further commit shows that some leader had space.
+        // Each new leader appends one entry for its term. If more entries than that have been
+        // committed since the last transfer, some leader had space, so the back-off is reset.
         const u64 terms = now.term.value - last_transfer_.term.value;
         if (now.commit.value > last_transfer_.index.value + terms) full_disk_ = {};
         if (state_.now < full_disk_.until || now.transfer_target) return;
@@ -111,7 +119,8 @@ private:
         transfer(target, {errc::no_space, 0, node_errors.no_space});
     }
 
-    // Considers only the voters that have the whole log. Returns 0 if there is none.
+    // Returns the voter that was leader longest ago, among the reachable voters that have the whole
+    // log. Returns 0 if there is none.
     node_id least_recent_leader(const core::status& now) const noexcept {
         node_id best;
         term_t best_term;
@@ -134,17 +143,19 @@ private:
     }
 
     Admission& admission_;
-    error reason_;  // The reason for the current or last transfer.
+    error reason_;  // The reason for the current or last leadership transfer.
     instant unhealthy_until_{};
     bool lacked_space_ = false;
 
-    // The commit index and the durable index at `awaited_since_`. 0: the local log had caught up.
+    // `awaited_` is the commit index at the time `awaited_since_`, or 0 if the local log was
+    // already durable up to it. `stable_before_` is the durable index at that time.
     index_t awaited_, stable_before_;
     instant awaited_since_{};
     bool transfer_begun_ = false;  // A transfer was requested because of the slow disk.
     backoff slow_disk_, full_disk_;
 
-    lean_vector<std::pair<node_id, term_t>> last_terms_;  // Of each known leader, oldest first.
+    // Each known leader with the last term in which it led, oldest first.
+    lean_vector<std::pair<node_id, term_t>> last_terms_;
     log_id last_transfer_;  // The last index and the term at the last transfer for lack of space.
 };
 

@@ -1,6 +1,7 @@
 #pragma once
-// Raises the cluster's feature level, command set and traits, which are part of its configuration,
-// to what the software of all members supports, learners included.
+// Raises the cluster's feature level, command version and traits to what the software of all
+// members supports, learners included. All three are part of the configuration. Traits are optional
+// features of the state machine, such as support for request ids (core/types.hpp).
 //
 //   Cause                                                 When the leader raises them
 //   A call of raise_level()                               At once.
@@ -37,7 +38,8 @@ public:
     }
     bool wants_traits() const noexcept { return wants_traits_; }
 
-    /// Returns an error if this node's software cannot be a member under `members`.
+    /// Returns an error if this node's software does not support the feature level, command version
+    /// or state machine features that the configuration `members` requires.
     error check_supported(const configuration& members) const noexcept {
         if (core::can_follow(own_, members)) return {};
         if ((members.traits & ~u32{own_.traits}) != 0)
@@ -51,7 +53,8 @@ public:
         started_at_ = earliest(started_at_, state_.now);
         if (!state_.leader()) return;
         new_until_ = earliest(new_until_, state_.now + minutes(1));
-        // A new leader checks in every round, until it may change the configuration.
+        // A new leader cannot change the configuration until it has committed an entry of its term.
+        // Until then, this check repeats in every round of poll().
         if (state_.leads() && !state_.core->status().serving_reads) return step_down_if_stuck();
         next_check_ = state_.now + state_.options.heartbeat_interval;
         step_down_if_stuck();
@@ -98,21 +101,25 @@ public:
 
 private:
     struct survey {
-        configuration common;  // The level, commands and traits that all members support.
-        instant since;         // The time since which all members have supported them.
-        node_id unknown;       // A member that has not announced itself, or 0.
-        node_id oldest;        // A member that lowers `common`, or 0.
+        // The feature level, command version and state machine features that all members support.
+        configuration common;
+        instant since;    // The time since which all members have supported `common`.
+        node_id unknown;  // A member whose capabilities are unknown, or 0.
+        node_id oldest;   // A member whose software supports less than this node's, or 0.
     };
 
-    // A wiped member also starts from the bootstrap list, but a later configuration has added it.
+    // Returns true if this process bootstrapped the cluster and the configuration has not changed
+    // since. A wiped member also starts from the bootstrap configuration, but it has been added by
+    // a later one.
     bool is_new_cluster() const noexcept {
         return state_.founded_here && !state_.core->members().index;
     }
     bool raises_on_demand() const noexcept { return is_new_cluster() && !met_older_version_; }
 
-    // Returns the traits that this node asks the cluster to agree on. A witness supports all traits
-    // and asks for none. Portable replies are requested only if they differ from the raw bytes, so
-    // that other clusters stay open to 0.2 nodes.
+    // Returns the traits (optional state machine features) that this node asks the cluster to
+    // enable. A witness supports all traits and asks for none. The process-independent encoding of
+    // replies is requested only if it differs from their raw bytes, so that clusters which do not
+    // need it can still admit nodes of version 0.2.
     u32 own_traits() const noexcept {
         if (own_.traits == 0xffff) return 0;
         const bool converts = state_.reply_converter != nullptr;
@@ -121,7 +128,8 @@ private:
 
     void update_agreed() noexcept {
         const configuration* now = &state_.core->members_at(state_.core->commit());
-        // A joint configuration counts only once a leader has completed its change.
+        // The values in a joint configuration count as agreed only once the final configuration is
+        // committed. Until then, the previous configuration applies.
         if (now->joint) now = &state_.core->members_at(now->index.previous());
         agreed_at_ = now->index;
         if (now->level == agreed_.level && now->commands == agreed_.commands &&
@@ -131,7 +139,8 @@ private:
         notify_(agreed_);
     }
 
-    // Returns null if the member is disconnected or silent.
+    // Returns the capabilities that the member `id` has announced, or null if it is disconnected or
+    // silent.
     const core::about* announcement_of(node_id id) const noexcept {
         if (id == state_.self.self) return &own_;
         const core::status& now = state_.core->status();
@@ -157,7 +166,8 @@ private:
             all.common.traits &= announced->traits;
             all.since = std::max(all.since, peers_.find(each.id)->since);
         }
-        // Witnesses claim to support every command, which says nothing about the command set.
+        // Feature level 1 has no command version. A witness claims to support every command, so the
+        // version is also unknown if only witnesses were counted.
         if (all.common.level == 1 || all.common.commands == ~u32{0}) all.common.commands = 0;
         if (all.common.level == 1) all.common.traits = 0;
         return all;
@@ -182,8 +192,9 @@ private:
             (void)state_.core->raise_level(all.common);
     }
 
-    // Members may be downgraded after their announcement, and then cannot store the entry that
-    // raises the level. If they are a majority, which can elect a leader, this leader steps down.
+    // A member may be downgraded after it has announced its capabilities, and then cannot store the
+    // entry that raises the feature level. If such members are a majority of the voters, that entry
+    // can never commit. This leader then steps down, so that they can elect another.
     void step_down_if_stuck() noexcept {
         const configuration& now = state_.core->members();
         bool stuck = state_.leads() && now.level > 1 && now.index > state_.core->commit();

@@ -43,14 +43,16 @@ private:
     static bool is_listed(const configuration& members, node_id id) noexcept {
         return members.find(id) != nullptr || core::find_away(members, id) != nullptr;
     }
-    // The new member is a learner from the first step on, so that role alone proves nothing.
+    // Returns true if `members` shows the replacement as complete. The new member is a learner from
+    // the first step on, so that role is final only if the old member was also a learner.
     bool is_done(const configuration& members) const noexcept {
         const member* fresh = members.find(request_->fresh);
         if (members.joint || fresh == nullptr || is_listed(members, request_->gone)) return false;
         return fresh->role != member_role::learner || replaces_learner_;
     }
 
-    // Success is checked first, because a leader that replaces itself no longer leads by then.
+    // Success is checked before leadership, because a leader that replaces itself is no longer the
+    // leader when the replacement completes.
     [[gnu::cold]] void advance_request() noexcept {
         const configuration& latest = state_.core->members();
         const bool committed = is_done(latest) && latest.index <= state_.core->commit();
@@ -108,7 +110,9 @@ private:
     member_care::replacement* request_ = nullptr;
     term_t term_;
     instant retry_at_{};
-    bool appended_ = false;  // A change was appended for this request, so it may still succeed.
+    // True if a configuration change was appended for this request. The replacement may then take
+    // effect even if the request fails.
+    bool appended_ = false;
     bool replaces_learner_ = false;
 };
 

@@ -1,7 +1,8 @@
 #pragma once
-// Removes an overwritten entry that raised the feature level from the log's files. Release 0.1
-// rejects a log that contains such a configuration anywhere, so the entry would prevent a
-// downgrade. The node takes snapshots and compacts its log until the entry is gone.
+// A configuration entry that raised the feature level can be overwritten by a later leader and
+// still remain in the log's files. Version 0.1 rejects a log that contains such an entry anywhere,
+// so the entry would prevent a downgrade. This duty takes snapshots and compacts the log until the
+// entry is gone.
 
 #include <atomic>
 
@@ -45,7 +46,8 @@ private:
         std::atomic<bool> running{false};
     };
 
-    // The pause doubles, because a lagging peer can prevent the compaction for a long time.
+    // Requests a snapshot, so that compaction removes the overwritten entry. The pause between
+    // requests doubles, because a lagging peer can prevent the compaction for a long time.
     [[gnu::cold]] void request_snapshot() noexcept {
         in_files_ = storage_.holds_superseded();
         const bool due = state_.phase == node_phase::serving && !state_.closing &&

@@ -29,7 +29,9 @@ public:
     }
 
 private:
-    // Under load no follower has the whole log, so the commit index of the last check is enough.
+    // Returns the up-to-date voter with the highest priority above this node's, or 0. Under load no
+    // follower has the whole log, so a voter counts as up to date if it has reached the commit
+    // index of the previous check.
     node_id best_voter(const core::status& now) const noexcept {
         node_id best;
         u32 highest = state_.options.priority;

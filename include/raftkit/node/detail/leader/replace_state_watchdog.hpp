@@ -1,7 +1,8 @@
 #pragma once
-// Steps down if an abandoned replace_state() cannot be committed. No node takes a snapshot until
-// the replacement is concluded, so followers with a full log can never store the remaining entries.
-// The first entry of the next leader aborts the replacement instead.
+// Makes the leader step down if the entries of an abandoned replace_state() cannot be committed. No
+// node takes a snapshot until the state replacement has completed or been aborted, so followers
+// with a full log can never store the remaining entries. The first entry of the next leader aborts
+// the replacement.
 
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/node/detail/leader/leader_duty.hpp>

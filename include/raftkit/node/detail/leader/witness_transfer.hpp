@@ -1,6 +1,7 @@
 #pragma once
 // Transfers leadership away from a witness. A witness is elected only when no other voter has the
-// latest entries, and it leads only until a quorum has them, which its first commit shows.
+// latest entries. It leads only until a quorum has those entries, which is the case once it has
+// committed an entry of its own term.
 //
 // The previous leader may be shutting down, so another voter is preferred for one heartbeat
 // interval.

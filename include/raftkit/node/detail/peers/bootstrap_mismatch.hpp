@@ -1,7 +1,7 @@
 #pragma once
-// Explains a peer that was started with a different bootstrap list, and so has a different cluster
-// id. The id is a digest of the list, so the peer's list can only be guessed. Guessing usually
-// works, because most mistakes add or omit one member.
+// Diagnoses a peer that was started with a different bootstrap configuration, and so has a
+// different cluster id. The id is a digest of that configuration, so the peer's configuration can
+// only be guessed. Guessing usually works, because most mistakes add or omit one member.
 
 #include <raftkit/node/options.hpp>
 
@@ -15,8 +15,9 @@ struct bootstrap_mismatch {
     u32 theirs = 0;      // The number of members in the peer's list, or 0 if unknown.
     u64 of_cluster = 0;  // The peer's cluster id.
 
-    /// Records that `from` presented the id `cluster`. This node's cluster has `id`, which was
-    /// derived from the imported `state` and the bootstrap list in `options`.
+    /// Records that the peer `from` presented the cluster id `cluster`. `id` is this node's cluster
+    /// id. It was derived from the bootstrap configuration in `options` and from `state`, the
+    /// digest of the snapshot that the cluster was bootstrapped from, if any.
     void record(node_id from, u64 cluster, u64 id, const node_options& options, digest128 state);
 };
 

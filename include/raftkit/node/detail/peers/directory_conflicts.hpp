@@ -1,11 +1,12 @@
 #pragma once
-// Handles a peer that knows this node's id by a different data directory (node/README.md, rules M7
-// and M8). A wiped node asks to rejoin the cluster. A node that founded a second cluster by mistake
-// drops its bootstrap list, or marks its directory as superseded and stops.
+// Handles a peer that rejects this node because it associates this node's id with a different data
+// directory (node/README.md, rules M7 and M8). A wiped node asks to rejoin the cluster. A node that
+// bootstrapped a second cluster by mistake discards its bootstrap configuration, or marks its data
+// directory as superseded and stops.
 //
-// Invariant: the node announces its return, or stops, only after the write that records the
-// decision is durable. After a crash in between, the next rejection repeats both steps. Event loop
-// only.
+// Invariant: the node asks to rejoin, or stops, only after the write that records the decision is
+// durable. After a crash in between, the next rejection repeats the decision and the write. Event
+// loop only.
 
 #include <raftkit/base/detail/errors/storage.hpp>
 #include <raftkit/base/detail/few.hpp>
@@ -18,7 +19,8 @@ namespace detail {
 template <class Transport, class Storage, class Notify>
 class directory_conflicts {
 public:
-    /// True if the components support `start_rule::returns`.
+    /// True if the transport and the storage support `start_rule::returns`, under which a wiped
+    /// node asks to rejoin the cluster.
     static constexpr bool can_rejoin = need::transport_begin_again<Transport> &&
                                        requires { requires Storage::stores_incarnation; };
 
@@ -26,7 +28,8 @@ public:
                         Notify notify) noexcept
         : state_(state), transport_(transport), initial_(initial), notify_(notify) {}
 
-    /// Returns an error if `book` marks this node's directory as superseded.
+    /// Returns an error if `book` records that the cluster uses another data directory for this
+    /// node's id, so that this node must not run (node/README.md, rule M8).
     error check_superseded(const peer_book& book) const noexcept {
         const u64 reported_by = book.find(state_.self.self);
         if (reported_by == 0) return {};
@@ -45,7 +48,9 @@ public:
         }
     }
 
-    /// Notes which batch records a decision, and adds the mark of a rejoining node to it.
+    /// Remembers whether `batch` records the decision to stop or to rejoin, so that on_durable()
+    /// can act on it. For a rejoining node, it also sets the bit in the stored incarnation that
+    /// asks the leader to add the node back.
     void before_write(persist_batch& batch) noexcept {
         RAFTKIT_ASSERT(batch.peers != nullptr);
         if (!stop_after_ && check_superseded(*batch.peers)) stop_after_ = batch.id;
@@ -54,7 +59,8 @@ public:
         rejoin_after_ = batch.id;
     }
 
-    /// Acts on the decisions that are durable up to `upto`. Returns an error if the node must stop.
+    /// Asks to rejoin, or stops the node, once the write that records that decision is durable.
+    /// `upto` identifies the last durable write. Returns an error if the node must stop.
     error on_durable(ticket upto) noexcept {
         if (rejoin_after_ && upto >= rejoin_after_) announce_return();
         return stop_after_ && upto >= stop_after_ ? check_superseded(state_.core->peers())
@@ -62,11 +68,17 @@ public:
     }
 
 private:
-    // A cluster that has named only the members of its bootstrap list cannot have told `peer` about
-    // any directory. A peer inside the list proves nothing: it may itself be wiped, and have met a
-    // node that was started on an empty disk by mistake. Version 0.2 left a directory that was
-    // added again looking like a founder, so `joined` needs further proof: the log, or else the
-    // options.
+    // Returns true if the rejection by `peer` shows that this node has bootstrapped a second
+    // cluster (node/README.md, rule M8). That is so if `peer` is outside the bootstrap
+    // configuration and this node's cluster has never recorded the data directory of such a member,
+    // because `peer` must then know this node's id from another cluster.
+    //
+    // A rejection by a peer inside the bootstrap configuration proves nothing. That peer may itself
+    // be wiped, and may have met a node that was started on an empty disk by mistake.
+    //
+    // The `joined` flag does not prove that this node bootstrapped a cluster, because version 0.2
+    // also set it for a node that was added again. The bootstrap configuration must therefore be
+    // found in the log, or else in the options.
     bool founded_apart_from(node_id peer) const noexcept {
         const configuration* list = state_.core->stored_bootstrap_list();
         const std::optional<configuration>& given = initial_.bootstrap;
@@ -95,8 +107,11 @@ private:
     Transport& transport_;
     const node_options& initial_;
     Notify notify_;
-    bool rejoining_ = false;  // The node has dropped its bootstrap list, but not yet durably.
-    ticket rejoin_after_, stop_after_;  // The batches that record the decisions, or 0.
+    // True if the node has discarded its bootstrap configuration in order to rejoin, but that is
+    // not durable yet.
+    bool rejoining_ = false;
+    // The writes that record the decision to rejoin and the decision to stop, or 0.
+    ticket rejoin_after_, stop_after_;
 };
 
 }  // namespace detail

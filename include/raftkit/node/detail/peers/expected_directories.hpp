@@ -1,14 +1,17 @@
 #pragma once
-// Tells the transport which data directory to expect under each peer's id, so that it rejects the
-// connections of any other (node/README.md, rule M4). The core checks every message again, so
-// safety does not depend on this; the rejection is how a wiped node and its operator find out.
+// Tells the transport which data directory to expect under each peer's id, so that it rejects a
+// peer that connects with a different one, such as a wiped node (node/README.md, rule M4). The core
+// checks every message again, so safety does not depend on the transport. The rejection is how a
+// wiped node and its operator learn of the problem.
 //
-// Two cases admit any directory:
+// In two cases, the transport admits a peer with any data directory.
 //
-//   this node is not a voter                 every peer: it may be replaying old configurations,
-//                                            and a rejection can stop a founder (rule M8)
-//   it rejected a peer while it had no       that peer, until the node has caught up or the
-//   leader or was behind                     admission expires; the peer may be a replacement
+// A node that is not a voter admits every peer. The node may be replaying old configurations, and
+// its rejection could permanently stop a legitimate member (node/README.md, rule M8).
+//
+// A node that rejected a peer while it had no leader or was behind admits that peer afterwards,
+// because it may have missed the peer's replacement. This lasts until the node has caught up or the
+// admission expires.
 //
 // Event-loop thread only.
 
@@ -38,17 +41,22 @@ public:
         update(state_.core->peers(), members);
     }
 
-    /// Binds each peer to the directory in `book`, or else to the one that `members` names.
+    /// Tells the transport which data directory each peer must present: the one recorded in `book`,
+    /// or else the one that `members` names.
     void update(const peer_book& book, const configuration& members) noexcept;
 
-    /// The transport has rejected a connection of `peer` for its directory.
+    /// Handles the transport's rejection of `peer` for an unexpected data directory. If this node
+    /// may have missed the peer's replacement, the peer is admitted temporarily.
     void on_rejected(node_id peer) noexcept {
         if (!state_.core || state_.core->membership_is_current() || admits_any(peer)) return;
         admitted_.push_back({peer, state_.now + state_.options.election_timeout_max * timeouts});
-        changed_ = true;  // The transport is reporting to us, and must not be called back now.
+        // advance() updates the transport later. This function runs inside a callback of the
+        // transport, and must not call into it.
+        changed_ = true;
     }
 
-    /// Ends admissions that are no longer needed. Requires that the core has started.
+    /// Ends the temporary admission of peers with an unexpected data directory, once it has expired
+    /// or this node has caught up. Requires that the core has started.
     void advance() noexcept {
         if (admitted_.empty()) return;
         const bool current = state_.core->membership_is_current();
@@ -60,7 +68,8 @@ public:
     }
 
 private:
-    // An admission expires so that the next directory under that id is rejected, too.
+    // The number of election timeouts for which a peer is admitted with any data directory. The
+    // admission expires so that the peer is rejected again if it is wiped later.
     static constexpr i64 timeouts = 5;
 
     struct admission {
@@ -96,7 +105,8 @@ void expected_directories<Transport>::update(const peer_book& book,
             bound.push_back(peer);
         };
         for (const auto& [peer, incarnation] : book.incarnations) {
-            // A removed id may return with another directory.
+            // A removed member is not bound to its old data directory, because it may return with a
+            // new one.
             if (members.members.empty() || members.find(peer) != nullptr) bind(peer, incarnation);
         }
         for (const member& each : members.members) {

@@ -15,7 +15,7 @@ namespace detail {
 struct erased_node::impl
     : typed_node<wal, tcp_transport, machine_proxy, precompiled_snapshots, policies_proxy> {
     using typed_node::typed_node;
-    // The drives need the following members of raftkit::node.
+    // drive::loop and drive::manual expect the following members, which raftkit::node also has.
     using transport_type = tcp_transport;
     using policies_type = policies_proxy;
     void run(operation& job) noexcept {

@@ -59,7 +59,8 @@ public:
         if (!metadata_only_) return wrap(files_.create(manifest));
         return wrap(witness_.create(manifest));
     }
-    // Only create() differs between a witness and a full member.
+    // The following functions are the same for a witness and a full member, so they all use
+    // `files_`.
     result<store_report> recover(const identity& who) { return files_.recover(who); }
     result<reader> open(snapshot_id id) { return files_.open(id); }
     result<std::vector<snapshot_manifest>> list() { return files_.list(); }
@@ -86,7 +87,8 @@ private:
     bool metadata_only_;
 };
 
-// The user's requests, such as opened_snapshot<Store>, name file_snapshots as their store.
+// The application's requests name file_snapshots as their store, as in
+// opened_snapshot<file_snapshots>. This specialization makes a precompiled node expect that type.
 template <>
 struct asked_of<precompiled_snapshots> {
     using store = file_snapshots;
