@@ -192,7 +192,9 @@ TEST_CASE("a failing node calls on_closed, which may destroy the node") {
     host h;
     error cause;
     h.start([&](error why) {
-        h.driver->refuse_late();  // schedules a handler that runs after both are destroyed
+        // This call schedules a handler that runs after the driver and the node have been
+        // destroyed.
+        h.driver->refuse_late();
         h.destroy();
         cause = why;
     });

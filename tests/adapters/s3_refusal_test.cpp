@@ -25,7 +25,8 @@ TEST_CASE("each S3 error maps to an error code and a retry decision") {
     };
     constexpr s3_repeat later = s3_repeat::later, renewed = s3_repeat::with_credentials;
     const row rows[] = {
-        {200, "InternalError", errc::io, later},  // it came too late for another status
+        // The error occurred after S3 had already sent the status 200.
+        {200, "InternalError", errc::io, later},
         {307, "TemporaryRedirect", errc::io, later},
         {400, "BadDigest", errc::io, later},
         {400, "RequestTimeout", errc::timed_out, later},

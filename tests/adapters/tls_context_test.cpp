@@ -1,4 +1,4 @@
-// Which expiry dates of a certificate chain are reported.
+// Tests which expiry dates of a certificate chain are reported.
 
 #include <raftkit/adapters/tls_context.hpp>
 
@@ -17,7 +17,8 @@ struct chain {
     certificate intermediate = issue({.to = 5 * day, .subject = "between"}, &root);
     certificate leaf = issue({.names = name_of_node(1), .to = 365 * day}, &intermediate);
 
-    // `sent` follows the leaf in the certificate file.
+    // Loads credentials whose certificate file holds the leaf certificate followed by `sent`, and
+    // whose CA file holds `trusted`.
     tls::credentials load(const std::string& sent, const std::string& trusted,
                           bool for_clients = false) const {
         tls::files made = files.put("node", leaf, trusted);

@@ -62,7 +62,7 @@ struct openssl_connection : sockets {
     ticket take_ticket() {
         char none = 0;
         SSL_read(theirs.get(), &none, 1);
-        // otherwise OpenSSL does not resume the session
+        // OpenSSL resumes a session only if its connection is marked as shut down.
         SSL_set_shutdown(theirs.get(), SSL_SENT_SHUTDOWN);
         return ticket(SSL_get1_session(theirs.get()));
     }
@@ -118,7 +118,8 @@ TEST_CASE("a client can resume its session until the TLS files change, but a nod
 
         here.in.put("own-ca.pem", authority("next").pem() + here.ca.pem());
         REQUIRE(keys.load() == "");
-        CHECK(second.ours.still_trusted());  // although a resumed session has no certificate chain
+        // The peer stays trusted although a resumed session has no certificate chain.
+        CHECK(second.ours.still_trusted());
         openssl_connection third(keys);
         SSL_set_session(third.theirs.get(), second.take_ticket().get());
         SSL_set_max_proto_version(third.theirs.get(), version);
@@ -191,7 +192,8 @@ TEST_CASE("a partly received ticket does not keep a connection trusted after its
     tls::credentials keys =
         keys_of(here.in.put("own", issue({name_of_node(1)}, &here.ca), here.ca.pem() + old.pem()));
     openssl_connection server(keys, true);
-    // A ticket that contains our certificate spans two records of the minimum size.
+    // A session ticket that contains our certificate is too large for one TLS record of the minimum
+    // size, so it spans two.
     SSL_set_verify(server.theirs.get(), SSL_VERIFY_PEER, [](int, X509_STORE_CTX*) { return 1; });
     SSL_set_session_id_context(server.theirs.get(), tls::inner::sessions_name, 1);
     SSL_set_max_send_fragment(server.theirs.get(), 512);

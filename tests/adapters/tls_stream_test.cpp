@@ -166,7 +166,8 @@ TEST_CASE("a chain through an intermediate CA is accepted, and an expired CA is 
     const certificate between = issue({.subject = "between"}, &net.ca);
     const certificate leaf = issue({name_of_node(2)}, &between);
     const tls::files two = net.files_of(2, leaf, net.ca.pem());
-    net.in.put("node-2.pem", between.pem() + leaf.pem());  // in the wrong order, too
+    // The file lists the intermediate CA before the leaf, which is the wrong order.
+    net.in.put("node-2.pem", between.pem() + leaf.pem());
     auto &a = net.node(1), &b = net.with(2, two);
     net.join(a, b);
     CHECK(net.until([&] { return net.links(a) == "ss"; }));
@@ -201,7 +202,8 @@ TEST_CASE("mode::both connects to plaintext and TLS peers, and prefers TLS") {
         one.transport.send(
             bulk_envelope{{2}, 0, snapshot_piece{{1}, {}, 0, 0, bytes_view::of(chunk), errc::ok}});
         CHECK(net.until([&] { return two.bulk_bytes == 1000; }));
-        // the bulk connection needed no fallback
+        // The connection for snapshot chunks was opened in one attempt, without a fallback from TLS
+        // to plain TCP.
         CHECK(one.transport.counters().dials == dials + 1);
         CHECK(net.links(one) == kind + kind[0]);
     }
@@ -234,7 +236,8 @@ TEST_CASE("mode::both falls back on an invalid certificate and returns to TLS on
         check_arrives(net, one, 2, two, {100});
         net.files_of(2, net.good(2), net.ca.pem());
         REQUIRE(net.keys[2].load() == "");
-        // The files of node 1 have not changed, so it retries TLS only after try_again.
+        // The certificate files of node 1 have not changed, so it retries TLS only after the
+        // interval `tls::peers::try_again`.
         const auto secured = [&] {
             const std::string all = net.links(two);
             return all.size() == 2 ? std::count(all.begin(), all.end(), 's') : 0;
@@ -329,7 +332,8 @@ TEST_CASE("a certificate that peers would reject warns at startup and is rejecte
         CHECK(net.in.plain(net.keys[1].load()).c_str() == Contains(said));
         CHECK(net.keys[1].generation() == 2);
     }
-    // The last certificate is accepted once it becomes valid, although the files are unchanged.
+    // The certificate in the last row is not valid yet. It is accepted once it becomes valid,
+    // although the files are unchanged.
     CHECK(net.keys[1].load(tls::seconds_now() + 2 * day) == "");
     CHECK(net.keys[1].load(tls::seconds_now() + 2 * day) == "");
     CHECK(net.keys[1].generation() == 3);

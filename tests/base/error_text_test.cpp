@@ -113,10 +113,12 @@ TEST_CASE("an error finds its own subject or none, but never that of another err
     CHECK(detail::subject_of(second) == "second");
     CHECK(detail::subject_of(open) == "");
     CHECK(to_string(open) == "can't open a file: No such file or directory. Check the path");
-    // A repeated failure reuses its entry.
+    // Recording the same failure for the same file name again reuses the entry in the table of
+    // error subjects.
     CHECK(detail::about(open, "first").detail == first.detail);
 
-    // An offset stays in `detail`. If two files fail at the same offset, the subject is unknown.
+    // An error whose `detail` is a file offset keeps that offset. If two files fail at the same
+    // offset, the library cannot tell which file the error is about.
     const error read{errc::io, EIO, "io/files.read_at", 4096};
     CHECK(detail::about_numbered(read, "left").detail == 4096);
     CHECK(detail::subject_of(read) == "left");
@@ -128,7 +130,8 @@ TEST_CASE("an error finds its own subject or none, but never that of another err
     CHECK(detail::subject_of(detail::about(open, longer)) ==
           longer.substr(longer.size() - detail::subject_bytes_max));
 
-    // Newer subjects evict the first one, whose error then has no subject.
+    // The table of error subjects (such as file names) is bounded. Newer subjects replace the
+    // oldest, so the error `first` no longer has one.
     for (std::size_t k = 0; k < detail::subjects_kept; ++k)
         (void)detail::about(open, std::to_string(k));
     CHECK(detail::subject_of(first) == "");

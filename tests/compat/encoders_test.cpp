@@ -1,6 +1,6 @@
-// The bytes that a node writes depend on the feature level, so this test lists every encoder in the
-// library with its output at level 1. If a header starts to write bytes, or writes more than
-// before, the test fails until its row states how 0.1 handles those bytes.
+// The bytes that a node writes depend on the feature level, so this test has a table of every
+// library header that encodes data, with its output at level 1. If a header gains encoding code,
+// the test fails until the header's row states how release 0.1 handles the new bytes.
 
 #include <doctest/doctest.h>
 
@@ -38,7 +38,7 @@ enum at_level_1 {
 
 struct encoder_row {
     const char* header;
-    std::size_t writes;  // as counted by writes_in()
+    std::size_t writes;  // the number of encoding calls and functions, from writes_in()
     at_level_1 what;
     const char* remark;
 };

@@ -1,8 +1,8 @@
 #pragma once
-// Uses standard library names that applications of 0.1 could rely on without including their
+// Uses standard library names that applications of 0.1 could rely on without including the standard
 // headers. Include this file after the raftkit header under test; doctest provides none of these
-// names. The tests of precompiled mode compile each includer as a separate translation unit, so no
-// other file can provide the names.
+// names. In the tests of precompiled mode, each source file that includes this one is a separate
+// translation unit, so no other file can provide the names.
 
 #include <doctest/doctest.h>
 

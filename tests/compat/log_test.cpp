@@ -1,5 +1,5 @@
-// Reads a log that 0.1 (ac834ba) wrote. It has a vote and entries of every kind, with and without
-// timestamps.
+// Reads a log that 0.1 (ac834ba) wrote. The log contains a vote and entries of every kind, with and
+// without timestamps.
 #include <doctest/doctest.h>
 
 #include <raftkit/storage/wal/wal.hpp>
@@ -38,7 +38,8 @@ TEST_CASE("a log written by 0.1 opens, and every entry can be read") {
     CHECK(found->hard.term == term_t{1});
 
     std::map<entry_kind, u64> kinds;
-    // rebuilt from commands only, ignoring the replacement
+    // The key-value state, rebuilt from the command entries only. Entries of other kinds are
+    // ignored.
     std::map<std::string, std::string> rows;
     bool stamped = true;
     index_t next = found->base.at.index.next();

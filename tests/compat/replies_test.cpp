@@ -1,5 +1,5 @@
-// Session tables that 0.2 wrote, with padding and pointers in their replies, and a cluster that
-// mixes 0.2 with today's version while its table is nearly full.
+// Tests session tables that release 0.2 wrote, which have padding and pointers in their replies.
+// Also tests a cluster that mixes 0.2 with the current version while its table is nearly full.
 
 #include <doctest/doctest.h>
 
@@ -22,7 +22,8 @@ std::string contents_of(const std::string& path) {
     return {std::istreambuf_iterator<char>(file), {}};
 }
 
-// Restores the snapshot that the 0.2 process "1" or "2" wrote.
+// Restores a snapshot that release 0.2 wrote. `process` is "1" or "2", and selects one of the two
+// recorded runs.
 template <class Machine>
 void restore_from_0_2(compat::replica<Machine>& into, const std::string& process) {
     const compat::kept data("0.2-replies");
@@ -38,7 +39,8 @@ reply decoded(const result<std::string>& bytes) {
     return detail::decode_reply<reply>({}, as_bytes(bytes.value())).value();
 }
 
-// Its reply has the same size as that of ticket_office, so it can read the same snapshots.
+// A state machine whose reply contains views. The reply has the same size as that of ticket_office,
+// so both state machines can read the same snapshots.
 struct office_with_views : compat::ticket_office {
     struct texts {
         std::string_view first, second;
@@ -57,7 +59,8 @@ TEST_CASE("beside a 0.2 member, a table fills up at the same requests as that me
     mixed.agree_on(core::trait_keyed);
     CHECK(mixed.fill_table() == expected);
 
-    // Portable replies have different sizes, so the cluster must agree before it uses them.
+    // The portable form of a reply (without padding or pointers) can differ in size from the form
+    // that 0.2 stores. All members must therefore agree before the table uses it.
     office upgraded;
     upgraded.agree_on(core::traits_of_exactly_once);
     CHECK(upgraded.fill_table() != expected);
@@ -117,7 +120,8 @@ TEST_CASE(
     CHECK(one.request(3, 1).why().code == errc::reply_lost);
     CHECK(one.request(3, 4).has_value());
     CHECK(one.request(3, 4).why().code == errc::reply_lost);
-    // Only the fixed cost of each session is left.
+    // The stored replies have been dropped, so the table counts only the fixed size of each
+    // session.
     const once::table& table = one.machine.requests();
     CHECK(table.bytes() == table.sessions() * detail::session_record().bytes());
 }

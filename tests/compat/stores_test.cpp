@@ -152,7 +152,8 @@ TEST_CASE("snapshots saved by 0.1 that refer to the state machine's files can be
 }
 
 TEST_CASE("tiered snapshots saved by 0.1 can be read") {
-    const compat::kept data("store-tiered");  // the newest in files, the others in the bucket
+    // The newest snapshot is in local files, and the older ones are in the bucket.
+    const compat::kept data("store-tiered");
     const object_snapshots<folder> bucket(folder{data / "1/bucket"},
                                           {.prefix = "compat", .object_bytes = 65536});
     check_all(tiered(file_snapshots(data / "1/snap"), bucket,

@@ -48,7 +48,8 @@ TEST_CASE("a follower gets the text of an error, and reply_lost instead of a vie
     REQUIRE(loop_cluster::eventually([&] { return leader.raise_level(seconds(20)).has_value(); }));
     REQUIRE(loop_cluster::eventually([&] { return follower.status().keyed; }));
 
-    // Both nodes are in this process, so the leader's pointer would work here. It must not arrive.
+    // Both nodes are in this process, so a pointer to the leader's error text would be valid at the
+    // follower. The follower must nevertheless receive a copy of the text.
     const error why = follower.execute("fail", seconds(20)).value().why();
     CHECK(std::string_view(why.where) == greeter::closed);
     CHECK(static_cast<const void*>(why.where) != greeter::closed);
@@ -57,7 +58,8 @@ TEST_CASE("a follower gets the text of an error, and reply_lost instead of a vie
     CHECK(lost.code == errc::reply_lost);
     CHECK(to_string(lost).find("Make apply return a std::string") != std::string::npos);
 
-    // Only the first attempt at the leader gets the view.
+    // A reply that contains a view is returned only to the first attempt, made at the leader. A
+    // retry fails with `reply_lost`.
     const once::request_key key{"client", 1, 0, leader.latest_until()};
     CHECK(leader.execute_once(key, "greet", seconds(20)).value().value().text == "hello");
     CHECK(to_string(leader.execute_once(key, "greet", seconds(20)).why()) == to_string(lost));

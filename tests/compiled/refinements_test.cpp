@@ -307,7 +307,8 @@ TEST_CASE("a precompiled node restores a state machine in place") {
 
 namespace {
 
-// Counts calls by the names that they have in policy_calls and slot_calls.
+// Counts the calls to each policy function. The counters have the same names as the functions in
+// policy_calls and slot_calls.
 class call_counts {
 public:
     void add(const std::string& name) {
@@ -468,7 +469,8 @@ TEST_CASE("a precompiled node calls every policy that is involved in a write or 
     CHECK(!published_in(posix_files{}, files.path + "/archive")->empty());
 }
 
-// A healthy single node never makes these calls, or does not expose their results.
+// Tests the policy calls that a healthy single node never makes, or whose results it does not
+// expose.
 TEST_CASE("the type-erased policy proxies forward the remaining calls and return their results") {
     call_counts calls;
     counting_policies mine(calls, "unused");

@@ -1,5 +1,5 @@
-// Tests of feature levels in configurations: their encoding, membership changes, and unsolicited
-// replies to the version marker.
+// Tests of feature levels in configurations: their encoding and membership changes. Also tests
+// unsolicited replies to the marker, the message that announces a node's protocol versions.
 
 #include <doctest/doctest.h>
 

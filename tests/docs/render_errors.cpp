@@ -20,7 +20,9 @@ raftkit::errc code_named(const std::string& name) {
 }  // namespace
 
 int main() {
-    std::deque<std::string> wheres;  // The table of subjects keeps pointers to these.
+    // Owns the `where` strings, because the library's table of error subjects (such as file names)
+    // keeps pointers to them.
+    std::deque<std::string> wheres;
     std::string code, os, detail, subject;
     const auto read_field = [](std::string& into) -> bool {
         return !std::getline(std::cin, into, '\t').fail();

@@ -236,8 +236,8 @@ void codes() {
 #endif
 
 #if __has_include(<openssl/core.h>)
-// A template, so that the node behind open() is not instantiated here.
-// tests/adapters/tls_open_test.cpp instantiates it.
+// This function is a template so that the node behind open() is not instantiated here.
+// tests/adapters/tls_open_test.cpp instantiates that node.
 template <class words>
 void opens_over(open_options options, tls::credentials keys) {
 #include <example/include/raftkit/open_over.hpp>

@@ -33,7 +33,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     return 0;
 }
 
-// One mutation in eight keeps its wrong checksums, because rejecting them is a property as well.
+// Mutates an input and then corrects its checksums. One mutation in eight keeps the wrong
+// checksums, so that the code that rejects them is fuzzed too.
 extern "C" std::size_t LLVMFuzzerCustomMutator(std::uint8_t* data, std::size_t size,
                                                std::size_t max, unsigned seed) {
     const std::size_t made = LLVMFuzzerMutate(data, size, max);

@@ -10,7 +10,8 @@ namespace {
 
 constexpr const char* hex_digits = "0123456789abcdefABCDEF";
 
-// Detects leaked key material: no word or line number in a message has eight hex digits in a row.
+// Returns true if the message `said` contains eight hex digits in a row. No word or line number
+// does, so such digits must be leaked key material.
 bool shows_digits(const std::string& said) {
     for (std::size_t at = 0; at + 8 <= said.size(); ++at) {
         if (said.substr(at, 8).find_first_not_of(hex_digits) == std::string::npos) return true;

@@ -35,7 +35,8 @@ void as_stranger(std::string_view text) {
         if (step != kvd::request_parser::step::request) break;
         FUZZ_PROPERTY(stranger.args() == known.args());
     }
-    FUZZ_PROPERTY(stranger.memory() <= 4096 + 40 * text.size());  // claimed sizes allocate nothing
+    // Memory use depends on the bytes received, not on the sizes that the client claims.
+    FUZZ_PROPERTY(stranger.memory() <= 4096 + 40 * text.size());
 }
 
 void run_logins(fuzz::byte_span input) {

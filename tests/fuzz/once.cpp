@@ -1,5 +1,5 @@
-// Fuzzes idempotent requests: decodes a session table from snapshot bytes and applies framed
-// commands to it.
+// Fuzzes idempotent requests: decodes a session table from snapshot bytes, and applies commands
+// that are prefixed with a request id.
 #include "fuzz.hpp"
 
 #include <raftkit/session/table.hpp>
@@ -11,7 +11,8 @@ namespace {
 
 constexpr once::bounds small{.table_bytes = 8192, .replies_a_session = 4, .window = seconds(3)};
 
-// Each entry is a u8 length and a framed command, and advances the log time by one second.
+// Applies `entries` to `table`. Each entry is a u8 length followed by a command that is prefixed
+// with its request id. Each entry advances the log time by one second.
 void feed(once::table& table, byte_reader entries) {
     for (i64 stamp = 0; entries.ok() && !entries.at_end();) {
         const fuzz::exact_copy held(entries.take_bytes(entries.take_u8()));

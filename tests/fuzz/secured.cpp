@@ -40,8 +40,8 @@ void begin(Stream& one, u8 seed) {
     if constexpr (Stream::secures) one.begin({.seed = seed, .record_max = seed + 1u}, {}, {});
 }
 
-// Returns the frames that a connection decodes, encoded again. One extra byte is appended if the
-// connection fails on invalid input.
+// Sends `bytes` to a connection over `Stream`, and returns the network frames that the connection
+// decoded, encoded again. One extra byte is appended if the connection fails on invalid input.
 template <class Stream>
 fuzz::bytes frames_through(byte_span bytes, u8 seed) {
     static poller loop;

@@ -1,5 +1,6 @@
-// Request bodies of sqlited, from the first check to the response. Each input is tried as a body
-// and as the SQL of a single statement. An exception that escapes fails the target.
+// Fuzzes how the sqlited example handles a request body, from validation to the response. Each
+// input is tried as a body and as the SQL of a single statement. An exception that escapes fails
+// the target.
 #include "fuzz.hpp"
 
 #ifdef RAFTKIT_FUZZ_SQLITE
@@ -32,8 +33,8 @@ const std::string& sql_of(const json& item) {
     return (item.is_array() ? item[0] : item).get_ref<const std::string&>();
 }
 
-// SQLite is the reference for the tokenizer: the original and the normalized SQL must be the same
-// statement, and whatever was cut off must contain no further statement.
+// Checks sqlited's SQL tokenizer against SQLite. The original and the normalized SQL must be the
+// same statement, and the text that normalization removed must contain no further statement.
 void check_normalization(const connection& on, const std::string& original,
                          const std::string& normalized) {
     FUZZ_PROPERTY(original.find('\0') == original.npos && original.starts_with(normalized));
@@ -54,7 +55,9 @@ void check_response(const connection& on, const std::string& body) {
 void check_write(const std::string& original, const std::string& admitted) {
     const connection on = open_database();
     {
-        const sqlited::replay entry(on, {});  // SQLite runs some pragmas while it prepares them.
+        // SQLite executes some pragmas while it prepares them, so the statements are prepared in
+        // the same restricted environment in which a log entry is applied.
+        const sqlited::replay entry(on, {});
         const json before = json::parse(original), after = json::parse(admitted);
         FUZZ_PROPERTY(before.size() == after.size());
         for (std::size_t index = 0; index < before.size(); ++index)
@@ -81,7 +84,8 @@ void check_body(std::string body) {
             FUZZ_PROPERTY(json::accept(why));
             continue;
         }
-        // A follower forwards the normalized body, and the leader admits it again.
+        // A follower forwards the normalized body to the leader, which validates it again and must
+        // accept it.
         std::string again = admitted;
         FUZZ_PROPERTY(sqlited::check_statements(again).empty());
         FUZZ_PROPERTY(admit_statements(again, use).empty() && again == admitted);
@@ -104,7 +108,8 @@ void run_sql(fuzz::byte_span input) {
 
 #else
 
-void run_sql(fuzz::byte_span) {}  // sqlited is not built either.
+// This fuzz target does nothing in a build that lacks the dependencies of the sqlited example.
+void run_sql(fuzz::byte_span) {}
 
 #endif
 

@@ -66,7 +66,8 @@ TEST_CASE("files open from reserved descriptors, and closing a file refills the 
         CHECK(files.sync_directory(where.path));
         CHECK(files.list(where.path));
         open.clear();
-        clients.take_all_descriptors();  // must not get the descriptors that were just closed
+        // The clients must not get the descriptors of the files that were just closed.
+        clients.take_all_descriptors();
     }
 }
 

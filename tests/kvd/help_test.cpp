@@ -29,7 +29,7 @@ std::vector<std::string> names_in(std::string_view text) {
             continue;
         }
         if (word.size() > 2 && word != "WATCH")
-            found.push_back(word);  // WATCH appears only as an unsupported command
+            found.push_back(word);  // Replies mention WATCH only to say that it is unsupported.
         word.clear();
     }
     return found;

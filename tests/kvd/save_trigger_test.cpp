@@ -25,7 +25,8 @@ TEST_CASE("a server snapshots after the configured entry count, or earlier if th
     rule.by_growth.interval.period = minutes(60 * 24 * 365);
     REQUIRE(rule.validate());
     CHECK(!rule.due(grown(999, 1 << 20), now));
-    CHECK(rule.due(grown(1000, 1 << 20), now));  // even though the log is small
+    // The entry count makes a snapshot due even though the log is small.
+    CHECK(rule.due(grown(1000, 1 << 20), now));
     CHECK(rule.due(grown(70, 70u << 20), now));
     CHECK(!rule.due(grown(70, 70u << 20, 100u << 20), now));  // the log is smaller than the state
     CHECK(rule.due(grown(500, 500u << 20, 100u << 20), now));

@@ -18,29 +18,36 @@ namespace models::identity {
 using u8 = std::uint8_t;
 inline constexpr u8 ids_max = 5, nobody = 0xff;
 
-/// The rules. Each test switches off at most one.
+/// Switches for the rules of member identity, M1 to M7 in node/README.md. Each test switches off at
+/// most one.
 struct rules {
-    bool votes_only_when_named = true;       // M1
-    bool history_founds_nothing = true;      // M2
-    bool all_founders_answer = true;         // M2
-    bool founds_on_request = false;          // M2, optional
-    bool counts_by_directory = true;         // M3
-    bool listens_to_newer_logs = true;       // M4
-    bool registers_only_voters = true;       // M5
-    bool newcomers_register_nobody = true;   // M5
-    bool promotes_after_catching_up = true;  // M6
-    bool gives_up_its_list = true;           // M7
+    bool votes_only_when_named = true;       // M1 in node/README.md
+    bool history_founds_nothing = true;      // M2 in node/README.md
+    bool all_founders_answer = true;         // M2 in node/README.md
+    bool founds_on_request = false;          // an optional part of M2 in node/README.md
+    bool counts_by_directory = true;         // M3 in node/README.md
+    bool listens_to_newer_logs = true;       // M4 in node/README.md
+    bool registers_only_voters = true;       // M5 in node/README.md
+    bool newcomers_register_nobody = true;   // M5 in node/README.md
+    bool promotes_after_catching_up = true;  // M6 in node/README.md
+    bool gives_up_its_list = true;           // M7 in node/README.md
 };
 
-/// One character for each id: `.` no member; `u` a voter whose directory is not named; `V` and `L`
-/// a voter and a learner with the original directory; `v` and `l` the same with the replacement.
+/// A configuration, written as one character for each node id. `.` is not a member. `u` is a voter
+/// whose data directory the configuration does not record. `V` and `L` are a voter and a learner
+/// with the original data directory. `v` and `l` are a voter and a learner with the replacement.
 using configuration = std::string_view;
 
 struct scenario {
-    std::vector<configuration> history;  // [0] is the bootstrap list; a repeated entry is a write.
-    u8 wipeable = 0;                     // a bit set of the node ids that may be wiped
-    u8 wiped_with_list = 0;  // bit set: may restart with the bootstrap list after a wipe
-    u8 old_version = 0;      // bit set: answers every introduction, as 0.2 does
+    // The configurations in log order, starting with the bootstrap configuration. A repeated
+    // configuration stands for an ordinary write.
+    std::vector<configuration> history;
+    u8 wipeable = 0;  // a bit set of the node ids that may be wiped
+    // A bit set of the node ids that may restart with the bootstrap configuration after a wipe.
+    u8 wiped_with_list = 0;
+    // A bit set of the node ids that behave like release 0.2: they answer every introduction, the
+    // message with which a bootstrapping node asks to be registered.
+    u8 old_version = 0;
     bool old_disks_return = false;
 };
 
@@ -52,7 +59,8 @@ class model {
 public:
     struct directory {
         u8 exists = 0, last = 0, has_list = 0, founder = 0;
-        u8 answers = 0;  // one bit for each id that has registered it
+        // One bit for each node that has registered this directory during bootstrapping.
+        u8 answers = 0;
     };
     struct state {
         std::array<std::array<directory, 2>, ids_max> disks{};
@@ -130,9 +138,9 @@ private:
         return own.last == 0 && own.has_list == 0 ? "....." : story_.history[own.last];
     }
 
-    // Returns true if node `judge` associates the id `peer` with the mounted directory. An original
-    // founder has met the other originals. Any other node is assumed to have met whichever
-    // directory is mounted.
+    // Returns true if node `judge` accepts the data directory that is mounted at node `peer` as
+    // belonging to that id. A founding member with its original directory has met the other
+    // original directories. Any other node is assumed to have met whichever directory is mounted.
     bool recognizes(const state& now, u8 judge, u8 peer) const {
         const configuration members = members_at(now, judge);
         if (members[peer] == '.' || is_named(now, members, peer)) return true;
@@ -260,8 +268,8 @@ private:
         if (is_quorum(members, stored)) step("commits", next);
     }
 
-    // The leader adds only a directory that it has met, and promotes only a learner that has caught
-    // up.
+    // Returns true if the leader may append the configuration after `history[last]`. The leader
+    // adds only a data directory that it has met, and promotes only a learner that has caught up.
     bool may_append(const state& now, u8 last) const {
         const configuration from = story_.history[last];
         const configuration to = story_.history[last + 1U];

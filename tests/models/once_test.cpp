@@ -28,9 +28,13 @@ struct once_model {
     static constexpr once::bounds one_session{.table_bytes = 1024, .window = seconds(window)};
 
     struct client {
-        u8 until = 0, copies = 0, settles = 0;  // until is 0 before the client starts
+        // `until` is the request's expiry time, or 0 before the client starts. `copies` counts the
+        // request's copies in the log, and `settles` counts the attempts to cancel it.
+        u8 until = 0, copies = 0, settles = 0;
         u8 executed = 0, told_never = 0, executed_late = 0, denied = 0;
-        u8 record = 0, record_until = 0;  // 1: executed, 2: settled
+        // `record` is the table's entry for the request: 0 for none, 1 for executed, 2 for
+        // cancelled.
+        u8 record = 0, record_until = 0;
     };
     struct state {
         client clients[2];
@@ -78,8 +82,8 @@ struct once_model {
     static once::request_key key_of(u8 who, u8 until, bool settles) {
         return {who == 0 ? "a" : "b", 1, 0, instant{seconds(until).ns}, false, settles};
     }
-    // Rebuilds the table. Each record is inserted at the time that its `until` implies, into a
-    // table that has space for both sessions.
+    // Rebuilds the session table from the model state. Each record is inserted one `window` before
+    // its expiry time, into a table that has space for both sessions.
     static once::table table_of(const state& now) {
         once::table made({.window = one_session.window});
         made.pass_time(-1);

@@ -66,8 +66,8 @@ std::size_t polls_until_done(cluster& c, recording_read& asked) {
     for (; asked.ends == 0 && polls < 100; ++polls) c.poll();
     return polls;
 }
-// The first read invalidates the lease, because the node cannot know whether its host was suspended
-// before. This function gets that read out of the way.
+// Performs a node's first read, so that later reads can use the lease. The first read always
+// invalidates the lease, because the node cannot know whether its host was suspended before.
 void establish_lease(running_cluster& c) {
     asked<operation> first;
     c.node(c.lead).read(first);
@@ -314,8 +314,8 @@ TEST_CASE("a read within its staleness bound needs no message, and any other rea
     recording_read first(c, c.other, bound);
     CHECK(wait_for(c, first) == errc::ok);
     CHECK(first.staleness == duration{});
-    // While bounded reads keep arriving, none of them waits, and the follower sends two ReadIndex
-    // requests per staleness bound.
+    // While reads with a staleness bound keep arriving, none of them waits. The follower sends two
+    // ReadIndex requests in each period of that length.
     for (int k = 0; k < 100; ++k) {
         c.run(milliseconds(10));
         recording_read next(c, c.other, bound);
@@ -435,7 +435,7 @@ TEST_CASE(
     CHECK(c.status(c.other).elections > 0);
     CHECK(c.leader() == c.lead);
     CHECK(c.status(c.lead).term == term);
-    // The second follower learns of the exit later, and has a shorter log.
+    // The other follower learns later that the leader's process has exited, and has a shorter log.
     c.hub.cut({c.lead}, {c.other}, false);
     const u64 third = 6 - c.lead - c.other;
     c.hub.cut({c.lead}, {third});

@@ -245,8 +245,8 @@ void randomize_options(durable_cluster::seat& one, prng& random) {
     one.rules.compaction.entries = random.below(8);
 }
 
-// Only node 3 loses its state machine's file and may repair itself. The other nodes must be able to
-// start after every other fault.
+// Injects one random fault. Only node 3 can lose its state machine's file, and only node 3 is
+// allowed to repair itself. The other nodes must be able to restart after any fault that they get.
 void inject_random_fault(durable_cluster& c) {
     const u64 leader = c.leader();
     const u64 id = leader != 0 && c.random.below(4) == 0 ? leader : 1 + c.random.below(4);

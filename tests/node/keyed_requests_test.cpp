@@ -40,8 +40,8 @@ struct keyed_cluster
         other = follower();
         run(milliseconds(300));
     }
-    // The first idempotent request makes the leader enable the feature. It increments the register
-    // once.
+    // Submits a first idempotent request, which makes the leader enable idempotent requests for the
+    // cluster. The request increments the register once.
     void enable_idempotent_requests() {
         node_keyed_increment first;
         REQUIRE(execute_once(other, first).code == errc::ok);

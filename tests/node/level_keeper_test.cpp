@@ -156,7 +156,8 @@ TEST_CASE("portable replies are agreed after the last 0.2 node is upgraded, and 
         CHECK(c.core->members().traits ==
               (needed ? core::traits_of_exactly_once : core::trait_keyed));
 
-        // An application whose reply type no longer needs a conversion can still be a member.
+        // A node stays compatible with the cluster if its reply type no longer needs conversion to
+        // the portable form (the form without padding or pointers).
         c.reply_converter = nullptr;
         CHECK_FALSE(c.keeper.check_supported(c.core->members()));
     }

@@ -159,8 +159,8 @@ TEST_CASE(
     CHECK(c.set(1, 1).code == errc::ok);
     CHECK(c.node(lead).members()->level == 1);
     CHECK(c.at(lead).heard.levels.empty());
-    // The old leader's files still contain the overwritten entry, even after a restart, until
-    // compaction removes it.
+    // The old leader's entry that raised the feature level was overwritten. Its log files still
+    // contain that entry, even after a restart, until compaction removes it.
     for (const bool restarts : {false, true}) {
         c.at(lead).disk.highest_level = 2;
         if (restarts) restart_with_version(c, lead, false);
@@ -227,7 +227,8 @@ TEST_CASE("NuRaft #30, #33, #569: priorities do not affect voting") {
     REQUIRE(c.set(1, 1).code == errc::ok);
     c.crash(lead);
     c.cut_off(other, false);
-    CHECK(c.elect() == 3);  // No other running node has the entry.
+    // Node 3 wins despite its priority of 0, because no other running node has the last entry.
+    CHECK(c.elect() == 3);
     CHECK(wait_until_leader(c, other) == other);
 }
 

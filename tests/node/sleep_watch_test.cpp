@@ -1,5 +1,6 @@
 // While a host is suspended, its monotonic clock stands still and the other nodes continue. These
-// tests check that no lease or promise to a leader relies on that clock alone.
+// tests check that neither a leader's lease nor a follower's promise to honour that lease relies on
+// the monotonic clock alone.
 
 #include <node/support/cluster.hpp>
 
@@ -34,7 +35,8 @@ bool served_from_lease(test_node& leader, instant now) {
 TEST_CASE("a suspension is reported once, and an ambiguous reading counts as a suspension") {
     slept = seconds(100), between = {};
     suspension::watch watch;
-    CHECK(watch.slept(&fake_sleep));  // There is no earlier reading.
+    // The first call reports a suspension, because it has no earlier clock reading to compare with.
+    CHECK(watch.slept(&fake_sleep));
     CHECK_FALSE(watch.slept(&fake_sleep));
     slept = slept + milliseconds(1);
     CHECK(watch.slept(&fake_sleep));
@@ -43,7 +45,8 @@ TEST_CASE("a suspension is reported once, and an ambiguous reading counts as a s
     for (int k = 0; k < 1000; ++k) CHECK_FALSE(watch.slept(&fake_sleep));
     between = seconds(2);
     CHECK(watch.slept(&fake_sleep));
-    slept = slept + seconds(1);  // This is less than the previous reading's delay.
+    // This suspension is shorter than the 2 s of uncertainty in the previous clock reading.
+    slept = slept + seconds(1);
     between = {};
     CHECK(watch.slept(&fake_sleep));
     CHECK_FALSE(watch.slept(&fake_sleep));
@@ -77,7 +80,7 @@ TEST_CASE("a leader that was replaced while its host was suspended serves no rea
     REQUIRE(c.run_until([&] { return first.ok(); }));
     c.node(old).read(leased);
     c.at(old).drive->poll(c.now);
-    CHECK(leased.ok());  // The lease served it.
+    CHECK(leased.ok());  // The leader served the read from its lease.
 
     // The leader has lost its connections when its host resumes.
     c.cut_off(old);
@@ -97,7 +100,8 @@ TEST_CASE("a leader that was replaced while its host was suspended serves no rea
 }
 
 TEST_CASE("a node with a clock or a manual drive checks whether its host was suspended") {
-    // The first check of a clock has no earlier reading, so that read needs a round trip.
+    // The first check for a suspension has no earlier clock reading to compare with, so the first
+    // read needs a round trip to a quorum.
     for (const bool has_clock : {true, false}) {
         cluster custom(2, with_leases);
         custom.opens_through_drive = false;

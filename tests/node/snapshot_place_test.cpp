@@ -14,8 +14,8 @@ TEST_CASE(
     c.elect();
     REQUIRE(c.set(1, 1).code == errc::ok);
     const index_t before = c.status(1).applied;
-    // The state machine is busy with the second command. The capture and the third command run in
-    // its next step.
+    // The state machine is kept busy with the second command. The snapshot capture and the third
+    // command then run together in its next job.
     c.at(1).gate.closed = true;
     set_command second(1, 2), third(1, 3);
     c.node(1).propose(second);
@@ -32,7 +32,7 @@ TEST_CASE(
     REQUIRE(c.run_until([&] { return ticket.done() && third.done(); }));
     REQUIRE(ticket.ok());
     CHECK(ticket.id.at.index == index_t{before.value + 1});
-    // A restart therefore applies only the third command on top of the snapshot.
+    // The snapshot ends at the second command, so a restart applies only the third on top of it.
     c.crash(1);
     REQUIRE(c.start(1));
     REQUIRE(c.run_until([&] { return c.status(1).applied.value > before.value + 1; }));

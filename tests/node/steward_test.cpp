@@ -98,7 +98,8 @@ struct autopilot_cluster : cluster {
     }
     waits waits_for() { return status(elect()).care.waits_for; }
 
-    node_id elsewhere;  // This node is not at its configured address.
+    // The id of a node that runs somewhere other than at its configured address.
+    node_id elsewhere;
 };
 
 constexpr member_care::options heals{.takes_back = true};
@@ -126,7 +127,7 @@ TEST_CASE("a wiped voter is removed, added and promoted, and the status reports 
     CHECK(c.members().away.empty());
     CHECK(c.waits_for() == waits::nothing);
     CHECK(c.values(wiped).size() == 2);
-    // The node counts towards the quorum again.
+    // The wiped node counts towards the quorum again.
     c.crash(6 - wiped - c.leader());
     CHECK(c.set(3, 3).code == errc::ok);
 }
@@ -213,8 +214,8 @@ TEST_CASE(
     c.crash(lead);
     REQUIRE(c.start(lead));
     c.elect();
-    // The leader sees only incoming connections, which do not prove that the process is at the
-    // member's address.
+    // The leader sees only incoming connections from the wiped node. They do not prove that this
+    // process runs at the member's configured address.
     for (int second = 0; second < 30; ++second, c.run(seconds(1))) {
         c.at(c.leader())
             .heard.refusals.push_back({{wiped}, refusal_reason::other_incarnation, false});
@@ -346,7 +347,8 @@ TEST_CASE("leadership settles on a voter that a long-offline member accepts") {
     }
     c.elect();
     c.run(seconds(1));
-    // A newly elected node 1 has node 2 as its first peer, and node 2 has node 1.
+    // The order of the peers matters: as a newly elected leader, node 1 lists node 2 first, and
+    // node 2 lists node 1 first.
     for (const u64 id : {3u, 1u}) {
         if (c.leader() == id) continue;
         asked<leadership_transfer> request;

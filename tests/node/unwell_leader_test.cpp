@@ -56,8 +56,8 @@ TEST_CASE("a leader whose log hangs steps down if the transfer fails, and waits 
     const u64 next = wait_for_other_leader(c, hung);
     CHECK(step_down_reasons(c, hung).size() == 1);
     CHECK(c.set(3, 3).code == errc::ok);
-    // The other nodes are unreachable. The node must not campaign until its log write has
-    // completed.
+    // The other nodes become unreachable. The former leader must still not campaign until its hung
+    // log write has completed.
     for (u64 id = 1; id <= 3; ++id) {
         if (id != hung) c.cut_off(id);
     }
@@ -87,7 +87,8 @@ TEST_CASE("a leader with a full disk transfers leadership to a node with free sp
     CHECK(c.set(2, 2).code == errc::ok);
     REQUIRE(step_down_reasons(c, full).size() == 1);
     CHECK(step_down_reasons(c, full)[0].code == errc::no_space);
-    // For a minute the node does not campaign, even if there is an election.
+    // The node whose disk was full does not campaign for a minute, even if the cluster loses its
+    // leader.
     c.at(full).disk.full = false;
     REQUIRE(c.run_until([&] { return c.values(full).size() == 2; }));
     const u64 elections = c.status(full).elections;

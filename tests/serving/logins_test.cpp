@@ -57,8 +57,9 @@ struct login_fixture : gate {
             REQUIRE(errno == EINTR);
         }
     }
-    // Runs until no login is pending. Returns the number of event-loop iterations: one for each
-    // hash and one for each group of admitted clients.
+    // Runs until no login is pending, and returns the number of event-loop iterations. Each
+    // password hash takes one iteration, and so does each group of clients that are accepted
+    // together.
     int settle() {
         int turns = 0;
         for (; std::ranges::any_of(all, &visitor::is_checked); ++turns) turn();
@@ -137,7 +138,8 @@ TEST_CASE("only the user's exact password is accepted, even after a successful l
 }
 
 TEST_CASE("a remembered password is checked first, and many equal logins need few hashes") {
-    // In real time, a slow hash would go first whenever the quick ones took more than 20 ms.
+    // The clock is stopped to fix the order of the password checks. In real time, a slow hash would
+    // run first whenever the quick hashes of cached passwords had taken more than 20 ms.
     const testing_support::manual_clock stopped;
     login_fixture here(line_of("app", "right", "write"));
     here.connect("app", "right");
@@ -150,7 +152,9 @@ TEST_CASE("a remembered password is checked first, and many equal logins need fe
     CHECK(here.settle() == 3);
     CHECK(here.said == "app+app+app+app+app-");
     for (int each = 0; each < 100; ++each) here.connect("app", "right");
-    CHECK(here.settle() == 100 / 4);  // one hash, which also admits the first group
+    // One hash serves all 100 logins. Each event-loop iteration accepts four of them, including the
+    // iteration that completes the hash.
+    CHECK(here.settle() == 100 / 4);
 }
 
 TEST_CASE("many waiting logins are admitted in small groups, using the current users file") {
@@ -196,7 +200,8 @@ TEST_CASE("a deprioritized login can be evicted to admit a new connection") {
 TEST_CASE("a correct password is remembered even if its client is evicted during the hash") {
     login_fixture here(line_of("app", "right", "write"));
     visitor& evicted = here.connect("app", "right");
-    here.turn();  // completes the quick hash and starts the slow one
+    // This iteration completes the cache lookup (a quick hash) and starts the full password hash.
+    here.turn();
     evicted.leave();
     here.turn();
     const visitor& again = here.connect("app", "right");
@@ -268,7 +273,7 @@ TEST_CASE("an unauthenticated connection is evicted after its grace period, or c
     CHECK_FALSE(among.has_room(begin + raftkit::milliseconds(999)));
     places[0].waits = places[7].failed = true;
     among.make_room(begin);
-    among.make_room(begin + seconds(1));  // a slot is free, so nothing is evicted
+    among.make_room(begin + seconds(1));  // A connection slot is free, so no connection is closed.
     places[7].take(among, begin + seconds(1), [] {});
     among.make_room(begin + seconds(1));
     CHECK(ended == std::vector<std::size_t>{7, 1});

@@ -233,13 +233,13 @@ TEST_CASE("a node that receives no entries and is not in its configuration count
     now.last = {10};
     CHECK(!removed_at(100));
     CHECK(!removed_at(104));
-    now.last = {11};  // it is catching up, and a later entry may add it
+    now.last = {11};  // Node 3 is catching up, and a later entry may add it to the cluster.
     CHECK(!removed_at(105));
     CHECK(!removed_at(109));
     CHECK(removed_at(110));
     add(3);
     CHECK(!removed_at(111));
-    members = {};  // it is waiting to be added for the first time
+    members = {};  // Node 3 is waiting to be added for the first time.
     CHECK(!removed_at(112));
     CHECK(!removed_at(200));
 

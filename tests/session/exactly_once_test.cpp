@@ -199,7 +199,8 @@ TEST_CASE("replies and session tables do not depend on batch boundaries") {
     }
 }
 
-// Equal replies take a fast path, and rarely used sessions expire in the middle of a batch.
+// This test covers two special cases: the fast path for consecutive equal replies, and rarely used
+// sessions that expire in the middle of a batch.
 TEST_CASE("batch boundaries do not matter with equal replies, rejections and idle sessions") {
     constexpr once::bounds brief{.replies_a_session = 2, .window = duration{20'000}};
     for (u64 seed = 1; seed <= 60; ++seed) {

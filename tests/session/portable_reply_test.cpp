@@ -1,5 +1,5 @@
-// Tests of the conversions to and from the portable form of replies, which is a storage and wire
-// format.
+// Tests of the conversions to and from the portable form of a reply, which has no pointers and has
+// its padding zeroed. Nodes store replies in this form and send it to each other.
 
 #include <raftkit/session/detail/portable_reply.hpp>
 
@@ -30,7 +30,8 @@ template <class Reply>
 std::string bytes_of(const Reply& reply) {
     return {reinterpret_cast<const char*>(&reply), sizeof reply};
 }
-// Overwrites insignificant bytes with garbage, as the stack of another process would.
+// Overwrites the bytes from `begin` to `end` with garbage, like the uninitialized padding in a
+// reply from another process.
 std::string with_garbage(std::string bytes, std::size_t begin, std::size_t end) {
     return bytes.replace(begin, end - begin, end - begin, '\x5a');
 }

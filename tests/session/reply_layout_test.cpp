@@ -1,5 +1,5 @@
-// Tests of the detection of pointers and padding in reply types. Members built by different
-// compilers must agree on both, and no type may break the build.
+// Tests of the detection of pointers and padding in reply types. Nodes built by different compilers
+// must detect the same pointers and padding, and the detection must compile for every type.
 
 #include <raftkit/session/detail/reply_layout.hpp>
 
@@ -104,7 +104,8 @@ struct copies_text {
     copies_text(const char* text) noexcept : first(*text) {}
     char first;
 };
-// The default constructor is invalid for a T that has none, which is legal until it is used.
+// The default constructor of this template does not compile if T has no default constructor. That
+// is legal as long as nothing instantiates it.
 template <class T>
 struct strong_type {
     constexpr strong_type() : value() {}

@@ -1,4 +1,5 @@
-// Tests of the session table: its verdicts, bounds, encoding and forecasts.
+// Tests of the session table, which deduplicates requests: its verdicts, size limits and encoding,
+// and its predictions of which entries will be executed.
 
 #include <doctest/doctest.h>
 
@@ -134,7 +135,7 @@ TEST_CASE("replies beyond the size or count limit are dropped, but their executi
     CHECK(log.ask(log.key("a", 996)) == verdict::reply_lost);
     CHECK(log.ask(log.key("a", 997)) == verdict::same_reply);
     CHECK(log.reply == "997");
-    // Equal replies count as one towards the limit.
+    // Consecutive equal replies count as one towards the limit on stored replies per session.
     for (u64 number = 1; number <= 1000; ++number) log.ask(log.key("b", number));
     CHECK(log.ask(log.key("b", 1)) == verdict::same_reply);
 }
@@ -151,7 +152,8 @@ TEST_CASE("iggy #3753, dragonboat's eviction: a full table rejects new sessions 
         REQUIRE(log.ask(log.key("first", number), std::to_string(number)) == verdict::execute);
     CHECK(log.settle(log.key("in doubt", 1)) == verdict::never);
     CHECK(log.table.bytes() <= small.table_bytes);
-    // Sessions expire although no client closes them, and each entry expires only a few.
+    // Sessions expire although no client closes them. Applying one log entry removes only a few
+    // expired sessions.
     const u64 before = log.table.sessions();
     log.pass(small.window * 2);
     log.pass(seconds(1));

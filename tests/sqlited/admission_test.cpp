@@ -36,7 +36,7 @@ TEST_CASE("statements that leave state in the writer's connection are rejected b
         CHECK(contains(rejection, "the schema temp"));
         CHECK(contains(rejection, R"("statement":1)"));
 
-        // An entry that is already in the log still executes.
+        // The rejected statement must still execute if it is already in the log.
         here.start();
         CHECK(here.execute(sql).starts_with(R"({"results")"));
         const connection& writer = here.machine->now()->writer();
@@ -99,7 +99,7 @@ TEST_CASE("a query for a pragma reports the value that writes use") {
     while (sqlite3_step(pragmas->get()) == SQLITE_ROW) {
         const std::string name =
             reinterpret_cast<const char*>(sqlite3_column_text(pragmas->get(), 0));
-        // These pragmas count events, list what is loaded, or perform an action.
+        // Skip the pragmas that count events, list what is loaded, or perform an action.
         if (name == "data_version" || name.ends_with("_list") || name.starts_with("wal_") ||
             name == "incremental_vacuum" || name == "shrink_memory" ||
             name == "case_sensitive_like") {

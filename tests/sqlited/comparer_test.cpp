@@ -1,4 +1,5 @@
-// The digest of a database's content, and its comparison at one log index.
+// Tests the digest of a database's content, and how members compare their digests at the same log
+// index.
 
 #include <sqlited/comparer.hpp>
 #include <sqlited/content_digest.hpp>
@@ -110,7 +111,9 @@ TEST_CASE("a scan sees the state at its mark while later writes are applied") {
         "(SELECT 1 UNION ALL SELECT k + 1 FROM n WHERE k < 20000) SELECT k FROM n");
     const u64 before = digest_of(*here.machine->now()->reader());
     here.entry(mark_entry(1));
-    const auto pinned = here.machine->now()->pin();  // As if the scan started late.
+    // Pin the current database state, to simulate a digest scan that starts only after later
+    // writes.
+    const auto pinned = here.machine->now()->pin();
     REQUIRE(pinned);
     here.execute("DELETE FROM big WHERE rowid = 20000");
     CHECK(here.wait_for_scan(1).digest == before);
@@ -122,7 +125,8 @@ TEST_CASE("a member compares only with the claim for its newest mark") {
     folder place("compare-claims");
     comparing_member here(place);
     for (u64 id = 1; id <= 20; ++id) here.entry(mark_entry(id));
-    for (u64 id = 1; id < 20; ++id) here.wait_for_scan(id);  // Finished or superseded.
+    // Each of these scans either finishes or is superseded by a newer one.
+    for (u64 id = 1; id < 20; ++id) here.wait_for_scan(id);
     const comparison mine = here.wait_for_scan(20);
     REQUIRE(mine.digest);
     here.entry(claim_entry({mine.at.value - 1}, *mine.digest + 1, {2}));

@@ -1,9 +1,11 @@
-// Checkpoints on a second connection, with a commit placed in the window of SQLite's WAL-reset bug.
+// Tests checkpoints that run on a second connection. A commit is placed in the race window of
+// SQLite's WAL-reset bug, in which a checkpoint misses that the WAL was reset and rows are lost.
 //
-// The window opens when a checkpoint has read the header of the WAL index, and SQLite makes no call
-// in it that a test could intercept. The closest one is the memory barrier between its reads of the
-// header's two copies (sqlite.org/walformat.html). The test commits there, and shows the old second
-// copy until SQLite's next call, so the checkpoint sees what it would see if it had lost the race.
+// The race window opens when a checkpoint has read the header of the WAL index. During the window,
+// SQLite makes no call that a test could intercept. The closest call is the memory barrier between
+// SQLite's reads of the header's two copies (sqlite.org/walformat.html). The test commits at that
+// barrier, and keeps the old second copy visible until SQLite's next call. The checkpoint therefore
+// sees the same header as if it had lost the race.
 
 #include <array>
 #include <functional>
@@ -96,7 +98,9 @@ TEST_CASE("no rows are lost after a commit resets the WAL just as a checkpoint s
         log.end();
         REQUIRE(race.happened());
     }
-    here.execute(insert_pages(1200));  // The next checkpoint would skip the WAL's first frames.
+    // If the bug had occurred, the checkpoint after this write would skip the first pages in the
+    // WAL.
+    here.execute(insert_pages(1200));
     CHECK(rows(*here.machine, "SELECT count(*), a FROM (SELECT 1 FROM t), raced")
               .find("[[2300,7]]") != std::string::npos);
     CHECK(rows(*here.machine, "PRAGMA integrity_check").find(R"([["ok"]])") != std::string::npos);

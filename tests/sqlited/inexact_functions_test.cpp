@@ -1,5 +1,6 @@
 // Tests that SQL functions whose results may differ between nodes are detected before a statement
-// enters the log, and tests of the sample results that nodes compare.
+// enters the log. Also tests the sample results of those functions, which nodes compare with each
+// other.
 
 #include <sqlited/inexact_functions.hpp>
 #include <sqlited/machine_results.hpp>

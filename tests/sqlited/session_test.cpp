@@ -1,4 +1,5 @@
-// Tests the catch-all exception handler of a request. No known request throws, so the test throws.
+// Tests the catch-all exception handler of a request. No known request causes an exception, so the
+// test throws one itself.
 
 #include <sqlited/session.hpp>
 

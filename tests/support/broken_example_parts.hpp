@@ -150,8 +150,8 @@ private:
     std::map<node_id, u64> known_;
     bool writing_ = false;
 };
-// Has attach(), so it claims that a poller wakes its node. It sends only after members() has been
-// called.
+// A transport that defines attach(), and thereby claims that a poller wakes its node. It sends
+// messages only after members() has been called.
 struct attached_post : broken_post {
     using broken_post::broken_post;
     result<void> attach(poller&) { return {}; }
@@ -179,8 +179,8 @@ struct post_places {
     void clear() { posts.clear(); }
 };
 
-// The cabinet has no disk, so this struct counts the syncs and rewritten bytes that a disk would
-// see.
+// The example's snapshot store, `cabinet`, has no disk. This struct counts the syncs and rewritten
+// bytes that a disk would see.
 struct cabinet_disk {
     cabinet_defect how{};
     u64 syncs = 0, rewritten = 0;

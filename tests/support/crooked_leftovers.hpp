@@ -1,6 +1,7 @@
 #pragma once
-// A crooked_store without defects of its own that also implements leftover(), which returns the
-// chunks of an interrupted install. That function can be given one defect at a time.
+// A snapshot store that implements leftover(), which returns the chunks of an interrupted install.
+// A test can inject one defect at a time into that function. The rest of the store is a
+// crooked_store (crooked_store.hpp) with no defect enabled.
 
 #include <support/crooked_store.hpp>
 

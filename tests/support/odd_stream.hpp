@@ -1,8 +1,8 @@
 #pragma once
-// A stream without cryptography that uses every freedom of the stream interface: handshakes of
-// several steps, records of any size, buffered input that the poller cannot see, delayed output,
-// and a disconnect at any byte. It lets the transport be tested without OpenSSL. A record is a u16
-// length followed by the payload with all bits inverted.
+// A stream without cryptography that shows every unusual behaviour that the stream interface
+// allows: handshakes of several steps, records of any size, buffered input that the poller cannot
+// see, delayed output, and a disconnect at any byte. It lets the transport be tested without
+// OpenSSL. A record is a u16 length followed by the payload with all bits inverted.
 
 #include <array>
 #include <optional>
@@ -20,7 +20,8 @@ struct odd_setup {
     u64 seed = 1, steps = 2, record_max = 100;
     u64 ends_within = 0;    // A connection fails within this many bytes read; 0 means never.
     duration step_takes{};  // The CPU time of one handshake step.
-    bool trickles = false;  // read() returns one byte, and so stops at the end of every frame.
+    // If true, read() returns one byte at a time, so no read crosses the end of a network frame.
+    bool trickles = false;
     mutable u64 begun = 0;
 
     static tcp_streams::mode mode() noexcept { return tcp_streams::mode::secure; }
@@ -44,8 +45,8 @@ public:
         left_ = all.ends_within != 0 ? 1 + random_.below(all.ends_within) : ~u64{0};
         if (dialled_) out_ = "?";
     }
-    // As in TLS 1.3, the connecting side sends the last handshake message, and its hello may arrive
-    // together with it.
+    // As in TLS 1.3, the connecting side sends the last handshake message. The transport's hello
+    // message may arrive together with that message.
     result<void> secure(const tcp_socket& over) noexcept {
         const duration until = raftkit::detail::thread_time() + step_takes_;
         while (raftkit::detail::thread_time() < until) continue;

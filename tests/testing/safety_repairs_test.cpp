@@ -24,7 +24,9 @@ TEST_CASE("a repair may lose entries but not a vote, and requires a corrupted di
     longer.check.repaired({2}, hard, {}, {{2}, {1}});
     CHECK(longer.says("last 2/1"));
 
-    // The node's lost acknowledgements count until its fence is lifted.
+    // A repaired node is fenced: its voting is restricted until its log is complete again. Until
+    // the fence is lifted, the checker still counts the node's acknowledgements of entries that it
+    // lost.
     damaged.check.repaired({2}, hard, {}, {});
     damaged.commit(1, 1);
     REQUIRE(damaged.check.ok());

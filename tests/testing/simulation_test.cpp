@@ -409,7 +409,8 @@ TEST_CASE("a state machine in exactly_once is tested with retries, or the report
     check_report(report, true, {", retries "});
     CHECK(report.retries > 20);
     CHECK(report.text.find("Not checked: retries") == std::string::npos);
-    // The Transport of simulate() has no send_note.
+    // The transport that simulate() uses has no send_note(), so the cluster cannot enable
+    // idempotent requests.
     check_report(simulate<tickets>(1, flaw::none, some_key, quiet(0)), true,
                  {"Not checked: retries, because no retry received a reply"});
     check_report(

@@ -20,8 +20,8 @@ constexpr u64 seeds_default = 500;
 constexpr u64 seeds_default = 30;
 #endif
 
-// Returns a plan with many lease reads and few other faults, which would end most leases before a
-// suspension could.
+// Returns a simulation plan with many lease reads and few faults other than suspensions. Other
+// faults would end most leases before a suspension could affect them.
 swarm sleepy(u64 seed) {
     swarm drawn = draw_swarm(seed);
     drawn.sleeps = true;

@@ -1,5 +1,6 @@
-// Simulated clusters with far more wipes and replacements than an ordinary seed has. The mutants of
-// the member identity rules (tests/mutants/list.txt) must fail here.
+// Simulates clusters with far more disk wipes and member replacements than an ordinary simulation
+// has. These tests must detect each mutant in tests/mutants/list.txt that breaks a rule of member
+// identity.
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 #pragma once
-// Checks that the TCP transport must pass over any stream type.
+// Shared checks for the TCP transport, which must succeed with every stream type.
 
 #include <raftkit/testing/conform/transport.hpp>
 
@@ -62,8 +62,8 @@ void send_entry(Node& from, u64 to, const std::string& text) {
     from.transport.send(envelope{{to}, 0, append_request{{1}, {}, {}, {}, 0, one}});
 }
 
-// Sends entries of the given sizes and nothing else, so a frame that is stuck in a buffer that the
-// poller cannot see fails the check.
+// Sends entries of the given sizes and checks that they arrive. Nothing else is sent, so the check
+// fails if a message is stuck in a stream buffer that the poller cannot see.
 template <class Network, class Node>
 void check_arrives(Network& net, Node& from, u64 to, Node& at, const std::vector<u64>& sizes) {
     at.mail.clear();

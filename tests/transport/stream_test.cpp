@@ -1,5 +1,5 @@
-// Tests of the TCP transport over a stream that uses every freedom that transport/stream.hpp
-// allows.
+// Tests of the TCP transport over a stream that shows every unusual behaviour that
+// transport/stream.hpp allows.
 #include <raftkit/transport/stream.hpp>
 
 #include <doctest/doctest.h>
@@ -95,8 +95,9 @@ TEST_CASE("unauthenticated handshakes use a bounded share of time, and all of th
         return std::all_of(callers.begin(), callers.end(),
                            [](raw_peer& each) { return each.listen() && !each.received.empty(); });
     }));
-    // Handshakes may use a tenth of the time. The bound allows a margin and omits the last step,
-    // whose pause has not elapsed yet.
+    // The transport spends at most a tenth of its time on handshakes, by pausing after each step.
+    // The expected duration has a margin of 5 ms, and omits the last step, whose pause has not
+    // elapsed yet.
     CHECK(monotonic_now() - begun >= (step * (count - 1) - milliseconds(5)) * 10);
     CHECK(net.calls < 10 * count);  // waiting handshakes do not wake the event loop
 }
@@ -144,6 +145,7 @@ TEST_CASE("time_share allows a burst after an idle period and then its fixed fra
         if (worked == milliseconds(5)) CHECK(now == begin + milliseconds(4));
     }
     CHECK(worked == milliseconds(105));
-    tenth.spend(begin + seconds(2), milliseconds(200));  // an expensive step is charged in full
+    // An expensive handshake step counts in full against the time budget.
+    tenth.spend(begin + seconds(2), milliseconds(200));
     CHECK(tenth.again() == begin + seconds(4) - milliseconds(50));
 }

@@ -1,6 +1,7 @@
 #pragma once
-// One member's state machine under exactly_once, and a log that fills its session table. record.cpp
-// runs this with the headers of 0.2, and replies_test.cpp with today's.
+// One member's state machine wrapped in exactly_once, and a sequence of requests that fills its
+// session table. record.cpp compiles this file with the headers of release 0.2, and
+// replies_test.cpp compiles it with the current headers.
 
 #include <cstdlib>
 #include <string>
@@ -37,7 +38,8 @@ inline constexpr u64 sessions_that_fill_it = 24, requests_per_session = 3;
 template <class Machine>
 class replica {
 public:
-    /// Applies a configuration entry with these traits.
+    /// Applies a configuration entry that enables `traits`, the optional state machine features
+    /// (`core::trait_*`) that all members support.
     void agree_on(u32 traits) {
         machine.on_membership({{++index_}, {1}}, configuration_with(traits));
     }
@@ -74,7 +76,8 @@ public:
         auto image = machine.capture();
         return conform::read_image(*image, 4096).value();
     }
-    /// Restores a snapshot that was taken under a configuration with these traits.
+    /// Restores a snapshot whose configuration enabled the state machine features `traits`
+    /// (`core::trait_*`).
     void restore(const conform::image_bytes& sections, u32 traits) {
         snapshot_meta of;
         of.members = configuration_with(traits);

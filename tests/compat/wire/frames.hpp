@@ -1,7 +1,7 @@
 #pragma once
-// A sample frame of every kind, with each field set, and a text description of each frame.
-// record.cpp records both with the headers of a release, and wire_test.cpp compares the current
-// encoding with that recording.
+// A sample network frame of every kind, with each field set, and a text description of each frame.
+// record.cpp records the frames and descriptions with the headers of a release, and wire_test.cpp
+// compares the current encoding with that recording.
 
 #include <deque>
 #include <string>

@@ -1,6 +1,7 @@
 #pragma once
-// The frames that 0.2 added: the marker that negotiates protocol version 2, every extension
-// message, and entries and snapshot offers of feature level 2. Each field is set at least once.
+// Samples of the network frames that 0.2 added: the marker, which announces support for protocol
+// version 2; every extension message; and the entries and snapshot offers of feature level 2. Each
+// field is set at least once.
 
 #include <string>
 #include <vector>

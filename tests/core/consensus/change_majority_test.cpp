@@ -1,5 +1,5 @@
 // Tests of membership changes that would leave no responsive quorum, and of the leader's count of
-// spare voters.
+// spare voters (how many more voters can fail before the quorum is lost).
 
 #include <doctest/doctest.h>
 
@@ -14,7 +14,8 @@ struct leader_of_five_voters : lone {
         win_with_votes(*this, {2, 3});
         elected = node.deadline();
     }
-    // The nodes in `who` acknowledge the whole log at `later` after the election.
+    // The nodes in `who` acknowledge the whole log. `later` is the time that has passed since the
+    // election.
     void receive_acknowledgements(std::initializer_list<u64> who, duration later) {
         node.date(elected + later);
         for (const u64 id : who) hear_stored(id, node.status().last.value);

@@ -58,7 +58,8 @@ TEST_CASE("a removed member's acknowledgements do not count for a new member wit
         CAPTURE(directory);
         leader_without_three leader;
         const u64 last = leader.node.status().last.value;
-        leader.hear_stored(3, last - 2, three);  // sent while it is being removed
+        // Node 3 sends this acknowledgement while it is being removed.
+        leader.hear_stored(3, last - 2, three);
         REQUIRE(leader.match_of_three() == index_t{last - 2});
         leader.hear_stored(2, last, two);
         REQUIRE(leader.add(directory));

@@ -7,7 +7,8 @@
 using namespace lone_tests;
 
 TEST_CASE("a node does not become leader before its own vote is durable") {
-    // Otherwise it could lead the same term twice, before and after a power cut.
+    // A node that became leader before its vote was durable could lead the same term twice, before
+    // and after a power cut.
     lone node(joined(1));
     std::optional<ticket> vote;
     for (int campaigns = 0; campaigns < 10; ++campaigns) {

@@ -19,7 +19,8 @@ configuration named_voters(u64 count) {
     return members;
 }
 
-// A founder whose log holds one committed entry, `members`.
+// Returns the recovered state of a founder (a member from the cluster's first start) whose log
+// holds one committed entry, the configuration `members`.
 core::recovered founder_with(const configuration& members) {
     core::recovered found = joined(3);
     found.hard = {{1}, {}, {1}};

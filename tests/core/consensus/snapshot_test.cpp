@@ -44,7 +44,8 @@ TEST_CASE("compaction keeps the given entry and all entries after it") {
     CHECK(leader.node.status().first == index_t{4});
     leader.node.compact_to({4});
     CHECK(leader.node.status().first == index_t{4});
-    leader.node.compact_to({9});  // past the end of the log, so it stops at the snapshot
+    // Index 9 is past the end of the log, so compaction stops at the snapshot's index.
+    leader.node.compact_to({9});
     CHECK(leader.node.status().first == index_t{6});
 }
 
@@ -61,7 +62,8 @@ TEST_CASE("compaction keeps unapplied entries even if a snapshot covers them") {
     follower.node.loaded(follower.loads[0].id, {}, first);
     follower.turn();
     follower.node.applied({3});
-    // The commit index passes the snapshot during the transfer, so it is stored but not restored.
+    // The follower's commit index passes the snapshot's index during the transfer, so the follower
+    // stores the snapshot but does not restore it.
     follower.hear(2, append_of(1, {{20}, {1}}, {}, 20));
     REQUIRE_FALSE(follower.node.snapshot_received(snapshot_at(15, 1)));
     REQUIRE(follower.node.status().snapshot == index_t{15});
@@ -79,7 +81,8 @@ TEST_CASE("a leader switches from a snapshot back to AppendEntries once the peer
     leader.turn();
     REQUIRE(leader.ships == 1);
     REQUIRE(leader.of(3).mode == core::peer_mode::snapshotting);
-    leader.hear_stored(3, 2);  // not enough, because the leader's log begins at 4
+    // Index 2 is too low for AppendEntries, because the leader's log begins at 4.
+    leader.hear_stored(3, 2);
     CHECK(leader.of(3).mode == core::peer_mode::snapshotting);
     leader.hear_stored(3, 4);
     CHECK(leader.of(3).mode != core::peer_mode::snapshotting);

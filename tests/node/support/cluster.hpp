@@ -39,10 +39,12 @@ struct memory_host : plain_log_host<Policies, Machine> {
     memory_snapshots shelf;
 };
 
-// Checks the order of the indexes in a status, which must hold after every poll.
+// Checks that the first, snapshot, applied and commit indexes of a status are in a consistent
+// order. This must be true after every poll.
 inline void check_order(const node_status& seen) {
+    // A node in the phase needs_install has no snapshot for its log to follow.
     const bool begins = seen.first <= seen.newest_snapshot.at.index.next() ||
-                        seen.phase == node_phase::needs_install;  // It has no snapshot.
+                        seen.phase == node_phase::needs_install;
     const bool ordered = seen.snapshot <= seen.applied && seen.applied <= seen.commit &&
                          seen.newest_snapshot.at.index <= seen.applied && begins;
     if (!ordered) {
@@ -64,10 +66,10 @@ public:
         using Host::Host;
         node_options options;  // Used at the next start.
         recorder heard;
-        work_gate gate;                 // Holds back the state machine; requires gated_policies.
-        work_gate work;                 // Holds back snapshot jobs.
-        duration wait;                  // The throttle's delay for each chunk.
-        instant due;                    // The deadline that the last poll returned.
+        work_gate gate;  // Holds back the state machine's jobs; requires gated_policies.
+        work_gate work;  // Holds back snapshot jobs.
+        duration wait;   // The throttle's delay for each snapshot chunk.
+        instant due;     // The deadline that the last poll returned.
         std::unique_ptr<node_type> up;  // Null while the node is down.
         std::unique_ptr<drive::manual<node_type>> drive;
     };
@@ -151,10 +153,11 @@ public:
     // Advances the time tick by tick, and calls `enough` after each tick until it returns true.
     // Returns false if `most` has passed first.
     //
-    // A node is polled only when a real drive would poll it: at its deadline, or for a message, a
-    // request or a completion. If `enough` changes anything else, it must call hub.wake_all().
-    // Every node is polled in the first tick, because the test may have changed anything, and in
-    // the last tick of `most`, to bring its clock up to date.
+    // A node is polled only when a real event loop would poll it: at its deadline, or for a
+    // message, a request or a completion. If `enough` changes anything else, it must call
+    // hub.wake_all(). Every node is polled in the first tick, because the test may have changed
+    // anything. Every node is also polled in the last tick of `most`, to bring its clock up to
+    // date.
     template <class Enough>
     bool run_until(Enough&& enough, duration most) {
         hub.wake_all();
@@ -253,7 +256,7 @@ protected:
         one.up->wake_on_calls();
         if (checks_order) check_order(one.up->status());
     }
-    // Returns true to make run_until() fail at once.
+    // Called by run_until(), which fails at once if an override returns true.
     virtual bool interrupted() { return false; }
 
 private:

@@ -46,16 +46,18 @@ struct recorder {
     bool drops_notes = false;  // Record outgoing extension messages in `notes`, but drop them.
     core::about program;
     std::vector<core::level_changed> levels;
-    std::vector<error> rejections;  // Only rejections that name a peer.
+    std::vector<error> rejections;  // The errors of the `rejected` events that name a peer.
     std::vector<core::note_envelope> notes;
     std::vector<std::pair<node_id, u64>> ended;  // Peer process exits to report in the next poll.
     std::vector<core::member_cared> cared;
     identity self;
-    // Returns the node at a peer's address, or null. If this is set, connecting to a peer with an
-    // unexpected data directory fails, and both sides are notified.
+    // Returns the recorder of the node at a peer's address, or null. If this function is set, a
+    // connection fails when that node's incarnation (the id of its data directory) is not the
+    // expected one, and both nodes are notified.
     std::function<recorder*(node_id)> at_address_of;
     std::vector<peer_refused> refusals;  // Rejected connections to report in the next poll.
-    // As in 0.2, a directory stays expected until the configuration names another one.
+    // If true, the transport behaves as in release 0.2: it accepts only the data directory that it
+    // knows for a peer, until the configuration records another one.
     bool never_admits_others = false;
 };
 struct listener {
@@ -113,7 +115,8 @@ struct traced_listener : listener {
     }
 };
 
-// A hub that also tracks which nodes may have unread messages, so that idle nodes need no poll.
+// An in-process network that also tracks which nodes may have unread messages, so that idle nodes
+// need not be polled.
 class test_hub : public inproc_hub {
 public:
     void wake(node_id id) noexcept { woken_ |= bit_of(id); }
@@ -130,7 +133,8 @@ private:
     u64 woken_ = 0;
 };
 
-// Drops messages from a peer whose data directory is not the one that the transport expects.
+// A message sink that drops a message if the sender's incarnation (the id of its data directory)
+// differs from the one that the transport knows for that peer.
 template <class Transport, class Sink>
 struct directory_filter {
     template <class Mail>
@@ -146,7 +150,9 @@ struct directory_filter {
     Transport* transport;
     Sink* sink;
 };
-// Records outgoing messages, and checks the peers' data directories as the TCP transport does.
+// An in-process transport that records outgoing messages. Like the TCP transport, it rejects a peer
+// whose incarnation (the id of its data directory) is not the expected one, as happens after the
+// peer's disk was wiped.
 struct heard_transport : inproc_transport {
     heard_transport(test_hub& network, recorder& by)
         : inproc_transport(network), hub(&network), to(&by) {}
@@ -226,7 +232,7 @@ struct heard_transport : inproc_transport {
     u64 refused = 0;
 };
 
-// Holds back an executor's jobs while it is closed, as a slow thread would.
+// Queues an executor's jobs while `closed` is true, to simulate a slow thread.
 struct work_gate {
     bool closed = false;
     std::deque<operation*> waiting;
@@ -250,7 +256,7 @@ struct gated_executor {
         job.finish(job, {}, {});
     }
 };
-// Delays every chunk by `*wait`.
+// A throttle policy that delays every snapshot chunk by `*wait`.
 struct delay_throttle {
     const duration* wait = nullptr;
     instant admit(const bulk_request&, instant now) noexcept {
@@ -266,7 +272,8 @@ struct test_policies : manual_policies {
     gated_executor work_on{};
     traced_listener observer{};
 };
-// This is a separate type because the node takes another code path when `apply_on` is not inline.
+// Policies that let a test hold back the state machine's jobs. They are a separate type because the
+// node takes another code path when `apply_on` is not the inline executor.
 struct gated_policies : test_policies {
     gated_executor apply_on{};
 };
@@ -303,7 +310,7 @@ inline configuration voters(std::initializer_list<u64> ids) {
     return made;
 }
 
-// Node 4 belongs to the cluster of the others, and waits to be added.
+// Makes nodes 1 to 3 the initial voters. Node 4 gets the same cluster id, and waits to be added.
 inline void three_and_a_newcomer(node_options& each) {
     each.bootstrap = voters({1, 2, 3});
     if (each.who.self.value != 4) return;

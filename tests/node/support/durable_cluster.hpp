@@ -62,7 +62,7 @@ struct durable_cluster : basic_cluster<durable_host> {
         for (u64 id = 1; id <= 4; ++id) basic_cluster::crash(id);
     }
 
-    // Starts a node with new seeds. If open() fails, the host loses power.
+    // Starts a node with new random seeds. If open() fails, simulates a power cut on its host.
     result<void> start(u64 id) {
         at(id).options.seed = random.next();
         at(id).log_seed = random.next();
@@ -99,7 +99,8 @@ struct durable_cluster : basic_cluster<durable_host> {
         now = now + tick_length;
         poll_due_nodes();
     }
-    // Requires `enough` to become true. Unlike run_until(), it never polls twice at one instant.
+    // Runs the cluster until `enough` returns true, and fails the test on a timeout. Unlike
+    // run_until(), it never polls twice at one instant.
     template <class Enough>
     void wait_for(Enough&& enough) {
         if (enough()) return;

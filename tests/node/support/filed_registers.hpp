@@ -13,8 +13,9 @@ namespace durable_tests {
 
 using namespace raftkit;
 
-// Maps each log index to the hash chain of the first state machine that applied it. Every other
-// state machine must reach the same value, also after a restart.
+// Maps each log index to a running hash of the commands up to that index, as computed by the first
+// state machine that applied it. Every other state machine must reach the same value, also after a
+// restart.
 using history = std::map<u64, u64>;
 
 class filed_registers {
@@ -26,7 +27,8 @@ public:
         : files_(disk.files()), sync_every_(sync_every), all_(&all) {
         if (!disk.exists("machine/state")) return;
         state = *testing::decode_registers(disk.content("machine/state"));
-        // The previous process may have crashed before this sync.
+        // The previous process may have crashed after it wrote the file but before it synced the
+        // directory.
         (void)files_.sync_directory("machine");
         synced_ = state.at;
     }

@@ -72,7 +72,7 @@ struct lone_node : detail::node_state {
             if (todo.has & effects::persisting) core->persisted(todo.persist.id);
         }
     }
-    // Counts `request` as begun, as the request router does.
+    // Sets the kind of `request` and counts it as in progress, as the request router would.
     template <class Operation>
     Operation& begin(Operation& request, operation::kind what) {
         request.what = what;
@@ -91,7 +91,7 @@ struct sized_storage {
     u32 queries = 0;
 };
 
-// The part of the snapshot manager that the driver's objects use.
+// A fake with only those functions of the snapshot manager that the tested objects call.
 struct fake_snapshots {
     bool replacing() const noexcept { return false; }
     save_phase phase() const noexcept { return saving; }

@@ -1,6 +1,6 @@
-// A node with components that precompiled mode does not provide, including a delta chain. Without
-// FIXED, the build must fail with one message that says what this translation unit needs. With
-// FIXED, the node saves deltas and restarts from them.
+// A node with components that precompiled mode does not provide, including a store of delta
+// snapshots. Unless the macro FIXED is defined, the build must fail with one message that says what
+// this translation unit needs. With FIXED, the node writes delta snapshots and restarts from them.
 #include <cstdlib>
 #include <iostream>
 

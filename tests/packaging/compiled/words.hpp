@@ -9,5 +9,6 @@ struct words {
     void restore(std::string&& copy) { all = std::move(copy); }
 };
 
-// Defined in another translation unit. The program links only if both see the same types.
+// Defined in another translation unit. The program links only if both translation units see the
+// same types.
 std::size_t count_of(raftkit::replicated<words>& node);

@@ -1,5 +1,5 @@
 // Tests with a bucket that sometimes answers wrongly, as a broken index, a cache or a proxy might.
-// No single wrong answer may make recover() erase an object that is still needed.
+// A single wrong answer must never make recover() erase an object that is still needed.
 #include <doctest/doctest.h>
 
 #include <snapshot/object_support.hpp>
@@ -14,8 +14,8 @@ enum class lie { empty_listing, short_listing, not_found, other_bytes, no_bytes 
 
 struct liar {
     lie how;
-    u64 at = 0;            // falsify the nth answer
-    std::string always{};  // also falsify every listing whose prefix contains this
+    u64 at = 0;            // the sequence number of the answer to falsify
+    std::string always{};  // also falsify every listing whose prefix contains this string
     u64 answers = 0;
     bool lied = false;
 };

@@ -1,4 +1,5 @@
-// Tests of direct writes, which bypass the page cache and write the same log in whole pages.
+// Tests of direct writes, which bypass the page cache. They write whole pages, and produce the same
+// log as buffered writes.
 
 #include <raftkit/storage/wal/page_writer.hpp>
 
@@ -42,7 +43,7 @@ void check_holds(sim_disk& disk, const wal_options& options, const log_model& wr
     CHECK((seen && seen->same(written)));
 }
 
-// Opens a log and writes until its current segment is a former spare.
+// Opens a log and writes until it has rotated into a spare (a segment file prepared in advance).
 void enter_spare(process& node) {
     REQUIRE(node.open());
     node.settle();

@@ -1,5 +1,6 @@
-// Tests of a busy log: segment rotation and retirement in the background, and row 7 of the recovery
-// table.
+// Tests of a log under heavy write load, which rotates and retires segments in the background. Also
+// tests recovery when the newest segment was named in advance but never started (row 7 of the
+// recovery table in storage/wal/README.md).
 
 #include <raftkit/storage/wal/successor.hpp>
 
@@ -22,14 +23,16 @@ bool has_placeholder(const sim_disk& disk) {
     return false;
 }
 
-// A log that has its spare segments. Its clock stands still, so it always counts as busy.
+// A log whose spare segment files are already prepared. Its clock stands still, so its write rate
+// always counts as high enough for background rotation.
 struct busy_log {
     explicit busy_log(sim_disk& on, wal_options options = busy_options())
         : disk(on), node(on, std::move(options)) {
         REQUIRE(node.open());
         node.settle();
     }
-    // Commits one frame of three sectors, without a mark.
+    // Commits one log frame of three sectors. Does not write the mark record that follows the last
+    // frame when the log is idle.
     persisted commit() {
         node.ask(append(node.model.last().index.value + 1, 1, 1, 1100));
         return node.commit();

@@ -9,7 +9,7 @@ using namespace wal_test;
 
 namespace {
 
-// Covers every kind of operation that opens, writes or releases files.
+// Log operations of every kind that opens, writes or releases files.
 const std::vector<step> all_operations = {append(1, 1, 4, 2000),
                                           vote(2, 3),
                                           append(5, 2, 4, 2000),
@@ -27,8 +27,8 @@ const std::vector<step> all_operations = {append(1, 1, 4, 2000),
                                           append(46, 6, 5, 3000),
                                           compact(48, 6)};
 
-// For every n, makes the disk call fail `times` times from its nth use, and checks that the log
-// loses nothing.
+// Checks that the log loses nothing when the disk call `kind` fails `times` times with errno `os`.
+// The check is repeated with the failures starting at the first call, the second call, and so on.
 void check_survives_failures(disk_call kind, int os, const char* of, u64 times, u32 together) {
     for (u64 nth = 1;; ++nth) {
         CAPTURE(nth);
@@ -111,7 +111,8 @@ TEST_CASE("a compaction submitted while a rotation is waiting leaves a recoverab
 }
 
 TEST_CASE("the log waits for free space if a write to preallocated blocks fails with ENOSPC") {
-    // This happens on a copy-on-write file system when another process takes the free blocks.
+    // A write can fail with ENOSPC on a copy-on-write file system when another process takes the
+    // free blocks.
     check_survives_failures(disk_call::write, ENOSPC, "", 3, 1);
     check_survives_failures(disk_call::write, ENOSPC, "", 20, 3);
 }

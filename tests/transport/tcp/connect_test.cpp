@@ -19,7 +19,8 @@ std::vector<std::string> hosts(const std::string& name) {
         (void)testing_support::eventually([] { return slow_lookup_released.load(); });
         slow_lookup_returned = true;
     }
-    if (name == "db2") return {"127.0.0.2", "::1", "127.0.0.1"};  // only one of them listens
+    // Only one of these addresses has a listener.
+    if (name == "db2") return {"127.0.0.2", "::1", "127.0.0.1"};
     if (name == "pod2") return {moving_host.load()};
     return {};
 }

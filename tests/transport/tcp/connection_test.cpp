@@ -95,7 +95,8 @@ TEST_CASE("the buffer for a large frame grows as data arrives, not when its leng
         REQUIRE(both.near->take_frames(body_max, [&](const wire_frame&) { ++frames; }));
     }
     CHECK(arrived == whole.size());
-    CHECK(most <= 2'000);  // in thousandths: at most twice the bytes received
+    // `most` is in thousandths, so the buffer was at most twice as large as the bytes received.
+    CHECK(most <= 2'000);
 }
 
 TEST_CASE("frames are buffered until a flush, unless they exceed the limit or would need a copy") {
@@ -138,8 +139,8 @@ TEST_CASE("a frame of typical size is never split across blocks") {
             }));
             CHECK(both.near->read_all() == (kept.size() != before));
         }
-        // The third frame must start in a new block. In this one it would have to be copied once
-        // its length is known.
+        // The third frame must start in a new memory block. If it started in the current block, it
+        // would have to be copied once its length is known.
         if (kept.size() == 2) {
             CHECK(kept[1].view().owner == kept[0].view().owner);
             (void)both.near->read(1u << 20);

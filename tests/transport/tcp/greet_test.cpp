@@ -73,7 +73,8 @@ TEST_CASE("a duplicate node id is reported at once, and the configured node stay
         return runs_twice(a, "node 2 at 127.0.0.1") && (runs_twice(copy, "rejected this node") ||
                                                         runs_twice(original, "rejected this node"));
     }));
-    // From now on neither process displaces the other. The rejected one only retries.
+    // From now on, neither of the two processes with id 2 displaces the other. The rejected process
+    // only retries its connection.
     const std::string before = copy.states + original.states;
     for (int turn = 0; turn < 60; ++turn) net.turn();
     CHECK(copy.states + original.states == before);

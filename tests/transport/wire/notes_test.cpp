@@ -35,7 +35,8 @@ result<core::note> read(const bytes& frame) {
     if (head->frame_bytes() != frame.size()) return error{errc::corrupt};
     return detail::decode_note(*head, frame.data());
 }
-// Extends a frame the way a later version might.
+// Extends an encoded extension message as a later software version might: appends `fixed_more`
+// bytes to its fixed-size fields, and inserts `records_before` ahead of its tagged records.
 bytes with_more(bytes frame, std::size_t fixed_more, const bytes& records_before = {}) {
     const std::size_t fixed = load_le<u16>(frame.data() + 10) + fixed_more;
     const auto tail_at = [&] { return frame.begin() + std::ptrdiff_t(frame_header_bytes + fixed); };

@@ -1,6 +1,7 @@
 #pragma once
-// The decoder of wire.hpp. It reads the fields of a message in the order of its `message_schema`.
-// A frame is valid if all fields are present and in range, and only zero padding follows them.
+// Decodes the network frames whose format transport/wire.hpp defines. The fields of a message are
+// read in the order of its `message_schema`. A frame is valid if all fields are present and in
+// range, and only zero padding follows them.
 
 #include <algorithm>
 #include <concepts>
@@ -16,11 +17,13 @@ namespace detail {
     return {errc::corrupt, 0, where, detail};
 }
 
-/// A field visitor that reverses `frame_writer`. It is safe on any input: an invalid field only
-/// makes complete() return false, so the caller must check that before it uses the message.
+/// A field visitor that reads the message fields that `frame_writer` wrote. It is safe on any
+/// input. An invalid field only makes complete() return false, so the caller must call complete()
+/// before it uses the message.
 class frame_reader {
 public:
-    /// `at` points to a whole frame. `owner` is the block that holds it, or null.
+    /// `at` points to a complete network frame. `owner` is the reference-counted memory block that
+    /// contains the frame, or null.
     frame_reader(const frame_head& head, const std::byte* at, block* owner) noexcept
         : fixed_({at + frame_header_bytes, head.fixed_bytes}),
           tail_{owner, at + head.head_bytes(), head.body_bytes - head.fixed_bytes} {}
@@ -55,13 +58,15 @@ public:
     }
     void operator()(errc& into) noexcept { into = take_at_most(errc::unauthentic); }
     void operator()(wire_lane& into) noexcept { into = take_at_most(wire_lane::bulk); }
-    /// Any reason is accepted, because later versions have more.
+    /// Reads why a peer rejected the connection. Unknown values are accepted, because later
+    /// software versions may add reasons.
     void operator()(refusal_reason& into) noexcept { into = fixed_.take<refusal_reason>(); }
     void operator()(run_view& entries) noexcept {
         fixed_.take(entries.first);
         fixed_.take(entries.term);
         entries.count = fixed_.take_u32();
-        // The count bounds every later walk over the records, so their headers must fit.
+        // Code that iterates over the entries trusts `count`, so the rest of the frame must be
+        // large enough for that many record headers.
         if (entries.count > tail_.size / record_header_bytes) fail();
         if (entries.count == 0) return;
         entries.owner = tail_.owner;
@@ -115,8 +120,9 @@ private:
     bool has_flags_ = false, tail_has_checksum_ = false, valid_ = true;
 };
 
-/// Decodes a frame whose head has been verified. `Frame` is either `Body` itself, or an envelope
-/// that is made of `address` and the body.
+/// Decodes a network frame whose header and fixed part have passed their checksum. `Frame` is
+/// either the message type `Body` itself, or an envelope that holds `address` (the sender's id and
+/// incarnation) and a `Body`.
 template <class Frame, class Body, class... Address>
 result<wire_frame> decode_body(const frame_head& head, const std::byte* at, block& owner,
                                Address... address) noexcept {
@@ -138,7 +144,7 @@ result<wire_frame> decode_body(const frame_head& head, const std::byte* at, bloc
     return decoded;
 }
 
-/// Checks the part of a header that all protocol versions share.
+/// Parses and validates the fields of a frame header that all protocol versions share.
 inline result<frame_head> peek_head(const std::byte* at, u32 body_bytes_max,
                                     bool kind_is_known) noexcept {
     const u8 kind = load_le<u8>(at + 9);

@@ -1,5 +1,6 @@
 #pragma once
-// The encoder of wire.hpp. It writes the fields of a message in the order of its `message_schema`.
+// Encodes messages as the network frames whose format transport/wire.hpp defines. The fields of a
+// message are written in the order of its `message_schema`.
 
 #include <concepts>
 
@@ -9,7 +10,8 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-/// A field visitor that builds one frame. Its overloads define the encoding of each field type.
+/// A field visitor that encodes one message as a network frame. Its overloads define the encoding
+/// of each field type.
 class frame_writer {
 public:
     explicit frame_writer(encoded_frame& into) noexcept : into_(into), fixed_(into.head) {
@@ -38,7 +40,8 @@ public:
         (*this)(id.at);
         fixed_.put_u64(id.nonce);
     }
-    /// All flags of a message share one byte, at the position of the first. The first is bit 0.
+    /// All bool fields of a message share one byte, which is written at the position of the first
+    /// bool field. That field is bit 0, the next one is bit 1, and so on.
     void operator()(bool flag) noexcept {
         if (flag_count_ == 0) {
             flags_at_ = fixed_.position();
@@ -46,7 +49,8 @@ public:
         }
         into_.head[flags_at_] |= std::byte{flag} << flag_count_++;
     }
-    /// The records of log entries form the tail. They have their own checksums.
+    /// Log entries become the tail of the frame, which is its variable-length last part. The
+    /// frame's checksums do not cover them, because each entry has its own checksum.
     void operator()(const run_view& entries) noexcept {
         fixed_.put(entries.first);
         fixed_.put(entries.term);
@@ -57,7 +61,8 @@ public:
         fixed_.put_u32(bytes.size);
         tail_prefix_ = &bytes;
     }
-    /// A byte string forms the tail. It is borrowed, unless it must be joined to a preceding one.
+    /// A byte string becomes the tail of the frame, which is its variable-length last part. The
+    /// bytes are borrowed. If the message has two byte strings, both are copied into one buffer.
     void operator()(const bytes_view& bytes) noexcept {
         tail_has_checksum_ = true;
         if (tail_prefix_ != nullptr) into_.copied = concatenate(*tail_prefix_, bytes);
@@ -66,7 +71,8 @@ public:
 
     bool out_of_memory() const noexcept { return tail_prefix_ != nullptr && !into_.copied.valid(); }
 
-    /// Pads the fixed part and fills in the header.
+    /// Completes the frame: pads its fixed-size fields to a multiple of 8 bytes, and writes the
+    /// sizes, version, kind and checksums into its header.
     void seal(u8 kind, u8 version = wire_version) noexcept {
         const auto padded = static_cast<u32>(round_up(fixed_.position(), 8));
         fixed_.put_zeros(padded - fixed_.position());
@@ -109,7 +115,8 @@ inline result<void> encode(const bulk_envelope& mail, encoded_frame& into) noexc
 }
 
 inline void encode(const hello& greeting, encoded_frame& into) noexcept {
-    (void)detail::encode_body(greeting, into);  // Only a message with two byte strings can fail.
+    // Encoding can fail only for a message with two byte strings, which a hello does not have.
+    (void)detail::encode_body(greeting, into);
 }
 
 inline void encode(const refusal& last, encoded_frame& into) noexcept {

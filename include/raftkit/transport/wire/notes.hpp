@@ -1,6 +1,7 @@
 #pragma once
-// Protocol version 2: the marker that negotiates it, and the encoding of extension messages. Their
-// field lists are in core/note.hpp.
+// The additions of protocol version 2: the marker frame, with which a node announces the protocol
+// versions that it supports, and the encoding of extension messages. The field lists of the
+// extension messages are in core/note.hpp.
 //
 // The marker is a frame of version 1: an `introduce` whose `asker` is a magic number. A peer that
 // supports only version 1 answers it like any other introduction. Frames of version 2 have the same
@@ -22,9 +23,10 @@ namespace detail {
 
 inline constexpr u64 marker_magic = 0x6b616570736b7472;  // "rtkspeak"
 inline constexpr u8 note_version = 2;
-inline constexpr u32 note_body_max = 4096;  // Excludes a forwarded command or its reply.
+// The maximum body size of an extension message, not counting a forwarded command or its reply.
+inline constexpr u32 note_body_max = 4096;
 
-/// The range of protocol versions that a marker offers.
+/// The range of protocol versions that a node announces to a peer in its marker frame.
 struct version_range {
     u8 max = core::wire_newest, min = wire_version;
 };
@@ -33,11 +35,13 @@ inline void encode_marker(version_range versions, encoded_frame& into) noexcept 
     introduce marker;
     marker.asker = marker_magic;
     marker.last = {u64{versions.max} | u64{versions.min} << 8};
-    (void)encode_body(marker, into);  // Only a message with two byte strings can fail.
+    // Encoding can fail only for a message with two byte strings, which `introduce` does not have.
+    (void)encode_body(marker, into);
 }
 
-/// Returns the offered versions if `mail` is a marker. An ordinary introduction is never mistaken
-/// for one, because only answers set `asker`.
+/// If `mail` is a marker (the `introduce` message that announces protocol versions), returns those
+/// versions. An ordinary `introduce` is never mistaken for a marker, because it sets `asker` only
+/// when it is an answer.
 inline std::optional<version_range> marker_in(const envelope& mail) noexcept {
     const auto* marker = std::get_if<introduce>(&mail.body);
     if (marker == nullptr || marker->answer || marker->asker != marker_magic) return std::nullopt;
@@ -45,12 +49,13 @@ inline std::optional<version_range> marker_in(const envelope& mail) noexcept {
                          static_cast<u8>(marker->last.value >> 8)};
 }
 
-/// A `frame_writer` that also collects tagged records, which encode_note() makes the tail.
+/// A `frame_writer` for extension messages. It collects optional fields as tagged records (tag,
+/// size and value), which encode_note() appends to the frame.
 struct note_writer : frame_writer {
     using frame_writer::frame_writer;
     using frame_writer::operator();
 
-    /// Each flag has a byte of its own.
+    /// In an extension message, each bool field takes a whole byte.
     void operator()(bool flag) noexcept { (*this)(u8{flag}); }
     void operator()(u8 value, as_record record) noexcept {
         has_records = true;
@@ -80,7 +85,8 @@ inline result<void> encode_note(const core::note& body, encoded_frame& into) noe
     return {};
 }
 
-/// `at` must point to `frame_header_bytes` bytes.
+/// Returns true if the frame header at `at` belongs to an extension message. `at` must point to
+/// `frame_header_bytes` bytes.
 inline bool is_note_frame(const std::byte* at) noexcept {
     return load_le<u8>(at + 8) == note_version;
 }
@@ -93,19 +99,22 @@ inline result<frame_head> peek_note(const std::byte* at) noexcept {
                      has_kind<core::note>(kind));
 }
 
-/// A `frame_reader` that tolerates the values of later software versions, and reads tagged records.
+/// A `frame_reader` for extension messages. It tolerates field values that later software versions
+/// may add, and reads optional fields from tagged records (tag, size and value).
 class note_reader : public frame_reader {
 public:
     using frame_reader::frame_reader;
     using frame_reader::operator();
 
-    /// An unknown error code still means that the request was rejected.
+    /// Reads an error code. An unknown code becomes `busy`, so that the request still counts as
+    /// rejected.
     void operator()(errc& into) noexcept {
         u16 code = 0;
         (*this)(code);
         into = code <= static_cast<u16>(errc::unauthentic) ? static_cast<errc>(code) : errc::busy;
     }
-    /// Each flag has a byte of its own, and any value other than 1 means false.
+    /// In an extension message, each bool field takes a whole byte. Any value other than 1 is
+    /// false.
     void operator()(bool& into) noexcept {
         u8 value = 0;
         (*this)(value);
@@ -119,7 +128,8 @@ public:
     void operator()(bool& into, as_record record) noexcept { into = find(record) == 1; }
 
 private:
-    // Returns the first byte of the last record that has the tag.
+    // Returns the first value byte of the last record whose tag is `wanted.tag`, or
+    // `wanted.default_value` if the frame has no such record.
     u8 find(as_record wanted) noexcept {
         if (records_.data == nullptr) (*this)(records_);
         u8 found = wanted.default_value;
@@ -158,7 +168,8 @@ inline result<core::note> decode_note(const frame_head& head, const std::byte* a
     return body;
 }
 
-/// Whether the header belongs to a hello of a later protocol version, rather than to garbage.
+/// Returns true if the frame header at `at` belongs to a hello (the first message on a connection)
+/// of a later protocol version, rather than to garbage.
 inline bool is_foreign_hello(const std::byte* at) noexcept {
     return load_le<u8>(at + 8) > wire_version &&
            peek_head(at, note_body_max, load_le<u8>(at + 9) == kind_of<hello>);

@@ -1,5 +1,5 @@
-// Linux reports a write-back error only to those who still have the file open. No store may
-// therefore close a file that it has written but not synced.
+// Linux reports a write-back error only to a process that still has the file open. A snapshot store
+// therefore must not close a file that it has written but not synced.
 #include <doctest/doctest.h>
 
 #include <raftkit/snapshot/store/deduplicating.hpp>
@@ -84,8 +84,8 @@ const conform::contents all =
     conform::some_contents(std::array<u64, 6>{900, 0, 1200, 700, 1000, 300}, 1);
 snapshot_manifest offered() { return conform::described_manifest(9, 2, 27, 100, all); }
 
-// Writes chunks round-robin across the sections. After `most` chunks it suspends the install.
-// Returns the number of chunks written.
+// Installs a snapshot by writing chunks round-robin across its sections, and suspends the install
+// after `most` chunks. Returns the number of chunks written.
 template <class Store>
 result<u64> install(Store& to, u64 most) {
     auto writer = to.create(offered());
@@ -127,8 +127,8 @@ void saves_and_installs(Store&& made) {
 TEST_CASE("no written file is closed before it is synced") {
     sim_disk disk(1);
     saves_and_installs(basic_file_snapshots<watched_files>("snap", watched_files(disk)));
-    CHECK(open_at_most <=
-          2 + snapshot_disk::open_sections<watched_files>::files_max);  // the lock and a small file
+    // Besides the section files, the store may have its lock file and one small file open.
+    CHECK(open_at_most <= 2 + snapshot_disk::open_sections<watched_files>::files_max);
     saves_and_installs(
         deduplicating<watched_files>("pool", cut_options{64, 128, 512}, watched_files(disk)));
 }
