@@ -36,8 +36,8 @@ result<void> move_directory(Files& files, const std::string& from, const std::st
     return files.list(to) ? result<void>() : renamed;
 }
 
-// Frees a file's space in small steps before the caller removes it. Errors are ignored, because
-// they only waste space.
+// Frees a file's space in small steps before the caller removes it. Errors are ignored, because the
+// removal frees any space that remains.
 template <class Files>
 void shrink_file(Files& files, const std::string& path) noexcept {
     auto file = files.open(path, {.write = true});
@@ -50,7 +50,8 @@ void shrink_file(Files& files, const std::string& path) noexcept {
     }
 }
 
-// Creates a directory and syncs its parent, which must exist, so that it survives a power failure.
+// Creates a directory, and syncs its parent so that the new directory survives a power failure. The
+// parent must already exist.
 template <class Files>
 result<void> make_durable_directory(Files& files, const std::string& path) noexcept {
     const result<void> made = files.make_directory(path);

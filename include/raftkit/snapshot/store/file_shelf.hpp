@@ -1,5 +1,6 @@
 #pragma once
-// An earlier name of snapshot/store/file/catalog.hpp, with the former name of file_catalog.
+// An earlier name of snapshot/store/file/catalog.hpp. It also defines file_shelf, the former name
+// of file_catalog.
 
 #include <raftkit/snapshot/store/file/catalog.hpp>
 

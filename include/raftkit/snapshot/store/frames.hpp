@@ -64,7 +64,8 @@ inline std::optional<snapshot_id> id_in(std::string_view name, std::string_view 
     return id;
 }
 
-// Computes a frame's checksum. `digest` is the digest in its stored encoding.
+// Computes the checksum of a stored chunk (a frame), which covers its position, its bytes and its
+// digest. `digest` is the digest in its stored encoding.
 inline u32 frame_crc(snapshot_id id, u32 section, u64 frame, byte_span bytes,
                      byte_span digest) noexcept {
     std::array<std::byte, 36> where;
@@ -77,7 +78,8 @@ inline u32 frame_crc(snapshot_id id, u32 section, u64 frame, byte_span bytes,
     return mask_crc(crc32c(digest, crc32c(bytes, crc32c(where))));
 }
 
-// Returns the tail to store after `bytes`, whose digest is `digest`.
+// Returns the digest and the checksum (the frame's tail) to store after the chunk `bytes`. `digest`
+// must be the digest of `bytes`.
 inline std::array<std::byte, frame_tail_bytes> frame_tail(snapshot_id id, u32 section, u64 frame,
                                                           byte_span bytes,
                                                           const digest128& digest) noexcept {
@@ -88,8 +90,8 @@ inline std::array<std::byte, frame_tail_bytes> frame_tail(snapshot_id id, u32 se
     return tail;
 }
 
-// Returns whether `stored`, which includes the tail, is intact and belongs at the given position.
-// `stored` must have at least frame_tail_bytes.
+// Returns whether `stored`, a chunk followed by its digest and checksum, is intact and belongs at
+// the given position. `stored` must be at least frame_tail_bytes long.
 inline bool is_frame(snapshot_id id, u32 section, u64 frame, byte_span stored) noexcept {
     const byte_span bytes = stored.first(stored.size() - frame_tail_bytes),
                     tail = stored.subspan(bytes.size());
@@ -97,7 +99,7 @@ inline bool is_frame(snapshot_id id, u32 section, u64 frame, byte_span stored) n
            frame_crc(id, section, frame, bytes, tail.first(frame_digest_bytes));
 }
 
-// Returns the stored size of a section, including the tails of its frames.
+// Returns the stored size of a section, including the digest and checksum after each chunk.
 inline u64 stored_bytes(u64 section_bytes, u32 chunk_bytes) noexcept {
     const u64 frames = section_bytes / chunk_bytes + (section_bytes % chunk_bytes != 0 ? 1 : 0);
     return section_bytes + frames * frame_tail_bytes;

@@ -33,14 +33,16 @@ public:
 
     /// Creates a store without a size limit.
     memory_snapshots() : memory_snapshots(std::numeric_limits<u64>::max()) {}
-    /// Creates a store whose writers fail with `no_space` when the total exceeds `capacity_bytes`.
+    /// Creates a store whose writers fail with `no_space` when the total size of the snapshots
+    /// would exceed `capacity_bytes`.
     explicit memory_snapshots(u64 capacity_bytes) : catalog_(std::make_shared<catalog>()) {
         catalog_->capacity_bytes = capacity_bytes;
     }
 
     /// Reports the number of published snapshots. It cannot fail.
     result<store_report> recover(const identity& who) noexcept;
-    /// Starts a save if `asked` has no sections, and an install otherwise. Fails with
+    /// Returns a writer for a new snapshot. If `asked` has no sections, the writer saves a local
+    /// snapshot. Otherwise it installs the received snapshot that `asked` describes. Fails with
     /// `invalid_option` if the id is already published.
     result<writer> create(const snapshot_manifest& asked) noexcept;
     /// Returns a reader of the snapshot, or fails with `not_found`.
@@ -49,7 +51,8 @@ public:
     result<std::vector<snapshot_manifest>> list() noexcept { return catalog_->manifests(); }
     /// Removes the snapshot, or fails with `not_found`. Open readers remain usable.
     result<void> remove(snapshot_id id) noexcept;
-    /// Clears the snapshot's `installing` flag, or fails with `not_found`.
+    /// Clears the `installing` flag, which a received snapshot carries until the durable log has
+    /// reached its index. Fails with `not_found` if the snapshot does not exist.
     result<void> settle(snapshot_id id) noexcept;
     /// Removes a corrupt snapshot. This store keeps no copy for inspection.
     result<void> quarantine(snapshot_id id) noexcept { return remove(id); }
@@ -69,7 +72,7 @@ public:
         sections_.resize(builder_.manifest().sections.size());
     }
 
-    /// Starts the next section of a save.
+    /// Starts the next section of a snapshot that this node is saving.
     result<void> begin_section(const section_meta& of) noexcept {
         if (catalog_ == nullptr) return ended();
         const result<void> begun = builder_.begin_section(of);
@@ -77,7 +80,8 @@ public:
         sections_.resize(builder_.manifest().sections.size());
         return begun;
     }
-    /// Stores a chunk. A save must write its chunks in order, and an install may use any order.
+    /// Stores a chunk. Chunks must be in order when this node saves a snapshot, but may be in any
+    /// order when it installs a received one.
     result<void> write(const chunk& piece) noexcept;
     /// Makes the snapshot visible, and returns its complete manifest. Fails with `corrupt` if the
     /// data of an install does not match its manifest.
@@ -96,7 +100,8 @@ private:
         return {errc::invalid_option, 0, detail::store_errors.memory_writer_ended};
     }
     result<void> keep(u32 section, u64 place, byte_span bytes) noexcept;
-    // Returns the callback with which the builder reads stored frames.
+    // Returns the callback with which the builder reads back the chunks that this writer has
+    // stored.
     auto frames_back() noexcept {
         return [this](u32 section, u64 place, mutable_byte_span into) -> result<void> {
             const byte_span kept = sections_[section].at(place).bytes();

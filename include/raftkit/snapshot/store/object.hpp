@@ -1,8 +1,8 @@
 #pragma once
 // A snapshot store for S3, compatible services, or any other ObjectClient (see
 // adapters/s3_client.hpp). An object appears atomically and cannot be appended to or renamed. Each
-// snapshot is therefore stored as a few large objects, and exists once its manifest has been
-// written after them.
+// snapshot is therefore stored as a few large data objects. Its manifest is written last, and the
+// snapshot exists from that moment.
 //
 //   create ─▶ data/<id>-<draw>/0, 1, .. ─▶ publish: manifest/<id> ─▶ open, list
 //                │    │ suspend, crash                    │      │ quarantine
@@ -34,7 +34,7 @@ public:
     using writer = object_snapshot_writer<Client>;
     using reader = object_snapshot_reader<Client>;
 
-    /// Makes no request. Call recover() before any other operation on the store.
+    /// Creates the store without contacting the bucket. Call recover() before any other operation.
     explicit object_snapshots(Client client, object_options options = {}, store_clock clock = {})
         : catalog_(std::make_shared<catalog>(std::move(client), std::move(options), clock)) {}
 
@@ -42,12 +42,14 @@ public:
     /// snapshots of a lost node.
     static result<std::vector<identity>> owners(Client& client, const std::string& prefix);
 
-    /// Loads the snapshots of `who`, quarantines corrupt ones, and starts to erase abandoned
-    /// objects. Fails with `incompatible`, leaving all snapshots unchanged, if one has a newer
-    /// format.
+    /// Loads the snapshots of the node `who`, quarantines corrupt ones, and starts to erase
+    /// abandoned objects. If any snapshot has a newer format than this version supports, it fails
+    /// with `incompatible` and leaves all snapshots unchanged.
     result<store_report> recover(const identity& who);
-    /// Starts a save if `asked` has no sections, and otherwise starts or resumes an install. Fails
-    /// with `invalid_option` if the id is published, or with `busy` if it is being written.
+    /// Returns a writer for a new snapshot. If `asked` has no sections, the writer saves a local
+    /// snapshot. Otherwise it starts or resumes the install of the received snapshot that `asked`
+    /// describes. Fails with `invalid_option` if the id is published, or with `busy` if it is being
+    /// written.
     result<writer> create(const snapshot_manifest& asked);
     /// Returns a reader of the snapshot, or fails with `not_found`.
     result<reader> open(snapshot_id id);
@@ -56,11 +58,12 @@ public:
     /// Erases the snapshot's manifest, or fails with `not_found`. Its data objects are erased
     /// gradually after the last reader has been destroyed.
     result<void> remove(snapshot_id id);
-    /// Durably clears the snapshot's `installing` flag, or fails with `not_found`.
+    /// Durably clears the `installing` flag, which a received snapshot carries until the durable
+    /// log has reached its index. Fails with `not_found` if the snapshot does not exist.
     result<void> settle(snapshot_id id);
     /// Unlists a corrupt snapshot but keeps its objects for inspection, or fails with `not_found`.
     result<void> quarantine(snapshot_id id);
-    /// Discards the suspended install, if there is one.
+    /// Discards the data of an unfinished install that was kept for resumption, if there is any.
     result<void> forget_staged();
     /// Returns the size of the snapshot's data objects, including digests and checksums.
     u64 stored_bytes(const snapshot_manifest& of) const noexcept {

@@ -1,8 +1,8 @@
 #pragma once
-// The state that a file store shares with its writers: the published snapshots, the suspended
-// install, and the directories that await deletion. Only the store's work thread may use the
-// catalog. Readers share only a stored_place, so they may run on other threads and outlive the
-// store.
+// The state that a file store shares with its writers: the published snapshots, an unfinished
+// install that can be resumed, and the directories that await deletion. Only the store's work
+// thread may use the catalog. Readers share only their snapshot's stored_place, so they may run on
+// other threads and outlive the store.
 
 #include <atomic>
 #include <memory>
@@ -62,8 +62,8 @@ struct file_catalog : detail::snapshot_catalog<stored_place> {
     // The manifest of an install that this process or the previous one left unfinished. Its staging
     // directory is kept so that a later writer can resume it.
     std::optional<snapshot_manifest> suspended;
-    // Whether an fsync of the suspended install may have failed, so that its data must be
-    // rewritten.
+    // True if an fsync of the unfinished install in `suspended` may have failed. A writer that
+    // resumes the install must then rewrite its data to make it durable.
     bool suspended_unproven = false;
     detail::lean_vector<std::shared_ptr<stored_place>> trash;  // directories that await deletion
     bool renames_synced = true;  // false while a rename to the trash or quarantine is not durable
@@ -77,7 +77,8 @@ struct file_catalog : detail::snapshot_catalog<stored_place> {
         return root + "/" + std::string(prefix) + name_of(id);
     }
 
-    // Deletes the suspended install, if there is one. No writer may be using its staging directory.
+    // Deletes the data of the unfinished install in `suspended`, if there is one. The caller must
+    // ensure that no writer is using its staging directory.
     [[gnu::cold]] void drop_suspended() noexcept {
         if (!suspended) return;
         std::string gone = path(staging_prefix, suspended->meta.id);
@@ -104,8 +105,8 @@ struct file_catalog : detail::snapshot_catalog<stored_place> {
         return synced;
     }
 
-    // Deletes the trash directories that have no readers. A failure only wastes space until the
-    // next call, or at the latest the next recover(), tries again.
+    // Deletes the directories of removed snapshots that no longer have readers. A failed deletion
+    // only wastes space. It is retried by the next call, or at the latest by the next recover().
     [[gnu::noinline]] void sweep() noexcept {
         if (trash.empty() || !sync_trash()) return;
         trash.erase_if([&](const std::shared_ptr<stored_place>& each) {

@@ -1,6 +1,6 @@
 #pragma once
 // The directory layout of a file store. Snapshots are ordered by their parsed ids, never by the
-// text of their names (known bug 51).
+// text of their names (known bug 51 in tests/scenarios.md).
 //
 //   snap/store.lock
 //        staging-<id>/                      a snapshot being written; resumable if it contains the
@@ -45,12 +45,14 @@ inline std::optional<snapshot_id> published_id(std::string_view name) {
     return id_in(name, published_prefix);
 }
 
-/// Returns the offset of a frame within its section file.
+/// Returns the offset of frame number `frame` within its section file. A frame is one chunk
+/// followed by its digest and checksum.
 inline u64 place_of_frame(u64 frame, u32 chunk_bytes) noexcept {
     return frame * (u64{chunk_bytes} + frame_tail_bytes);
 }
-/// Reads and verifies one frame. The size of `into` must be the frame's length plus
-/// frame_tail_bytes. Fails with `corrupt` unless the bytes are exactly those that were written.
+/// Reads and verifies one frame: a chunk followed by its digest and checksum. The size of `into`
+/// must be the chunk's length plus frame_tail_bytes. Fails with `corrupt` unless the bytes are
+/// exactly those that were written.
 template <class Files>
 result<void> read_frame(Files& files, typename Files::handle& file, snapshot_id id, u32 section,
                         u64 frame, u32 chunk_bytes, mutable_byte_span into) noexcept {

@@ -26,7 +26,8 @@ template <class Files>
 class open_sections {
 public:
     using handle = typename Files::handle;
-    // An install needs one file for local copies, and two where received chunks cross sections.
+    // An install needs one open file for the chunks that it copies locally, and two for received
+    // chunks around the boundary between two sections.
     static constexpr std::size_t files_max = 3;
 
     // Returns the file of a section, and creates it if it is missing. The pointer is valid until

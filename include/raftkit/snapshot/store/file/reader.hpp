@@ -14,17 +14,18 @@ namespace snapshot_disk {
 template <class Files>
 class published_snapshot;
 
-/// Reads one published snapshot. Every frame is verified before any of its bytes are returned, so a
-/// flipped bit yields `corrupt`, never wrong data (scenario D50). A reader pins its snapshot:
-/// removal unlists the snapshot, but its files remain until the last reader is destroyed.
+/// Reads one published snapshot. The checksum of every stored chunk is verified before any of its
+/// bytes are returned, so a flipped bit yields `corrupt`, never wrong data (scenario D50 in
+/// tests/scenarios.md). Removing a snapshot takes it off the store's list at once, but its files
+/// remain until its last reader is destroyed.
 template <class Files>
 class file_snapshot_reader {
 public:
     explicit file_snapshot_reader(detail::owned<published_snapshot<Files>> of) noexcept;
     file_snapshot_reader(file_snapshot_reader&&) noexcept;
     file_snapshot_reader& operator=(file_snapshot_reader&&) noexcept;
-    /// May run on any thread. The space of a removed snapshot is freed later, by the store's next
-    /// call on the work thread.
+    /// The destructor may run on any thread. If the snapshot has been removed, its disk space is
+    /// freed later, by the store's next call on the work thread.
     ~file_snapshot_reader();
 
     /// Returns the manifest of the snapshot.

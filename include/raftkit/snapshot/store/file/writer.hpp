@@ -12,16 +12,19 @@ namespace snapshot_disk {
 template <class Files>
 class staged_snapshot;
 
-/// Writes one snapshot into a file store. All calls block and belong on the store's work thread.
+/// Writes one snapshot into a file store. All calls block, and must be made on the store's work
+/// thread.
 ///
-/// The snapshot is invisible until publish() returns, and durable from then on. The sections, the
-/// manifest and their names are synced before the rename, and the rename is synced before publish()
-/// returns (known bugs 43, 44).
+/// The writer fills a temporary staging directory, and publish() renames it to its final name. The
+/// snapshot is invisible until publish() returns, and durable from then on. To ensure this,
+/// publish() syncs the section files, the manifest and the directory before the rename, and syncs
+/// the rename before it returns (known bugs 43 and 44 in tests/scenarios.md).
 ///
-/// An error or the destructor deletes the staging directory. After suspend() or a crash, the
-/// directory of an install remains for a later writer of the same snapshot. That writer reads the
-/// frames back. It needs no list of them, because each frame's checksum covers its position. Frames
-/// that a power failure destroyed are fetched again.
+/// An error or the destructor deletes the staging directory. After suspend() or a crash, however,
+/// the directory of an install remains, so that a later writer of the same snapshot can resume.
+/// That writer finds out which chunks are present by reading them back and verifying their
+/// checksums, which also cover each chunk's position. Chunks that a power failure destroyed are
+/// fetched again.
 template <class Files>
 class file_snapshot_writer {
 public:
@@ -30,9 +33,10 @@ public:
     file_snapshot_writer& operator=(file_snapshot_writer&&) noexcept;
     ~file_snapshot_writer();
 
-    /// Starts the next section of a save.
+    /// Starts the next section of a snapshot that this node is saving.
     result<void> begin_section(const section_meta& of) noexcept;
-    /// Stores a chunk. A save must write its chunks in order, and an install may use any order.
+    /// Stores a chunk. Chunks must be in order when this node saves a snapshot, but may be in any
+    /// order when it installs a received one.
     result<void> write(const chunk& piece) noexcept;
     /// Makes the snapshot durable and visible, and returns its complete manifest. Fails with
     /// `corrupt` if the data of an install does not match its manifest.
@@ -46,8 +50,9 @@ public:
     result<u64> recheck() noexcept;
     /// Returns whether the writer already has the given range of `section`.
     bool holds(u32 section, u64 offset, u64 bytes) const noexcept;
-    /// Closes the writer of an install, and keeps its data so that a later writer can resume. For a
-    /// save, it deletes the data and fails with `invalid_option`.
+    /// Closes the writer of an install, and keeps its data so that a later writer can resume. If
+    /// the writer is saving a local snapshot instead, this deletes the data and fails with
+    /// `invalid_option`.
     result<void> suspend() noexcept;
 
 private:

@@ -18,8 +18,9 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace snapshot_disk {
 
-// Returns `not_found` only after pending renames are durable. A caller that retries a removal
-// treats `not_found` as success, so a sync that failed in the first attempt must be repeated.
+// Makes pending directory renames durable, and then returns `not_found`, or the error of the sync.
+// A caller that retries a removal treats `not_found` as success, so a sync that failed in the first
+// attempt must be repeated.
 template <class Catalog>
 error not_found_after_sync(Catalog& of, snapshot_id id) noexcept {
     const result<void> synced = of.sync_trash();
@@ -107,7 +108,8 @@ result<void> basic_file_snapshots<Files>::remove(snapshot_id id) noexcept {
     return moved;
 }
 
-// The `installing` flag is a separate file, because an unlink is atomic and works on a full disk.
+// Clears the snapshot's `installing` flag. The flag is stored as a separate file, because an unlink
+// is atomic and works on a full disk.
 template <class Files>
 result<void> basic_file_snapshots<Files>::settle(snapshot_id id) noexcept {
     if (!catalog().ready()) return detail::store_not_recovered();
@@ -139,9 +141,9 @@ result<void> basic_file_snapshots<Files>::quarantine(snapshot_id id) noexcept {
     return catalog().sync_trash();
 }
 
-// Opens the suspended install of another snapshot as a source of chunks for `wanted`. Its directory
-// first moves to the trash, where the reader pins it, so a crash never leaves two resumable
-// installs.
+// Opens the unfinished install of another snapshot as a source of chunks for `wanted`. Its
+// directory is first renamed to a trash name, so that a crash never leaves two resumable installs.
+// The directory is not deleted while the returned reader exists.
 template <class Files>
 result<typename basic_file_snapshots<Files>::reader> basic_file_snapshots<Files>::leftover(
     const snapshot_manifest& wanted) noexcept {
@@ -153,7 +155,8 @@ result<typename basic_file_snapshots<Files>::reader> basic_file_snapshots<Files>
     const result<u64> free = files().free_bytes(catalog().root);
     if (!free || *free / 2 < stored_bytes(wanted)) return detail::no_such_snapshot(wanted.meta.id);
     snapshot_manifest old = *std::exchange(staged, std::nullopt);
-    // An install stages the bytes of every section, including those that were referenced.
+    // An install stores the bytes of every section itself, even of a section that the original
+    // snapshot kept in an external file.
     for (section_meta& each : old.sections) each.origin = section_origin::owned;
     const auto place = std::make_shared<snapshot_disk::stored_place>(
         catalog().path(snapshot_disk::staging_prefix, old.meta.id));

@@ -78,7 +78,8 @@ result<std::vector<std::byte>> get_whole(Client& client, const std::string& name
     }
 }
 
-// Decodes a manifest object. If `whole` is false, frames may be missing, as in a staged install.
+// Decodes a manifest object, which also records the location of each chunk. If `whole` is false,
+// some chunks may be absent, as they are in the record of an unfinished install.
 inline result<stored_snapshot> decode_stored(byte_span bytes, bool whole = true) {
     const u64 size = manifest_bytes_at(bytes);
     if (size > bytes.size())
@@ -140,16 +141,17 @@ struct object_catalog : detail::snapshot_catalog<const stored_place> {
         std::erase(left_over, name);
         return put_places(name, of, at);
     }
-    // Schedules the objects of the suspended install, if there is one, for erasure.
+    // Schedules the objects of the unfinished install in `suspended`, if there is one, for erasure.
     void drop_suspended() {
         if (!suspended) return;
         left_over.push_back(staged_name(suspended->manifest.meta.id));
         trash.push_back(std::make_shared<const stored_place>(std::move(suspended->place)));
         suspended.reset();
     }
-    // Returns the objects of the suspended install if a writer of `wanted` can resume it.
-    // `described` is true for an install. At most one suspended install is kept: any other install
-    // discards it, and so does a newer save.
+    // Returns the location of the unfinished install's objects if a writer of `wanted` can resume
+    // that install. `described` is true if the new writer installs a snapshot, and false if it
+    // saves one. An unfinished install that is not resumed is discarded when any other install
+    // begins, or when a newer snapshot is saved.
     std::optional<stored_place> take_suspended(const snapshot_manifest& wanted, bool described) {
         std::optional<stored_place> found;
         if (suspended && described && suspended->manifest == wanted) {

@@ -14,9 +14,10 @@
 // entry, a cache, or a server that ends pagination early. Recovery therefore requests an unlisted
 // object by name before treating it as missing, and never erases anything because of one response.
 //
-// For a manifest, the second check is a get(), which bypasses the index and is never stale. It
-// costs one request for each apparently abandoned attempt, and those are rare. Staged and
-// quarantined data is less valuable, so its second check is another listing.
+// When the listing omits a manifest, recovery checks again with get(), which bypasses the bucket's
+// index and is never stale. That costs one request for each write attempt that appears abandoned,
+// and those are rare. Unfinished installs and quarantined snapshots are less valuable, so recovery
+// checks for them again only with a second listing.
 
 #include <raftkit/snapshot/store/object.hpp>
 
@@ -38,8 +39,8 @@ result<store_report> object_snapshots<Client>::recover(const identity& who) {
     return report;
 }
 
-// Needs one request per owner, because each request skips all remaining names of the previous
-// owner.
+// Finds the owners with one list request per node. Each request starts after all object names of
+// the node that was found last.
 template <class Client>
 result<std::vector<identity>> object_snapshots<Client>::owners(Client& client,
                                                                const std::string& prefix) {
@@ -141,8 +142,8 @@ result<store_report> object_snapshots<Client>::scan_bucket() {
     return report;
 }
 
-// Returns `manifests` plus the ids of data objects that have no listed manifest, because the
-// listing may have omitted those manifests.
+// Returns the snapshot ids in `manifests`, plus the id of every snapshot that has data objects but
+// no listed manifest. The bucket's listing may have omitted those manifests.
 template <class Client>
 std::vector<std::string> object_snapshots<Client>::candidate_manifests(const names& manifests,
                                                                        const names& data) {
@@ -190,8 +191,8 @@ result<void> object_snapshots<Client>::load_snapshot(snapshot_id id, const names
     return {};
 }
 
-// Selects the newest resumable install. The records of outdated or corrupt installs are scheduled
-// for erasure.
+// Selects the newest unfinished install that can be resumed. The progress records of outdated or
+// corrupt installs are scheduled for erasure.
 template <class Client>
 result<void> object_snapshots<Client>::find_suspended(const names& staged, names& wanted) {
     auto& best = catalog_->suspended;
@@ -217,8 +218,8 @@ result<void> object_snapshots<Client>::find_suspended(const names& staged, names
     return {};
 }
 
-// Lists the objects of `id` in `folder` again. Returns true if that finds a name that is not in
-// `known`, or if the listing fails.
+// Returns whether the first listing of `folder`, which is `known`, may have missed an object of the
+// snapshot `id`. It lists those objects again, and returns true if that finds a new name or fails.
 template <class Client>
 bool object_snapshots<Client>::may_have_unlisted(const char* folder, std::string_view id,
                                                  const names& known) {

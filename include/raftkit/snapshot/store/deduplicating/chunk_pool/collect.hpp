@@ -1,6 +1,7 @@
 #pragma once
-// Mark-and-sweep garbage collection for chunk_pool. The sweep deletes packs that hold no marked
-// chunk, and compacts packs that are small or mostly unmarked.
+// Mark-and-sweep garbage collection for chunk_pool, which stores chunks in files called packs. The
+// sweep deletes packs that hold no marked chunk, and compacts packs that are small or mostly
+// unmarked.
 
 #include <raftkit/snapshot/store/deduplicating/chunk_pool.hpp>
 
@@ -39,7 +40,8 @@ std::vector<u64> chunk_pool<Files>::sweep(u32 users) noexcept {
         if (left == nullptr) {
             unused.push_back(serial);
         } else {
-            if (*left < bytes / 2) sparse = {serial};  // rewriting is slow, so do one
+            // Rewriting a pack is slow, so each sweep compacts at most one mostly unused pack.
+            if (*left < bytes / 2) sparse = {serial};
             if (bytes < small_pack_bytes) small.push_back(serial);
         }
     }
@@ -62,8 +64,9 @@ void chunk_pool<Files>::forget_pack(u64 serial) noexcept {
     if (reading_.pack == serial) reading_.file.reset();
 }
 
-// Deletes a pack. The file is shrunk only after its rename to the trash is durable, because
-// recovery would report a truncated pack as corrupt.
+// Deletes a pack file by renaming it to a trash name, shrinking it gradually and removing it. The
+// file is shrunk only after the rename is durable, because recovery would report a truncated pack
+// as corrupt.
 template <class Files>
 void chunk_pool<Files>::remove_pack(u64 serial) noexcept {
     const std::string trash = path_of(chunk_pack::trash_prefix, serial);

@@ -1,5 +1,6 @@
 #pragma once
-// The functions of chunk_pool that append chunks to the open pack and read chunks from any pack.
+// The functions of chunk_pool that append chunks to the pack file that is currently being written,
+// and that read chunks from any pack file.
 
 #include <raftkit/snapshot/store/deduplicating/chunk_pool.hpp>
 
@@ -32,8 +33,9 @@ result<void> chunk_pool<Files>::sync() noexcept {
     return open_ ? finish_open() : result<void>();
 }
 
-// Makes the open pack durable. If that fails, the pack and its chunks are discarded, because after
-// a failed fsync the data may be missing on disk even though it can still be read (fsyncgate).
+// Makes the pack file that is being written durable. If that fails, the pack and its chunks are
+// discarded, because after a failed fsync the data may be missing on disk even though it can still
+// be read from the page cache.
 template <class Files>
 result<void> chunk_pool<Files>::finish_open() noexcept {
     const u64 serial = open_->serial();

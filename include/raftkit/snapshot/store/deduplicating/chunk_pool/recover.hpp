@@ -1,6 +1,6 @@
 #pragma once
-// Recovery of a chunk_pool: loads its hash key and the table of each pack. A corrupt pack is
-// renamed and reported.
+// Recovery of a chunk_pool: loads the key with which chunks are hashed, and the chunk table of each
+// pack file. A corrupt pack is renamed and reported.
 
 #include <raftkit/snapshot/store/deduplicating/chunk_pool.hpp>
 
@@ -33,7 +33,8 @@ result<void> chunk_pool<Files>::recover(std::vector<std::string>& aside) noexcep
         if (!moved) return moved;
         aside.push_back(path + ".corrupt");
     }
-    // An earlier process may have renamed a pack without syncing, and that pack is now in use.
+    // Sync the directory, because an earlier process may have renamed a pack without doing so, and
+    // new snapshots will now depend on that pack.
     return files_.sync_directory(directory_);
 }
 

@@ -1,6 +1,7 @@
 #pragma once
-// The implementation of file_snapshot_writer. It writes frames into a staging directory, resumes an
-// interrupted install, and publishes the snapshot by renaming that directory.
+// The implementation of file_snapshot_writer. It writes checksummed chunks (frames, see
+// snapshot/store/frames.hpp) into a temporary staging directory, and publishes the snapshot by
+// renaming that directory. It can also resume an interrupted install.
 
 #include <memory>
 #include <optional>
@@ -72,8 +73,9 @@ private:
                              const digest128& digest) noexcept;
     result<void> store_part(const chunk& piece) noexcept;
     result<void> end_section(u32 number) noexcept;
-    // Returns the callback with which the builder reads stored frames. It needs a temporary buffer,
-    // because a frame is verified together with its tail, and `into` has no space for the tail.
+    // Returns the callback with which the builder reads back stored chunks. The callback needs a
+    // temporary buffer, because a chunk is verified together with the digest and checksum that
+    // follow it in the file, and `into` has no space for those.
     auto frames_back() noexcept {
         return [this, whole = std::vector<std::byte>()](
                    u32 number, u64 frame, mutable_byte_span into) mutable -> result<void> {
@@ -97,14 +99,17 @@ private:
     detail::frame_builder builder_;
     std::string directory_;
     open_sections<Files> sections_;
-    // The external file that the current section of a save references, if any.
+    // If the section being saved refers to an external file instead of storing its bytes, that
+    // file.
     detail::lean_optional<referenced_file<Files>> referenced_;
     steady_writes writes_;
-    // the bytes of a save's incomplete frame that are already written
+    // During a save, the number of bytes of the current, incomplete chunk that are already in the
+    // file.
     std::size_t early_bytes_ = 0;
     struct {
-        bool due = false;       // true while frames of a resumed install remain to be verified
-        bool unproven = false;  // true if valid frames must be rewritten; see take_over()
+        bool due = false;  // true while frames of a resumed install remain to be verified
+        // True if even intact chunks must be rewritten, because an earlier fsync may have failed.
+        bool unproven = false;
         u32 section = 0;
         u64 frame = 0;
     } recheck_;  // the position of the next frame to verify in a resumed install
@@ -115,8 +120,8 @@ result<detail::owned<staged_snapshot<Files>>> staged_snapshot<Files>::begin(
     std::shared_ptr<file_catalog<Files>> catalog, detail::frame_builder builder) noexcept {
     const snapshot_manifest& wanted = builder.manifest();
     const bool resumes = builder.described() && catalog->suspended && *catalog->suspended == wanted;
-    // At most one suspended install is kept. Any other install replaces it, and so does a newer
-    // save.
+    // The store keeps at most one unfinished install for resumption. Its data is discarded when any
+    // other install begins, or when a newer snapshot is saved.
     const bool in_place = catalog->suspended && catalog->suspended->meta.id == wanted.meta.id;
     if (in_place) catalog->suspended.reset();
     const bool outdated = catalog->suspended && older(catalog->suspended->meta.id, wanted.meta.id);
@@ -143,10 +148,9 @@ result<void> staged_snapshot<Files>::start_afresh() noexcept {
     return write_file(files(), directory_ + "/" + manifest_name, encoded, new_file);
 }
 
-// Adopts the staging directory of an earlier writer, which may have crashed while publishing,
-// before syncing anything, or after a failed fsync. After a failed fsync, the kernel treats pages
-// as clean that never reached the disk, so they become durable only if they are rewritten
-// (fsyncgate).
+// Adopts the staging directory of an earlier writer. That writer may have crashed while publishing,
+// before syncing anything, or after a failed fsync. After a failed fsync, the kernel marks pages as
+// clean although they never reached the disk, so they become durable only if they are rewritten.
 template <class Files>
 result<void> staged_snapshot<Files>::take_over() noexcept {
     const result<void> removed = files().remove(directory_ + "/" + installing_name);
@@ -169,15 +173,15 @@ result<u64> staged_snapshot<Files>::recheck() noexcept {
         bytes += *looked;
     }
     if (bytes != 0) return bytes;
-    // Digest out-of-order data in bounded steps. Otherwise publish() would read all of it back in
-    // one long call that cannot be cancelled.
+    // Add chunks that arrived out of order to their section's digest, a bounded amount per call.
+    // Otherwise publish() would read all of them back in one long call that cannot be cancelled.
     const result<u64> digested = builder_.catch_up(recheck_bytes, frames_back());
     if (!digested) discard();
     return digested;
 }
 
-// Verifies the next frame of a resumed install, and adopts it if it is valid. Returns the frame's
-// size, or 0 if the call only advanced past the end of a section.
+// Verifies the next stored chunk (frame) of a resumed install, and keeps it if it is intact.
+// Returns the chunk's size, or 0 if the call only advanced past the end of a section.
 template <class Files>
 result<u64> staged_snapshot<Files>::recheck_frame() noexcept {
     const snapshot_manifest& whole = builder_.manifest();
@@ -282,8 +286,9 @@ result<void> staged_snapshot<Files>::store_frame(u32 number, u64 frame, byte_spa
                          pieces);
 }
 
-// Writes the trailing bytes of `piece` that do not fill a frame yet. A caller that saves in small
-// chunks wants the I/O spread out, not concentrated in the call that completes the frame.
+// Writes the trailing bytes of `piece` that do not yet fill a frame, which is the checksummed unit
+// of storage. Writing them at once spreads out the I/O of a caller that writes small chunks,
+// instead of concentrating it in the call that completes the frame.
 template <class Files>
 result<void> staged_snapshot<Files>::store_part(const chunk& piece) noexcept {
     const u64 end = piece.offset + piece.bytes.size(), frame = end / builder_.chunk_bytes();
@@ -329,8 +334,8 @@ result<snapshot_manifest> staged_snapshot<Files>::publish_steps() noexcept {
     return whole;
 }
 
-// Publishes the snapshot in four steps: write the marker and the manifest, sync the staging
-// directory, rename it, and sync its parent.
+// Publishes the snapshot in four steps: write the manifest or the `installing` flag file, sync the
+// staging directory, rename it, and sync its parent.
 template <class Files>
 result<void> staged_snapshot<Files>::make_visible(const snapshot_manifest& whole) noexcept {
     if (whole.meta.installing) {
@@ -372,7 +377,8 @@ void staged_snapshot<Files>::discard() noexcept {
     sections_.drop();
     referenced_.reset();
     if (!directory_.empty()) {
-        // Remove the manifest first, so that the directory is not resumed if the rest fails.
+        // Remove the manifest first, so that no later writer resumes from this directory if
+        // deleting the other files fails.
         (void)files().remove(directory_ + "/" + manifest_name);
         (void)remove_tree(files(), directory_);  // on failure, the next recover() removes it
     }
