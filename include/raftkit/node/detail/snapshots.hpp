@@ -1,7 +1,7 @@
 #pragma once
 // The driver's single interface to snapshots. The manager routes the driver's events to the objects
-// in snapshots/, executes the orders of the controllers (snapshot/actions.hpp), and queues the
-// small calls to the store.
+// in snapshots/, and queues short calls to the store. It also executes the orders
+// (snapshot/actions.hpp) that the coordinator, the sender and the receiver issue.
 //
 //   snapshot_manager --+-- snapshot_scheduler   consults the policies
 //                      +-- snapshot_saver       captures and writes snapshots
@@ -44,7 +44,7 @@ public:
 
     // ---- Startup ----
 
-    /// Takes the store's listing, newest snapshot first.
+    /// Receives the list of the snapshots that are in the store at startup, newest first.
     void take_listing(const std::vector<snapshot_manifest>& listing) {
         shared_.saves.listed(listing, parts_.now);
         installer_.listed(listing);
@@ -52,8 +52,9 @@ public:
     }
     /// Reports the index that the state machine has applied before the node starts.
     void set_initial_applied(index_t applied) noexcept { scheduler_.starts_at(applied); }
-    /// Starts the restore that precedes the first apply. It has succeeded when
-    /// restoring_at_startup() is false, and has failed when startup_failure() is set.
+    /// Starts to restore the state machine from the snapshot `of`, before any entry is applied. The
+    /// restore has succeeded when restoring_at_startup() is false, and has failed when
+    /// startup_failure() is set.
     void restore_at_startup(const snapshot_meta& of) {
         installer_.restore_at_startup(of);
         execute_actions();
@@ -69,7 +70,8 @@ public:
         installer_.abandon_startup_restore();
         execute_actions();
     }
-    /// Enables or disables saves and scrubbing.
+    /// Enables or disables the saving of snapshots and the periodic verification (scrubbing) of
+    /// stored ones.
     void set_serving(bool on) {
         if (scheduler_.serving() == on) return;
         scheduler_.set_serving(on);
@@ -78,7 +80,8 @@ public:
 
     // ---- Shutdown ----
 
-    /// Stops transfers to peers and scrubbing. A final save may run until `deadline`.
+    /// Stops sending snapshots to peers and verifying stored snapshots. A final snapshot may still
+    /// be saved until `deadline`.
     void close(instant deadline) {
         shared_.close_at = deadline;
         shared_.saves.close(deadline, shared_.actions);
@@ -101,7 +104,8 @@ public:
         return saver_.idle() && shipper_.idle() && installer_.idle() && store_calls_.idle() &&
                scrubber_.idle() && shared_.idle();
     }
-    /// Releases the quota slots, for which other Raft groups may be waiting.
+    /// Releases this node's share of the process-wide quota of concurrent snapshot work, for which
+    /// other Raft groups may be waiting.
     void release_quota() noexcept {
         saver_.release_quota();
         installer_.release_quota();
@@ -114,7 +118,7 @@ public:
     }
     /// Completes the requests that their clients have cancelled.
     void finish_cancelled_requests() { shared_.saves.advance(parts_.now, shared_.actions); }
-    /// Fails the requests that wait for a capture.
+    /// Fails the snapshot requests for which the state machine has not been captured yet.
     void fail_waiting_requests(error why) { shared_.saves.give_up(why, shared_.actions); }
     /// Applies changed node options.
     void reconfigure() {
@@ -128,7 +132,8 @@ public:
 
     // ---- The core and the peers ----
 
-    /// Executes a snapshot effect of the core.
+    /// Executes a request of the consensus core to send, receive or restore a snapshot, or to
+    /// cancel a transfer.
     void execute_effect(snapshot_effect& what) {
         dispatch(what,
                  overloaded{
@@ -170,8 +175,9 @@ public:
     /// Takes the results of a step of the applier, before the driver clears them.
     void applier_stepped(typename snapshot_context<Parts>::apply_progress& moved) {
         scheduler_.applied(moved);
-        // This precedes captured(), so that a save which a state replacement has cancelled waits
-        // for the end of the replacement before it is retried.
+        // The coordinator must learn of a running replace_state() before captured() is called. A
+        // snapshot that the replacement has cancelled is then retried only after the replacement
+        // has ended.
         shared_.saves.replacing(moved.replacing, parts_.now, shared_.actions);
         shared_.destroy_later({}, std::move(moved.gone));
         saver_.keep_delta_base(moved, installer_.restore_position().index);
@@ -183,14 +189,16 @@ public:
     void stable_reached(index_t stable) { installer_.stable_reached(stable); }
     /// Whether the driver must call stable_reached(). This is false until the first install.
     bool watches_stable() const noexcept { return installer_.watches_stable(); }
-    /// Has the log compacted past an entry that is corrupt, after a save if necessary.
+    /// Reports that the log entry at index `corrupt` is corrupt. The log is then compacted past
+    /// that entry, after saving a snapshot if none covers it.
     void log_corrupt_upto(index_t corrupt) noexcept { scheduler_.log_corrupt_upto(corrupt); }
     /// Reports that more of the log has been archived, and may therefore be compacted.
     void log_archived() noexcept { shared_.check_compaction = true; }
     /// Reports that the log had no space for `bytes`. A snapshot may free some.
     void log_rejected(u64 bytes) noexcept { scheduler_.log_rejected(bytes); }
-    /// Has the staged data of an aborted install deleted. log_rejected() does not do this, because
-    /// the log may only be waiting for its next file.
+    /// Reports that the disk is full, so that the partly received snapshot of an aborted install is
+    /// deleted. log_rejected() does not delete it, because the log may only be waiting for its next
+    /// file.
     void disk_is_full() noexcept { installer_.disk_is_full(); }
 
     // ---- The event loop ----
@@ -259,7 +267,7 @@ private:
     using store_call = store_request::kind;
     static constexpr duration measure_interval = seconds(60);
 
-    // ---- Executing the actions of the controllers ----
+    // ---- Executing the orders of the coordinator, the sender and the receiver ----
 
     void execute_actions() {
         snapshot_actions& actions = shared_.actions;
@@ -298,7 +306,8 @@ private:
         });
     }
 
-    // Returns false if no call was pending.
+    // Makes the calls that were deferred until the queued orders had been executed. Returns false
+    // if there were none.
     bool make_deferred_calls() {
         const bool offered = shared_.install.phase() == install_phase::asking;
         if (!shared_.actions.next.any() && !offered) return false;
@@ -316,7 +325,8 @@ private:
     void finish_request(snapshot_ticket& waiter, error status) {
         const bool opens = waiter.what == operation::kind::open_snapshot && waiter.id.at.index;
         if (status || !opens) return parts_.complete(waiter, status);
-        // Store calls run in order, so the reader is open before retention can remove the snapshot.
+        // Store calls run in order, so the requested snapshot is opened before the retention policy
+        // can remove it.
         store_calls_.add({store_call::open, waiter.id, {}, &waiter});
         start_store_call();
     }
@@ -361,8 +371,9 @@ private:
         start_store_call();
     }
 
-    // The state machine still holds the state, so a new save replaces a quarantined snapshot. If
-    // the snapshot belonged to an unfinished install, the leader offers it again instead.
+    // Reports a corrupt snapshot that has been quarantined. The state machine still holds the
+    // state, so the node saves a new snapshot in its place. If the corrupt snapshot belonged to an
+    // unfinished install, the leader offers it again instead.
     void report_corruption(const store_outcome& seen) {
         if (seen.status.code == errc::not_found) return;  // Another reader found it first.
         parts_.notify(damage_found{*seen.asked.found, damage_verdict::repair});
@@ -370,7 +381,8 @@ private:
         shared_.needs_repair_save |= gone == nullptr || !gone->manifest.meta.installing;
     }
 
-    // A read error is reported, and the next scrub cycle reads the snapshot again.
+    // Handles a step of the scrubber, which periodically verifies stored snapshots. A read error is
+    // only reported, because the next cycle reads the snapshot again.
     void scrubber_stepped() {
         scrubber_.stepped(shared_.actions);
         const error why = scrubber_.ended_by();
@@ -379,7 +391,7 @@ private:
             parts_.notify(snapshot_failed{bulk_use::scrub, scrubber_.looked_at().at, why});
     }
 
-    // Free space is measured only if the observer handles the event.
+    // Free disk space is measured only if the observer handles the `disk_measured` event.
     bool measures_disk() const noexcept {
         return measured_store<store> && is_heard<disk_measured>(parts_.policies.observer) &&
                !shared_.closing();

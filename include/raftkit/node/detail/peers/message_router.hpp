@@ -2,9 +2,9 @@
 // Receives everything that the transport delivers, and passes it to the core or to the object that
 // handles it.
 //
-// Invariants: the core never receives entries that do not fit into the log or its reserve. Raft
-// messages that arrive before the core has started are dropped, and their senders retry. Event loop
-// only.
+// Invariants: the core receives only entries that fit into the log, or into the space that a full
+// log reserves for essential writes. Raft messages that arrive before the core has started are
+// dropped, and their senders retry. Event loop only.
 
 #include <raftkit/base/detail/dispatch.hpp>
 #include <raftkit/base/detail/owned.hpp>
@@ -42,7 +42,8 @@ public:
 
     message_router(message_router&&) = delete;
 
-    /// The argument of Transport::drain(). A transport may copy it.
+    /// The callback object that is passed to Transport::drain() to receive messages and events. A
+    /// transport may copy it.
     struct sink {
         message_router* router;
         void operator()(const envelope& message) noexcept { router->on_message(message); }
@@ -81,7 +82,8 @@ public:
         if (message.peer == state_.leader()) status_.on_leader_heard();
     }
 
-    /// Handles a request for snapshot chunks, or a chunk, of an InstallSnapshot.
+    /// Handles the data transfer of an InstallSnapshot: either a request for snapshot chunks, or a
+    /// chunk.
     void on_bulk_message(const bulk_envelope& message) noexcept {
         if (!state_.core) return;
         dispatch(message.body, overloaded{[&](const snapshot_want& request) {
@@ -93,11 +95,13 @@ public:
                                           }});
     }
 
-    /// Handles an extension message.
+    /// Handles a message of protocol version 2 that is not a Raft RPC: an announcement of
+    /// capabilities, a ReadIndex request or reply, or a forwarded request or its reply.
     void on_extension_message(const core::note_envelope& message) noexcept {
         const node_id from = message.peer;
         if (!from || from == state_.self.self) return;
-        // A different directory under a member's id is not that member, and receives no entries.
+        // A node that uses a member's id with a different data directory is not that member. It
+        // receives no entries, so its reads and forwarded requests are rejected.
         const u64 recorded = state_.core ? state_.core->peers().find(from) : 0;
         const bool known = recorded == 0 || message.incarnation == 0 ||
                            same_directory(recorded, message.incarnation);
@@ -149,8 +153,9 @@ private:
             snapshots_->handle_install_response(message.peer, *done);
     }
 
-    // Entries can be corrupted in transit although the checksum of their frame is correct. The core
-    // drops them, and the connection that delivered them is no longer trusted.
+    // Checks whether the core dropped an AppendEntries because its entries were corrupt, which can
+    // happen even if the transport's checksum of the message was correct. If so, the connection
+    // that delivered them is closed.
     void check_for_corruption(const envelope& dropped) noexcept {
         const auto* append = std::get_if<append_request>(&dropped.body);
         if (append == nullptr || append->entries.empty()) return;
@@ -164,7 +169,8 @@ private:
     void on_announcement(node_id from, const core::about& announced) noexcept {
         peers_.on_announcement(from, announced);
         duties_.on_announcement(announced);
-        // A leader sends nothing to a node that lacks the agreed commands, so the node says why.
+        // A leader sends no entries to a node whose state machine does not support the cluster's
+        // command version. If this is such a node, it reports the reason to its own observer.
         configuration agreed;
         agreed.commands = announced.commands_min;
         if (const error why = duties_.check_supported(agreed)) notify_(rejected{from, why});
@@ -177,8 +183,9 @@ private:
             mismatch_.record(peer, report.cluster, state_.self.cluster, state_.options,
                              state_.imported_state);
         }
-        // A running cluster never connects to a node that it does not list, so such a node only
-        // gets this rejection, which does not carry the cluster's id.
+        // A running cluster never connects to a node outside its configuration, so such a node
+        // never sees the cluster's id. It learns of the mismatch only when a member rejects its
+        // connection.
         if (report.other_cluster && report.by_peer && !mismatch_.peer) mismatch_.peer = peer;
         if (report.other_directory && report.by_peer) on_directory_rejected(peer);
         if (report.other_directory && !report.by_peer) {

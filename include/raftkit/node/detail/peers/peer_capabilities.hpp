@@ -2,8 +2,9 @@
 // Announces what this node's software supports, records the announcements of its peers, and sends
 // extension messages (protocol version 2).
 //
-// Invariants: no extension message goes to a peer that is known to use protocol version 1, and over
-// a transport without extension messages every peer counts as such a peer. Event loop only.
+// Invariant: no extension message goes to a peer that is known to use protocol version 1. If the
+// transport does not support extension messages, every peer counts as using version 1. Event loop
+// only.
 
 #include <raftkit/base/prng.hpp>
 #include <raftkit/node/detail/components/transport_adapter.hpp>
@@ -24,8 +25,8 @@ public:
     const core::about& own() const noexcept { return own_; }
     const core::peer_programs& others() const noexcept { return others_; }
 
-    /// Makes the first announcement. A witness executes nothing, so it claims to support
-    /// everything.
+    /// Announces this node's capabilities for the first time. A witness executes no commands, so it
+    /// claims to support every command version and state machine feature.
     void introduce(const auto& machine, prng& random) noexcept {
         own_.level_max = core::level_newest;
         own_.commands_max = state_.is_witness ? ~u32{0} : detail::commands_known_to(machine);
@@ -40,7 +41,8 @@ public:
         }
     }
 
-    /// Repeats the announcement if it has changed. A node that cannot lead announces priority 0.
+    /// Announces this node's capabilities to its peers again if they have changed. A node that
+    /// cannot lead announces priority 0.
     void announce(bool can_lead, core::level_changed agreed, bool wants_traits) noexcept {
         RAFTKIT_ASSERT(state_.transport_open);
         core::about next = own_;
@@ -57,15 +59,17 @@ public:
         share_with_core();
     }
     void on_disconnected(node_id peer) noexcept { others_.disconnected(peer); }
-    /// The transport believes that a peer's process has exited. A leader with a lease might instead
-    /// be serving reads behind a firewall, so only a peer without leases counts as crashed.
+    /// Handles the transport's report that a peer's process seems to have exited. The peer might
+    /// instead be running behind a firewall and serving reads from a lease. It therefore counts as
+    /// crashed only if it has announced that it uses no leases.
     void on_process_exit(node_id peer, u64 process) noexcept {
         const core::peer_programs::entry* last = others_.find(peer);
         if (!state_.core || last == nullptr || last->program.process != process) return;
         if (last->program.takes_no_lease) state_.core->peer_crashed(peer);
     }
-    /// Lets the core see the announcements, but only once there is one. Until then, something in
-    /// the transport may be dropping extension messages, and the core would wait for them forever.
+    /// Gives the core access to the peers' announced capabilities, but only after the first
+    /// announcement has arrived. Until then, the transport may be dropping extension messages, and
+    /// the core would wait for them forever.
     void share_with_core() noexcept {
         if (state_.core && !others_.empty()) state_.core->programs_are(others_);
     }

@@ -1,6 +1,7 @@
 #pragma once
-// Retries the idempotent requests that were submitted to this node until the session table has
-// decided them. Each attempt goes to the current leader, which may be this node.
+// Retries the idempotent requests that were submitted to this node until the session table, which
+// deduplicates requests in the state machine, has determined their outcome. Each attempt goes to
+// the current leader, which may be this node.
 //
 //   begin ─▶ wait for a leader ─▶ send an attempt ─▶ result ─▶ apply its index ─▶ complete
 //                   ▲                   │
@@ -39,7 +40,8 @@ public:
         store_le(session_, random.next());
     }
 
-    /// Begins a validated propose_once(), with or without a request id of the client's.
+    /// Begins a propose_once() that has passed validation. If the client supplied no request id,
+    /// the request gets one in this node's session.
     void begin(proposal& submitted) {
         const bool own_id = submitted.what == operation::kind::propose_once;
         if (!own_id && !is_sound(static_cast<any_member::write&>(submitted).key))
@@ -97,12 +99,14 @@ public:
             advance_request(number, request);
             return pop_completed();
         }
-        // If a snapshot or a leader change has hidden the outcome, a retry learns it from the
-        // table.
+        // If a snapshot or a leader change has hidden the outcome of the attempt, a retry learns
+        // the outcome from the session table.
         const bool rejected = outcome_of(status.code) == outcome::not_done;
         request.may_have_executed |= !rejected;
         request.status = rejected ? status : error{};
-        if (from != leader_) return;  // The new leader already has an attempt.
+        // This result is from an earlier leader. The retry with the new leader is already
+        // scheduled.
+        if (from != leader_) return;
         const bool permanent = status.code == errc::too_large || status.code == errc::not_member ||
                                status.code == errc::invalid_option ||
                                (status.code == errc::busy && !has_own_id(request));
@@ -132,16 +136,24 @@ private:
 
     struct open_request {
         proposal* submitted = nullptr;  // Null once the request has completed.
-        u64 sequence = 0;        // Its number in this node's session, or the next unused number.
-        instant expiry = never;  // Set at the first attempt of a request in this node's session.
-        index_t must_apply;      // Until this is applied, the log time would give a past expiry.
+        // The request's sequence number in this node's session. If the client supplied the request
+        // id, this is the number that the session will use next.
+        u64 sequence = 0;
+        // The log time at which the request id expires. It is set at the first attempt, and only
+        // for a request in this node's session.
+        instant expiry = never;
+        // The first attempt waits until this index is applied. Before that, the state machine's
+        // clock lags, and `expiry` could be set to a time in the past.
+        index_t must_apply;
         instant retry_at{};
         duration timeout{};  // The wait for the leader's reply, which doubles with each attempt.
         u32 forwarded_bytes = 0;
         bool may_have_executed = false;  // An attempt was forwarded, or had an unknown outcome.
         u32 local_attempts = 0;          // The undecided attempts in this node's log.
         error status;
-        index_t decided_at;  // If set, `status` and `reply` are the final result.
+        // The log index of the entry that decided the request. If it is set, `status` and `reply`
+        // are the final result.
+        index_t decided_at;
         buffer reply;
     };
 
@@ -211,15 +223,17 @@ private:
             due_ = earliest(due_, request.retry_at);
     }
 
-    // The cluster has not enabled request ids. A newly founded cluster enables them within a
-    // moment. In any other cluster, a command without a client's id becomes an ordinary proposal.
+    // Handles a request while the cluster has not enabled request ids. A newly bootstrapped cluster
+    // enables them within a moment, so the request waits. In any other cluster, a request without a
+    // client-supplied id becomes an ordinary proposal, and a request with one fails.
     void wait_or_fall_back(open_request& request) {
         if (leader_) disabled_since_ = earliest(disabled_since_, state_.now);
         const bool in_time =
             !leader_ || state_.now - disabled_since_ < state_.options.election_timeout_max;
         if (levels_.request_traits() && in_time) return;
-        // An earlier attempt used a configuration that is overwritten here but may survive
-        // elsewhere.
+        // The fallback is unsafe once an attempt has been made (`expiry` is set). That attempt used
+        // a configuration with request ids, which is overwritten on this node but may survive on
+        // others.
         if (!has_own_id(request) || request.expiry != never)
             return fail(request, {errc::busy, 0, request_errors.not_enabled});
         proposal& plain = release(request);
@@ -257,8 +271,9 @@ private:
         this->send(leader_, number, frame.bytes(), command, submitted.deadline);
     }
 
-    // Neither the session table nor the leader's answer records why a reply was lost, but the reply
-    // type tells. The cause is a mistake in the application, so it is logged once.
+    // Returns `reply_has_pointer` instead of `status` if the reply type may contain pointers.
+    // Neither the session table nor the leader's answer records why a reply was lost, so the cause
+    // is inferred from the type. It is a mistake in the application, so it is logged once.
     error explain_lost_reply(node_id from, error status) {
         const reply_codec* codec = state_.reply_converter;
         if (codec == nullptr || !codec->drops_replies) return status;
@@ -284,13 +299,17 @@ private:
     Levels& levels_;
     Notify notify_;
     ring<open_request> open_;  // Indexed by the request number that results carry.
-    std::byte session_[8]{};   // Generated from a 64-bit seed, so more bytes would add nothing.
+    // The id of this node's session. It is generated from a 64-bit seed, so more bytes would not
+    // make it more unique.
+    std::byte session_[8]{};
     u64 next_sequence_ = 1, forwarded_bytes_ = 0;
     node_id leader_;
     term_t term_;
     instant due_ = never, disabled_since_ = never;
-    index_t awaited_ = index_max;  // The lowest index that a request needs to be applied.
-    bool blocked_ = false;         // A request cannot be sent yet, and later ones must not pass it.
+    // The lowest log index whose application a request is waiting for.
+    index_t awaited_ = index_max;
+    // True if a request cannot be sent yet. Later requests then wait too, to preserve their order.
+    bool blocked_ = false;
     bool reported_pointer_ = false;
 };
 

@@ -22,7 +22,8 @@ public:
     log_admission(node_state& state, Storage& storage, const owned<Snapshots>& snapshots) noexcept
         : state_(state), storage_(storage), snapshots_(snapshots) {}
 
-    /// Asks the storage for `bytes`. A shortage requests a snapshot, which may free some space.
+    /// Returns true if the log has space for `bytes` more bytes. Otherwise it requests a snapshot,
+    /// which may free some space.
     bool has_space_for(u64 bytes) const noexcept {
         RAFTKIT_ASSERT(state_.core.has_value());
         if (storage_adapter::has_space_for(storage_, batch_bytes_ + bytes)) return true;
@@ -31,8 +32,9 @@ public:
     }
     /// Returns true if `bytes` are known to fit without asking the storage.
     bool is_reserved(u64 bytes) const noexcept { return batch_bytes_ + bytes < reserved_bytes_; }
-    /// Asks for the space of many more proposals at once. This starts with the second proposal of a
-    /// batch, because a single proposal would gain nothing from the extra call.
+    /// Asks the storage for enough space for many more proposals, so that they need no check of
+    /// their own. This starts with the second proposal of a batch, because a single proposal would
+    /// gain nothing from the extra call.
     void reserve_ahead(u64 bytes) noexcept {
         const u64 wanted = 8 * (batch_bytes_ + bytes);
         if (batch_bytes_ != 0 && state_.leads() && storage_adapter::has_space_for(storage_, wanted))
@@ -47,7 +49,9 @@ public:
         missing_bytes_ = missing_bytes_ == 0 ? bytes : std::min(missing_bytes_, bytes);
     }
     void forget_shortage() noexcept { missing_bytes_ = 0; }
-    /// Checks the shortage one second after it began, and then once per heartbeat interval.
+    /// Checks whether the smallest proposal that was rejected for lack of space would now fit. The
+    /// first check is one second after the rejection, and later ones are a heartbeat interval
+    /// apart.
     space_shortage recheck_shortage() noexcept {
         if (missing_bytes_ == 0 || state_.now < recheck_at_) return space_shortage::not_checked;
         recheck_at_ = state_.now + state_.options.heartbeat_interval;
@@ -69,8 +73,9 @@ public:
             batch_bytes_ += request.entries.bytes;
             return std::nullopt;
         }
-        // A pipelined request must not fail the consistency check. The leader would resend all of
-        // its entries at once, again and again for as long as the disk is full.
+        // An AppendEntries that follows rejected entries must not fail the log consistency check,
+        // so its `previous` is cleared. Otherwise the leader would resend all of its entries at
+        // once, again and again for as long as the disk is full.
         const bool after_gap = was_full ? !matches_log(request.previous)
                                         : request.previous.index > state_.core->status().last;
         append_request trimmed = request;
@@ -85,7 +90,8 @@ public:
 private:
     bool matches_log(log_id previous) const noexcept {
         const core::status& log = state_.core->status();
-        const bool compacted = previous.index < log.first;  // It is committed, so it matches.
+        // A compacted entry is committed, so it matches the leader's log.
+        const bool compacted = previous.index < log.first;
         return previous.index <= log.last &&
                (compacted || state_.core->term_at(previous.index) == previous.term);
     }
@@ -104,9 +110,9 @@ private:
     node_state& state_;
     Storage& storage_;
     const owned<Snapshots>& snapshots_;
-    u64 batch_bytes_ = 0;     // Admitted since the last batch was written.
-    u64 reserved_bytes_ = 0;  // Known to fit, including batch_bytes_.
-    u64 missing_bytes_ = 0;   // The smallest proposal that was rejected, or 0.
+    u64 batch_bytes_ = 0;     // The bytes admitted since the last batch was written.
+    u64 reserved_bytes_ = 0;  // The bytes that are known to fit, including batch_bytes_.
+    u64 missing_bytes_ = 0;   // The size of the smallest rejected proposal, or 0.
     instant recheck_at_{}, full_until_{};
 };
 

@@ -13,7 +13,8 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-/// `MayFrame` is false if the state machine can never take request ids.
+/// `MayFrame` is false if the state machine can never take request ids. Commands then never need
+/// the header (frame) that carries such an id.
 template <class Admission, bool MayFrame>
 class proposer {
 public:
@@ -70,7 +71,8 @@ public:
         track(request, append_command(command));
     }
 
-    /// Proposes a command that stays valid, so the request can wait for a leader.
+    /// Proposes a command whose bytes stay valid until the request completes. The request can
+    /// therefore be held until a leader is known.
     void submit(proposal& request) noexcept {
         if (state_.should_wait_for_leader(request)) return waiting_.hold(request);
         const u64 bytes = request.large.valid() ? request.large.size() : request.command.size();
@@ -82,9 +84,12 @@ public:
         track(request, state_.core->propose(entry_kind::command, std::move(large), timestamp()));
     }
 
-    /// Proposes one attempt of an idempotent request, whose id is in `frame`. Returns the index of
-    /// the entry, or 0 if the attempt was rejected. The attempt of a `local` request may exceed
-    /// `operations_max`: that request is already counted, and only an attempt can complete it.
+    /// Proposes one attempt of an idempotent request. `frame` is the command's header, which holds
+    /// the request id. Returns the index of the entry, or 0 if the attempt was rejected.
+    ///
+    /// `local` means that the request was submitted to this node. Its attempt is allowed to exceed
+    /// `operations_max`, because the request is already counted and only an attempt can complete
+    /// it.
     index_t propose_attempt(byte_span frame, byte_span command, operation& attempt,
                             bool local) noexcept {
         const u64 bytes = frame.size() + command.size();
@@ -95,8 +100,9 @@ public:
         return at ? at->index : index_t{};
     }
 
-    /// Appends one entry of a replace_state(). The entry that aborts it may use the space reserved
-    /// for votes, because no snapshot can free space until then.
+    /// Appends one log entry of a replace_state(). The small entry that aborts the replacement may
+    /// use the log space reserved for votes, because no snapshot can free space until the
+    /// replacement has ended.
     result<log_id> append_state_chunk(byte_span chunk) noexcept {
         if (chunk.size() > replacement_header_bytes && !admission_.has_space_for(chunk.size()))
             return error{errc::busy, 0, snapshot_errors.replace_no_space, u64(errc::no_space)};
@@ -105,15 +111,16 @@ public:
         return state_.core->propose(entry_kind::replacement, chunk, timestamp());
     }
 
-    /// Waits for the entry `at` to be committed, or rejects `request` if nothing was appended.
+    /// Registers `request` to be completed when the entry `at` is committed. If `at` holds an
+    /// error, nothing was appended and the request is rejected.
     void track(operation& request, const result<log_id>& at) noexcept {
         if (at) return in_flight_.add(*at, request);
         state_.reject(request, at.why());
     }
 
     /// Queues committed entries in `applier`, together with the operations that proposed them.
-    /// Those operations leave `in_flight_`, which the thread that applies entries therefore never
-    /// uses.
+    /// Those operations are removed from `in_flight_` here, so the thread that applies entries
+    /// never has to access `in_flight_`.
     void pass_to_applier(const run_view& entries, auto& applier) noexcept {
         const bool has_proposals = in_flight_.concerns(entries.last(), entries.term);
         const bool digests = state_.options.digest_interval.ns != 0;
@@ -130,16 +137,17 @@ public:
         in_flight_.take(entries.first, entries.last(), entries.term, on_committed, on_overwritten);
     }
 
-    /// Returns true if commands carry a frame for a request id. The latest configuration decides,
-    /// committed or not, because each state machine parses a command by the configuration before
-    /// it.
+    /// Returns true if each command must start with a header (frame) that can hold a request id.
+    /// The latest configuration decides, committed or not, because a state machine parses each
+    /// command according to the configuration that precedes it in the log.
     bool frames_commands() const noexcept {
         return MayFrame && (state_.core->members().traits & core::trait_keyed) != 0;
     }
 
 private:
-    // Returns false after rejecting `request`. Within reserved space, the conditions that hold for
-    // a whole batch have already been checked with an earlier proposal.
+    // Returns true if `request` may be appended. Otherwise rejects it and returns false. If the
+    // request fits into log space that an earlier proposal of this batch has reserved, the checks
+    // that hold for the whole batch are skipped.
     bool admit(operation& request, u64 bytes, bool over_limit_allowed = false) noexcept {
         const bool fast = admission_.is_reserved(bytes) && request.deadline > state_.now &&
                           state_.operations <= state_.options.operations_max && !state_.closing &&
@@ -167,7 +175,8 @@ private:
         const bool wanted = state_.options.stamp_time || state_.machine_needs_time;
         return wanted && state_.clocks.unix_ns != nullptr ? state_.clocks.unix_ns() : 0;
     }
-    // Sessions always need a timestamp, but one clock reading per iteration is precise enough.
+    // The session table needs a timestamp on every entry to expire sessions. Unless the node
+    // timestamps commands anyway, one clock reading per event-loop iteration is precise enough.
     i64 session_timestamp() noexcept {
         if (const i64 exact = timestamp()) return exact;
         if (std::exchange(cached_at_, state_.now) != state_.now)

@@ -5,9 +5,9 @@
 //   read() ─────────────────────────────────────────▶ core.read ─▶ read_ready ─▶ applier
 //   read_anywhere() ─▶ ReadIndex request (read_ask) ─▶ core.read ─▶ reply (read_tell) ─▶ applier
 //
-// Invariants: every read index comes from the leader's core, and never moves the local commit
-// index, because the local log may differ there. The applier runs a read only after it has applied
-// that index. Event loop only.
+// Invariants: every read index comes from the leader's core. A read index never advances the local
+// commit index, because the local log may hold a different entry at that index. The applier runs a
+// read only after it has applied the read index. Event loop only.
 
 #include <raftkit/node/detail/driver/node_state.hpp>
 #include <raftkit/node/detail/requests/read_index_requests.hpp>
@@ -31,8 +31,9 @@ public:
         serve(request, {});
     }
 
-    /// Starts the confirmation of all reads collected since the last call, which share one round of
-    /// heartbeats. `time_is_fresh` means that no read has arrived since the clock was read.
+    /// Starts to confirm leadership for all reads collected since the last call, which share one
+    /// round of heartbeats. `time_is_fresh` means that no read has arrived since the clock was
+    /// read.
     void flush(bool time_is_fresh) noexcept {
         RAFTKIT_ASSERT(state_.core.has_value());
         if (!outgoing.idle()) request_read_index(time_is_fresh);
@@ -44,7 +45,7 @@ public:
         begun ? waiting_.asked(reads) : fail(*reads, begun.why());
     }
 
-    /// Handles the core's result of a confirmation round.
+    /// Serves or fails the reads that waited for a round of heartbeats to confirm leadership.
     void on_read_ready(const read_ready& ready) noexcept {
         if ((ready.id.value & incoming_round_bit) != 0) return reply_to_incoming(ready);
         if (operation* reads = waiting_.confirmed(ready.id))
@@ -75,7 +76,8 @@ public:
             return outgoing.close(reply.number, reply.index,
                                   [&](operation& reads) { serve(reads, reply.index); });
         }
-        // The request is retried if the leader was busy, or if its successor may soon be known.
+        // The request stays open and is retried if the leader was busy, or if it was deposed so
+        // recently that a new leader may soon be known.
         const bool no_successor =
             deposed && state_.now - deposed_since_ >= state_.options.election_timeout_max;
         if (!no_successor && reply.status != errc::not_member) return;
@@ -93,7 +95,8 @@ public:
     }
 
 private:
-    // This bit separates the rounds for ReadIndex requests from the rounds for read().
+    // This bit is set in the ids of the heartbeat rounds that confirm ReadIndex requests, to
+    // distinguish them from the rounds that confirm a local read().
     static constexpr u64 incoming_round_bit = u64{1} << 63;
     static constexpr u32 incoming_per_peer_max = 32;
 
@@ -124,8 +127,9 @@ private:
         }
         return true;
     }
-    // Leases that reconfigure() enables need a restart, because this process has told its followers
-    // that it takes none.
+    // Returns true if a read may be served from the leader lease. If reconfigure() has enabled
+    // leases, they take effect only after a restart, because this process has told its followers
+    // that it uses none.
     bool may_use_lease(bool time_is_fresh) noexcept {
         state_.refresh_time();
         return state_.options.lease_reads && !peers_.own().takes_no_lease &&
@@ -147,7 +151,8 @@ private:
                 Peers::has_extensions ? request_errors.read_needs_protocol_2 : "core.read";
             return fail_outgoing({errc::not_leader, 0, where, leader.value});
         }
-        // Members may reject a removed node's connection, so their `not_member` may never arrive.
+        // A removed node fails its reads itself when a request goes unanswered. The members may be
+        // rejecting its connections, so their `not_member` reply might never arrive.
         if (remote && outgoing.has_lost(state_.now) && removal_is_applied())
             return fail_outgoing({errc::not_member, 0, node_errors.removed});
         const auto number =
@@ -172,7 +177,8 @@ private:
                latest.index <= state_.core->applied();
     }
 
-    // A leader announces its protocol version right after connecting. If no announcement arrives
+    // Returns true if `leader` supports ReadIndex requests, or may yet announce that it does. A
+    // leader announces its protocol version right after connecting. If no announcement arrives
     // within an election timeout, something between the two nodes drops extension messages.
     bool may_support_read_index(node_id leader) noexcept {
         if (const u8 version = peers_.protocol_version(leader)) return version >= 2;

@@ -7,8 +7,9 @@
 //                          └─ timeout or new leader: send the next request
 //
 // Invariants: a request covers every read collected before it was sent, so a reply also covers the
-// reads of all earlier requests, whichever leader sends it. Staleness counts from the sending of a
-// request on this node's clock, so clocks are never compared. Event loop only.
+// reads of all earlier requests, whichever leader sends it. The staleness of a reply is measured on
+// this node's clock from the time its request was sent, so the clocks of different nodes are never
+// compared. Event loop only.
 
 #include <optional>
 #include <utility>
@@ -34,7 +35,8 @@ void unlink_each(operation& chain, Take&& take) {
 
 class read_index_requests {
 public:
-    /// Sets a random first number, so that a reply to an earlier process cannot match a request.
+    /// Sets the number of the first request. The caller chooses it at random, so that a reply meant
+    /// for an earlier run of this node cannot match a request.
     void number_from(u64 first) noexcept { next_number_ = first; }
     bool idle() const noexcept {
         return bounded_ == nullptr && collected_ == nullptr && open_.empty();
@@ -46,8 +48,9 @@ public:
         push(asked.staleness_max.ns > 0 ? bounded_ : collected_, asked);
         deadline_ = earliest(deadline_, asked.deadline);
     }
-    /// Calls `serve(reads, index)` for the reads whose staleness bound holds at `now`, which is
-    /// `never` if the time is unknown. The other reads wait for the next request.
+    /// Calls `serve(reads, index)` for the reads that accept stale data, if an earlier ReadIndex
+    /// reply is recent enough for them. The other reads wait for the next request. `now` is `never`
+    /// if the current time is unknown.
     template <class Serve>
     void serve_bounded(instant now, index_t applied, Serve&& serve);
     /// Discards all timing information, because the clock stopped while the host was suspended.
@@ -71,8 +74,8 @@ public:
         return some_of(open_,
                        [&](const request& each) { return each.number == number && each.to == to; });
     }
-    /// Calls `take(reads)` for all reads that the open request `number` covers. `at` is the read
-    /// index, or 0 if the request was rejected.
+    /// Closes the request `number` and all earlier ones, and calls `take(reads)` for the reads that
+    /// waited for them. `at` is the read index, or 0 if the request was rejected.
     template <class Take>
     void close(u64 number, index_t at, Take&& take);
     template <class Take>
@@ -87,7 +90,8 @@ public:
 private:
     static constexpr instant long_ago{-(i64{1} << 62)};
     static constexpr u32 in_flight_max = 2;
-    static constexpr std::size_t remembered_max = 16;  // Applies to requests and to replies.
+    // The maximum size of `open_`, and also of `replies_`.
+    static constexpr std::size_t remembered_max = 16;
 
     struct request {
         u64 number;
@@ -111,10 +115,13 @@ private:
 
     operation* bounded_ = nullptr;    // Reads whose staleness bound has not been checked yet.
     operation* collected_ = nullptr;  // Reads that wait for the next request.
-    lean_vector<request> open_;       // Oldest first, like the replies.
+    // The unanswered requests. Both `open_` and `replies_` are ordered oldest first.
+    lean_vector<request> open_;
     lean_vector<reply> replies_;
     u64 next_number_ = 0;
-    bool renews_ = false;  // A request is due to refresh bounded reads.
+    // True if a request should be sent although no read waits for it, so that later reads with a
+    // staleness bound find a recent reply.
+    bool renews_ = false;
     instant renewed_at_ = long_ago;
     instant deadline_ = never;  // No read times out before this.
 };

@@ -1,6 +1,6 @@
 #pragma once
-// Type traits that derive, from the state machine that the user names, the state machine that the
-// node runs and the type of its replies.
+// Type traits of the application's state machine: the type that the node actually runs, which may
+// be an adapter around it, and the type of its replies.
 
 #include <string>
 
@@ -10,7 +10,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// The state machine that the node runs: `Machine` itself, or its adapter if it is a simple one.
+// The state machine that the node runs. It is `Machine` itself if that satisfies the full
+// state_machine concept, and otherwise an adapter around `Machine`.
 template <class Machine>
 using adapted_machine =
     std::conditional_t<state_machine<Machine>, Machine, simple_adapter<Machine>>;
@@ -44,8 +45,9 @@ template <class Machine>
 struct reply_object<simple_adapter<Machine>> : reply_object<Machine> {};
 template <keyed_machine Machine>
 struct reply_object<Machine> : reply_object<typename Machine::machine_type> {};
-/// The type of the object whose bytes `Machine` replies with. It is `char` for text and for a full
-/// state machine, whose replies are bytes that the application has encoded itself.
+/// The C++ type whose bytes make up a reply of `Machine`. It is `char` for text replies. It is also
+/// `char` for a state machine that writes to a reply_sink, because the application encodes those
+/// replies itself.
 template <class Machine>
 using reply_object_of = typename reply_object<Machine>::type;
 

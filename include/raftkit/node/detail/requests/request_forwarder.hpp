@@ -19,8 +19,9 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-/// Returns true if `status` is a decision of the session table, which holds for every attempt of
-/// the request. That includes the decision that the table has forgotten the request's outcome.
+/// Returns true if `status` comes from the session table, which deduplicates requests. Such a
+/// result is final for every attempt of the request, even if it only says that the table has
+/// forgotten the outcome.
 constexpr bool is_table_decision(error status) noexcept {
     const errc code = status.code;
     return code == errc::ok || code == errc::reply_lost || code == errc::stale_session ||
@@ -91,7 +92,9 @@ private:
         node_id from;
         u64 number = 0;
         index_t at;
-        error status;  // With `reply`, carries the result from the apply thread to the event loop.
+        // `status` and `reply` carry the result from the thread that applies entries to the event
+        // loop.
+        error status;
         buffer reply;
     };
 
@@ -133,7 +136,8 @@ private:
         RAFTKIT_ASSERT(done.owner == this);
         const node_id from = done.from;
         const u64 number = done.number;
-        // A snapshot has replaced the entry. The next attempt finds the reply in the session table.
+        // An installed snapshot covers the attempt's entry, so this node never applied it. The next
+        // attempt finds the reply in the session table.
         if (status.code == errc::reply_lost && status.where == pending::covered_by_snapshot)
             status = unknown_outcome(errc::compacted, status.where);
         const index_t at = is_table_decision(status) ? done.at : index_t{};

@@ -76,7 +76,7 @@ public:
         return true;
     }
 
-    /// Begins operations that have waited, and are therefore already counted.
+    /// Begins operations that were postponed. They are already counted in `state_.operations`.
     void resume(const lean_vector<operation*>& waited) noexcept {
         for (operation* request : waited) route(*request);
     }
@@ -93,8 +93,10 @@ public:
         fail_if_removed();
     }
 
-    /// A node that has applied its own removal receives no more entries. It will never learn the
-    /// outcome of its last proposals, nor the end of a replace_state(), which snapshots wait for.
+    /// Fails the pending proposals and snapshot requests of a node that has applied its own
+    /// removal. Such a node receives no more entries, so it will never learn the outcome of its
+    /// last proposals. It will also never see the end of a running replace_state(), for which
+    /// snapshot requests wait.
     void fail_if_removed() noexcept {
         if (apply_.is_running() || !state_.core || state_.leads()) return;
         const bool saves_wait = snapshots_->saves().replacing() && !snapshots_->saves().quiet();
@@ -112,7 +114,8 @@ public:
     void fail_proposals(errc cause, const char* where) noexcept {
         proposals.in_flight().end_all(cause, where, state_.completer());
     }
-    /// Fails all other operations, because the node is stopping.
+    /// Fails all operations except the proposals that are already in the log, because the node is
+    /// stopping.
     void fail_waiting() noexcept {
         waiting.end_all(errc::stopped, state_.completer());
         duties_.fail_requests(errc::stopped);
@@ -175,8 +178,9 @@ private:
             case transfer: return begin_transfer(static_cast<leadership_transfer&>(request));
             case snapshot:
             case open_snapshot:
-                // A step on another thread replies to commands before the core learns that they are
-                // applied, so a snapshot taken now could miss a command that the caller has seen.
+                // An applier step on another thread replies to commands before the core learns that
+                // they are applied. A snapshot taken during that step could miss a command whose
+                // reply the caller has already seen, so the request is postponed.
                 if (apply_.is_running()) return waiting.put_off(request);
                 snapshots_->request_snapshot(static_cast<snapshot_ticket&>(request));
                 return fail_if_removed();
@@ -192,7 +196,9 @@ private:
     }
 
     void begin_transfer(leadership_transfer& request) noexcept {
-        // The core may have finished the last transfer in this iteration, before its request knows.
+        // The core may have just finished the previous leadership transfer, while the request for
+        // that transfer is still waiting to be completed. The core alone would then accept a second
+        // request.
         if (waiting.transfers())
             return state_.complete(request, {errc::busy, 0, membership_errors.transfer_running});
         const result<void> begun = state_.core->transfer_to(request.to);

@@ -27,8 +27,8 @@ public:
     using image = image_of<machine>;
     using writer = restore_writer_of<machine>;
     using apply_progress = typename applier<machine>::progress_t;
-    /// A share of the quota that the Raft groups of a process have in common. Without a quota, the
-    /// slot is always available.
+    /// A share of the quota that limits concurrent snapshot work across the Raft groups of a
+    /// process. Without a quota, the slot is always available.
     using quota_slot =
         typename bare<decltype(quota_of(std::declval<typename Parts::policies_type&>()))>::slot;
 
@@ -66,15 +66,17 @@ public:
         drops_.push_back(make_owned<drop_job>(std::move(state), std::move(writers), parts_.port()));
         run_now(*drops_.back());
     }
-    /// Releases a job of destroy_later() that has run.
+    /// Frees `job`, a job that destroy_later() started, after it has run.
     void destroyed(const operation* job) {
         drops_.erase_if([&](const auto& each) { return each.get() == job; });
     }
 
     bool idle() const noexcept { return drops_.empty() && throttled.empty(); }
-    /// Whether the node is closing. A closing node starts nothing new except its final save.
+    /// Whether the node is closing. A closing node starts no new snapshot work, except for saving a
+    /// final snapshot.
     bool closing() const noexcept { return close_at != never; }
-    /// Whether the log was compacted past the newest snapshot, so that no snapshot can be shipped.
+    /// Whether the log was compacted past the newest snapshot, at the state machine's durable
+    /// index. No stored snapshot can then bring a peer up to date.
     bool state_is_only_in_machine() const noexcept {
         return cuts_log(parts_.machine) && saves.newest().next() < parts_.core->status().first;
     }
@@ -101,7 +103,8 @@ public:
     u64 newest_bytes = 0;  ///< The size of the snapshot that was last saved, restored or listed.
     /// Stored data is corrupt but the state machine is intact, so a full snapshot must be saved.
     bool needs_repair_save = false;
-    /// Whether the next advance() consults the trigger policy or the compaction policy.
+    /// Whether the next advance() must consult the trigger policy and the compaction policy,
+    /// respectively.
     bool check_trigger = false, check_compaction = false;
 
 private:

@@ -1,7 +1,8 @@
 #pragma once
 // Both ends of InstallSnapshot within a node. snapshot_shipper connects the leader's sender to the
-// core and the observer. snapshot_installer does the same for a follower's receiver, and then
-// restores the state machine. The functions of each class are in the order of an install:
+// core and the observer. snapshot_installer connects a follower's receiver to them, and then
+// restores the state machine. The functions of each class appear in the order in which an install
+// calls them:
 //
 //   leader    ship -> sender: offer, chunks ...                                    handle_response
 //                       |                                                                 ^
@@ -37,7 +38,8 @@ public:
           sender_(parts.snapshots, shared.pins, parts.options.for_snapshots(),
                   parts.self.incarnation, parts.options.heartbeat_interval, parts.port()) {}
 
-    /// Starts a transfer. It is delayed if the peer has fallen behind again after an install.
+    /// Starts to send a snapshot to a peer. The transfer is delayed if the peer has already
+    /// installed a snapshot and has fallen behind again.
     void ship(const ship_snapshot& what) {
         // A closing node and a witness leave the transfer to the next leader.
         if (shared_.closing() || detail::keeps_metadata_only(parts_.snapshots)) return;
@@ -45,7 +47,9 @@ public:
         if (followers_.needs(what, parts_.now, options.snapshot_backoff_min,
                              options.snapshot_backoff_max))
             return start_transfer(what);
-        if (followers_.in_vain(what.to) < 2) return;  // A single burst of writes is not reported.
+        // A peer that has fallen behind only once is not reported as slow, because a single burst
+        // of writes can cause that.
+        if (followers_.in_vain(what.to) < 2) return;
         const error why{errc::timed_out, 0, node_errors.slow_peer};
         parts_.notify(snapshot_failed{bulk_use::send, {}, why, {}, what.to});
     }
@@ -68,7 +72,8 @@ public:
     /// Passes the pending offers, chunks and chunk requests to the transport.
     void send_messages() {
         for (outgoing_offer& each : shared_.actions.offers) {
-            // The first index is read as late as possible, because compaction keeps raising it.
+            // The offer carries the first index of the leader's log. That index is read as late as
+            // possible, because compaction keeps raising it.
             std::get<snapshot_offer>(each.mail.body).first = parts_.core->status().first;
             parts_.transport.send(each.mail);
         }
@@ -76,7 +81,7 @@ public:
         update_progress();
     }
 
-    /// Handles a peer's response to an offer.
+    /// Handles a peer's response to InstallSnapshot (the offer of a snapshot).
     [[gnu::cold]] void handle_response(node_id from, const snapshot_done& done) {
         auto& progress = shared_.progress;
         const snapshot_move* sent = progress.find(bulk_use::send, from);
@@ -85,7 +90,8 @@ public:
             progress.waiting({bulk_use::send, from, done.id, 0, sent->bytes_total},
                              {errc::busy, 0, snapshot_errors.receiver_busy});
         }
-        // These two responses are not final. The transfer continues, and the offer is repeated.
+        // The responses `installing` and `busy` are not final. The transfer continues, and the
+        // offer is repeated.
         if (done.status == install_status::installing || done.status == install_status::busy)
             return sender_.note_installing(from, done.steps, parts_.now);
         if (!current) return;  // The response is a duplicate, or belongs to another offer.
@@ -171,7 +177,8 @@ private:
         shared_.saves.wanted_by_peers(needed.at_least, parts_.now, shared_.actions);
     }
 
-    // Releases the log for followers that have caught up or stalled, and starts delayed transfers.
+    // Stops retaining log entries for followers that have caught up or stalled after an install,
+    // and starts the delayed transfers that are due.
     void track_followers() {
         if (followers_.empty()) return;
         const core::status& now = parts_.core->status();
@@ -221,10 +228,10 @@ private:
 ///               +-> unwanted -> none
 enum class restore_phase : u8 {
     none,
-    asked,       // The applier is to call the state machine's restore(), which returns a writer.
+    asked,       // Waits for the applier to get a writer from the state machine's restore().
     unwanted,    // The restore was cancelled in phase `asked`, so the writer will be discarded.
     writing,     // The job fills the writer, and then waits for the core's permission to commit.
-    committing,  // The applier is to call the writer's commit().
+    committing,  // Waits for the applier to call the writer's commit().
     ending       // The job's last step destroys the writer.
 };
 
@@ -274,8 +281,8 @@ public:
                                parts_.now, shared_.actions);
     }
 
-    /// Starts the transfer of an install in phase `asking`, if the quota and the conflict policy
-    /// allow it. Otherwise the offer is rejected.
+    /// Starts to receive the offered snapshot, if the quota of concurrent installs and the conflict
+    /// policy allow it. Otherwise rejects the offer. The install must be in phase `asking`.
     void admit_offer(bool save_waits_for_quota) {
         const snapshot_meta& meta = receiver_.offered();
         const snapshot_move transfer{bulk_use::receive, receiver_.leader(), meta.id, 0, meta.bytes};
@@ -283,11 +290,13 @@ public:
             shared_.progress.waiting(transfer, {errc::busy, 0, why});
             receiver_.reject_offer(shared_.actions);
         };
-        // The node keeps its place in the quota's queue for twice the longest gap between offers.
+        // If the quota is exhausted, the node keeps its place in the queue until the leader repeats
+        // the offer. The place expires after twice the longest interval between offers.
         if (!slot_.take(parts_.now, parts_.now + parts_.options.heartbeat_interval * 20))
             return refuse(snapshot_errors.too_many_installs);
         const install_clash clash{shared_.saves.saving(), meta.id.at};
-        // Cancelling a save that has not started loses no work.
+        // A local snapshot that is still waiting for the quota is cancelled without asking the
+        // conflict policy, because no work is lost.
         const clash_verdict verdict = save_waits_for_quota ? clash_verdict::cancel_save
                                                            : parts_.policies.conflict.decide(clash);
         if (!shared_.saves.install_began(verdict, shared_.actions)) {
@@ -340,7 +349,9 @@ public:
 
     // ---- From the store to the state machine ----
 
-    /// Takes the result of the state machine's restore() from the applier, and starts the job.
+    /// Takes the writer that the state machine's restore() has returned, and starts the job that
+    /// feeds the snapshot to it. If restore() failed or the restore was cancelled, ends the restore
+    /// instead.
     [[gnu::cold]] void writer_created(typename context::apply_progress& moved) {
         const bool wanted = phase_ == restore_phase::asked;
         if (wanted && moved.new_writer) {
@@ -392,14 +403,16 @@ public:
     /// An install has completed (`installed`) or was aborted.
     void install_ended(bool installed) {
         shared_.progress.end(bulk_use::receive);
-        if (!shared_.install.runs()) slot_.give();  // A superseding install inherits the slot.
+        // An install that has superseded this one keeps the quota slot.
+        if (!shared_.install.runs()) slot_.give();
         if (installed) shared_.needs_repair_save = false;
         shared_.saves.install_ended(installed, parts_.now, shared_.actions);
     }
 
     // ---- Rejection and cancellation ----
 
-    /// Has the core answer an offer without completing it, and reports any failure to the observer.
+    /// Makes the core answer the leader's offer of a snapshot that this node has not installed, and
+    /// reports any failure to the observer.
     void answer_offer(const order::report_accept_failed& answer) {
         const auto& [id, status, cause] = answer;
         const bool damaged = status == install_status::corrupt;
@@ -430,7 +443,8 @@ public:
     void cancel_install(snapshot_id id) {
         receiver_.cancel(id, parts_.core->status().commit, shared_.actions);
     }
-    /// Cancels an install whose writer is not yet filled, so that the next start can resume it.
+    /// Cancels the running install so that the next start can resume it. Does nothing if the
+    /// restore writer already has the whole snapshot.
     void suspend_install() {
         if (!shared_.install.runs() || shared_.install.phase() >= install_phase::filled) return;
         receiver_.cancel(receiver_.id(), parts_.core->status().commit, shared_.actions, true);
@@ -446,7 +460,8 @@ public:
 
     // ---- Startup ----
 
-    /// Looks for an install that was interrupted by a crash or a shutdown.
+    /// Looks in `listing`, the stored snapshots, for an install that was interrupted by a crash or
+    /// a shutdown.
     void listed(const std::vector<snapshot_manifest>& listing) {
         if constexpr (forgetting_store<typename context::store>)
             receiver_.assume_staged_data(parts_.now);
@@ -482,7 +497,8 @@ public:
     void release_quota() noexcept { slot_.give(); }
 
     bool idle() const noexcept {
-        // From `restoring` on, the receiver has no job. It waits for a core that may have stopped.
+        // From the phase `restoring` on, the receiver counts as idle. It has no job, and only waits
+        // for the core, which may have stopped.
         const bool receives =
             !receiver_.idle() && shared_.install.phase() < install_phase::restoring;
         return !receives && phase_ == restore_phase::none;
@@ -550,8 +566,9 @@ private:
         shared_.progress.end(bulk_use::restore);
     }
 
-    // The leader is notified and sends a new offer. Until an install succeeds, a partly overwritten
-    // state machine cannot be applied to, captured or read.
+    // Handles a failed restore of a received snapshot. The leader is notified and offers a snapshot
+    // again. If the restore was in place, the state machine is partly overwritten. Until an install
+    // succeeds, it cannot apply entries, be captured or serve reads.
     [[gnu::cold]] void restore_failed(error how, const std::string& file) {
         if (in_place()) {
             machine_lost_ = how;
@@ -560,12 +577,14 @@ private:
         receiver_.restore_ended(how, shared_.actions, file);
     }
 
-    // A corrupt snapshot is skipped if an older snapshot or the log can rebuild the same state. Any
-    // other error fails the start, because it may be gone at the next one.
+    // Handles a failed restore at startup. A corrupt snapshot is skipped if an older snapshot or
+    // the log can rebuild the same state. An error other than corruption makes the start fail,
+    // because it may be transient and the snapshot may be intact.
     [[gnu::cold]] void startup_restore_failed(error why, const std::string& file) {
         const snapshot_id failed = restoring_.id;
         parts_.notify(snapshot_failed{bulk_use::restore, failed.at, why});
-        // An older snapshot that shares the corrupt part of a chain has been quarantined with it.
+        // An older snapshot can share a corrupt file with a newer incremental one. It has then been
+        // quarantined together with the newer one, and its restore fails with `not_found`.
         const bool quarantined = why.code == errc::not_found && skipped_corruption_;
         if (why.code != errc::corrupt && !quarantined) {
             startup_failure_ = why;
@@ -585,7 +604,8 @@ private:
         shared_.actions.add(order::quarantine_snapshot{failed});
     }
 
-    // Starts from an older snapshot or from the log alone. Returns false if neither is possible.
+    // Rebuilds the state from a snapshot older than `failed`, or by replaying the whole log.
+    // Returns false if neither is possible.
     [[gnu::cold]] bool fall_back_from(snapshot_id failed) {
         const readable_check check = detail::readable_check_of(parts_.machine);
         for (const kept_snapshots::entry& each : shared_.saves.kept().entries()) {
@@ -595,7 +615,8 @@ private:
             begin_restore(candidate);
             return true;
         }
-        // A replay of the whole log needs an empty state machine, which these kinds may not be.
+        // A replay of the whole log must start with an empty state machine. A durable state machine
+        // may already hold state, and a failed in-place restore may have left partial state.
         if (detail::is_durable(parts_.machine) || in_place()) return false;
         if (!parts_.core->restore_instead(nullptr)) return false;
         at_startup_ = false;
@@ -607,7 +628,8 @@ private:
     receiver<typename context::store> receiver_;
     typename context::quota_slot slot_;
     bool watches_stable_ = false;
-    // After a full disk, offers are rejected for a while instead of being fetched again and again.
+    // After an install has failed because the disk was full, snapshot offers are rejected until
+    // this time. Otherwise the node would fetch the snapshot again and again.
     instant accept_offers_at_{};
     duration full_disk_pause_{};
 
@@ -624,7 +646,9 @@ private:
     error startup_failure_;
     std::optional<damage> startup_corruption_;  // The cause of `startup_failure_`, if corruption.
     std::optional<damage> skipped_corruption_;  // The reason for using an older snapshot.
-    std::optional<snapshot_id> interrupted_;    // A snapshot that is still marked `installing`.
+    // The snapshot of an install that a crash or a shutdown interrupted. The store still marks it
+    // as `installing`.
+    std::optional<snapshot_id> interrupted_;
 };
 
 }  // namespace detail

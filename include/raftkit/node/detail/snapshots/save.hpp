@@ -1,6 +1,7 @@
 #pragma once
-// Executes the saves that the coordinator orders: captures the state machine, writes the image or a
-// delta with a save_job, and merges finished delta chains.
+// Saves a snapshot when the coordinator orders one. The saver captures an image of the state
+// machine, and writes it with a save_job, either in full or as a delta against the previous
+// snapshot. It also merges a finished chain of deltas into one full snapshot.
 //
 //   capture -> captured -> start_save -> save_stepped ... -> coordinator::saved
 //
@@ -36,7 +37,8 @@ public:
           shared_(shared),
           slot_(detail::quota_of(parts.policies), bulk_use::save, parts.port()) {}
 
-    /// Queues a capture. If the quota is exhausted, advance() queues it later.
+    /// Asks the applier to capture an image of the state machine. If the quota of concurrent
+    /// snapshot work is exhausted, advance() asks later.
     void capture() {
         if (slot_.take(parts_.now)) queue_capture();
     }
@@ -56,7 +58,8 @@ public:
         if (shared_.saves.phase() != save_phase::saving) slot_.give();
     }
 
-    /// Keeps the state after a capture, or after a restore up to `restored_at`, as a delta base.
+    /// Keeps the image of the state that was just captured, or restored up to `restored_at`, so
+    /// that the next snapshot can be a delta against it.
     void keep_delta_base(apply_progress& moved, index_t restored_at) {
         if constexpr (incremental) {
             if (!moved.state || parts_.options.snapshot_chain_max < 2) return;
@@ -75,8 +78,9 @@ public:
         cancel_merge();
         manifest.schema = detail::schema_written_by(parts_.machine);
         snapshot_options options = parts_.options.for_snapshots();
-        // If the log is already full, only a snapshot can free space, so the save may use the
-        // reserve. A small part remains for writing votes.
+        // If the log is already full, only a snapshot can free disk space. The snapshot may then
+        // use the space that `snapshot_free_min` normally keeps free, except for a small part that
+        // remains for writing votes.
         if (options.snapshot_free_min != 0 &&
             !shared_.log_has_space(parts_.options.command_bytes_max))
             options.snapshot_free_min = std::min(options.snapshot_free_min, vote_reserve_bytes);
@@ -175,7 +179,8 @@ private:
                                              parts_.now - began_, write,
                                              warn != 0 && before <= warn && warn < bytes, cause_,
                                              unix_ms(), shared_.stored_bytes(*made)});
-        } else if (how.code == errc::cancelled) {  // The coordinator reports only real failures.
+        } else if (how.code == errc::cancelled) {
+            // A cancellation is reported here, because the coordinator reports only real failures.
             report_failure(how, cause_);
         }
         shared_.saves.saved(how, made, listing, parts_.now, shared_.actions);
@@ -196,8 +201,9 @@ private:
             const snapshot_meta& of = newest->manifest.meta;
             const image* const state = bases_.stored_at(of.id.at.index);
             if (state == nullptr || !chain_has_room(newest->manifest)) return nullptr;
-            // Corruption destroys a whole chain. If the retention policy would keep two snapshots,
-            // a second chain is therefore started before the first one grows.
+            // One corrupt file can make a whole chain of deltas unusable. If only one snapshot is
+            // stored and the retention policy would keep two, the next snapshot is therefore a full
+            // one.
             const kept_snapshot second{of.id, of.bytes, 1, newest->published_at, of.origin};
             const bool alone = shared_.saves.kept().previous() == nullptr;
             if (alone && parts_.options.snapshot_fallback &&
@@ -217,8 +223,8 @@ private:
         if constexpr (incremental) shared_.destroy_later(bases_.save_ended(saved));
     }
 
-    // Merges a chain that can take no more deltas into one full snapshot. A save that starts
-    // meanwhile writes a full snapshot itself, and cancels the merge.
+    // Merges a chain that can take no more deltas into one full snapshot. If a new snapshot is
+    // started during the merge, it is written in full and the merge is cancelled.
     void merge_finished_chain() {
         if constexpr (merging_store<store>) {
             const kept_snapshots::entry* newest = shared_.saves.kept().newest();
@@ -242,12 +248,14 @@ private:
     Parts& parts_;
     snapshot_context<Parts>& shared_;
     typename context::quota_slot slot_;
-    std::optional<image> image_;  // Captured, but not yet passed to the job.
+    std::optional<image> image_;  // The captured state, until it is passed to the job.
     lean_optional<job_t> job_;
     const char* cause_ = "";
     instant began_{};  // When the capture was queued.
     duration capture_took_;
-    snapshot_id delta_of_;  // The base of the current save, or 0 for a full snapshot.
+    // The snapshot against which the current one is a delta, or 0 if the current one is a full
+    // snapshot.
+    snapshot_id delta_of_;
     [[no_unique_address]] std::conditional_t<incremental, delta_states<image>, unused> bases_;
     lean_optional<std::conditional_t<merging_store<store>, consolidate_job<store>, unused>> merge_;
 };

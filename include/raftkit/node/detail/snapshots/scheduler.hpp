@@ -2,9 +2,9 @@
 // Consults the trigger, compaction and retention policies, which decide when a snapshot is saved,
 // where the log begins, and which snapshots are kept.
 //
-// The log of a state machine with `cuts_log_at_durable_index` is compacted without a snapshot. The
-// trigger then only sets marks (../apply/durable_marks.hpp), and the state machine's own files
-// replace the discarded entries.
+// The log of a state machine with `cuts_log_at_durable_index` is compacted without a snapshot,
+// because the state machine's own files replace the discarded entries. The trigger then only sets
+// marks, which are log positions that the policies treat as snapshots (../apply/durable_marks.hpp).
 //
 // Invariant: every compaction passes through clamp_keep_from(), so no policy can discard an entry
 // that is needed for recovery.
@@ -30,7 +30,8 @@ public:
 
     // ---- Events ----
 
-    /// A durable state machine starts with state up to `applied`, which can be saved or compacted.
+    /// Records that a durable state machine already holds the state up to `applied` at startup.
+    /// That state can be saved in a snapshot, and the log can be compacted up to it.
     void starts_at(index_t applied) noexcept {
         if (!detail::is_durable(parts_.machine)) return;
         shared_.saves.applied(applied);
@@ -91,14 +92,16 @@ public:
 
     // ---- Decisions ----
 
-    /// Starts a save if the trigger policy or the state of the log calls for one.
+    /// Starts to save a snapshot if the trigger policy asks for one, or if the node needs one for
+    /// another reason, such as corruption or a full log.
     void save_if_due() {
         if (!serving_) return;
         if (uses_marks()) return mark_if_due();
         if (!shared_.saves.asks_trigger(parts_.now)) return;
         const trigger_verdict verdict = parts_.policies.trigger.due(trigger_input(), parts_.now);
         const char* cause = shared_.needs_repair_save ? "damage" : verdict.cause;
-        // Until a snapshot covers a state replacement, every start replays it from the log.
+        // Until a snapshot covers the entries of a replace_state(), every start has to replay them
+        // from the log.
         if (cause == nullptr && shared_.saves.newest() < replaced_at_) cause = "replaced";
         if (cause == nullptr && log_is_full() && save_frees_space()) cause = "log full";
         if (cause == nullptr && shared_.state_is_only_in_machine()) cause = "archive";
@@ -115,8 +118,9 @@ public:
         bounds.applied = now.applied;
         bounds.bytes_per_entry = now.bytes_per_entry;
         shipper_.protect_log(bounds);
-        // A received snapshot above the applied index cannot be the start of the log yet, because
-        // status() would show a gap. Compaction is retried until the state machine has reached it.
+        // The log is not compacted up to a received snapshot until the state machine has been
+        // restored from it, because status() would show a gap between the applied index and the
+        // first log index. Compaction is retried until then.
         const kept_snapshots& kept = shared_.saves.kept();
         const kept_snapshots::entry* reached = kept.reached(now.applied);
         shared_.check_compaction = !kept.empty() && reached != kept.entries().data();
@@ -127,8 +131,9 @@ public:
             const compaction::trailing trailing{by.trailing, compaction::trailing::unlimited};
             wanted = std::max(wanted, trailing.keep_from(now));
         }
-        // A durable state machine restarts after its last command, even if the snapshot also covers
-        // later barrier entries.
+        // A durable state machine resumes after its last command when it restarts. The entries
+        // after that command are therefore kept, even if the snapshot covers some of them, such as
+        // a new leader's no-op entry.
         if (last_command_) wanted = std::min(wanted, last_command_.next());
         if (corrupt_upto_ && corrupt_upto_ <= bounds.newest) {
             // Entries before the corruption are useless to peers and to older snapshots.
@@ -151,7 +156,7 @@ public:
     }
 
     /// Removes the snapshots that the retention policy does not keep. With `only_held`, it
-    /// considers only snapshots that an earlier run found pinned.
+    /// considers only the snapshots that an earlier call could not remove because they were in use.
     void remove_old_snapshots(bool only_held) {
         // The newest applied snapshot stays even if a newer one was received. Otherwise status()
         // would show no snapshot until the restore.
@@ -173,8 +178,8 @@ private:
         }
     }
 
-    // A closing node does not compact after its deadline, because its final save may have skipped
-    // the verification.
+    // A closing node does not compact the log after its deadline, because its final snapshot may
+    // have been published without being verified.
     bool may_compact() const noexcept {
         const bool has_state = !shared_.saves.kept().empty() || uses_marks();
         return parts_.core && has_state && parts_.now < shared_.close_at;
@@ -248,7 +253,8 @@ private:
     bool must_free_space() noexcept {
         return !compaction::keeps_for_ever(parts_.policies.compaction) && log_is_full();
     }
-    // A nearly full log may still accept small entries, which must not cause one save each.
+    // Returns true if a new snapshot is worthwhile for a full log. A nearly full log may still
+    // accept small entries, which should not cause one snapshot each.
     bool save_frees_space() const noexcept {
         const kept_snapshots::entry* newest = shared_.saves.kept().newest();
         if (newest == nullptr) return true;
@@ -258,15 +264,19 @@ private:
 
     // ---- Compaction at the state machine's durable index ----
 
-    // An archive needs real snapshots, so a node with an archive never uses marks.
+    // Returns true if the log is compacted at the state machine's durable index, without snapshots.
+    // A log archive needs real snapshots, so a node with an archive never does this.
     bool uses_marks() const noexcept { return cuts_log(parts_.machine) && !parts_.archived; }
 
-    // A mark costs nothing, so it waits neither for a running save nor for the back-off.
+    // Sets a mark (a compaction point that takes the place of a snapshot) if the trigger policy
+    // asks for a snapshot. A mark costs nothing, so it waits neither for a running save nor for the
+    // back-off after a failed one.
     void mark_if_due() {
         if (parts_.policies.trigger.due(trigger_input(), parts_.now)) set_mark();
         if (shared_.needs_repair_save)
             return shared_.saves.due("damage", parts_.now, shared_.actions);
-        // A state machine that syncs only when more commands arrive would never free a full log.
+        // If the state machine syncs only when more commands arrive, a full log would never shrink.
+        // A real snapshot is saved in that case.
         if (marks_.synced() < last_command_ && log_is_full() && save_frees_space())
             shared_.saves.due("log full", parts_.now, shared_.actions);
     }
@@ -279,8 +289,9 @@ private:
         shared_.actions.next.compact.ask();
     }
 
-    // Transfers protect the log through `bounds` as usual. Stored snapshots do not, because they
-    // may never be superseded.
+    // Compacts the log up to the state machine's durable index. Entries that a snapshot transfer
+    // needs are kept, as `bounds` requires. Entries that follow a stored snapshot are not kept for
+    // its sake, because a newer snapshot may never be saved.
     void compact_to_durable_index(index_t wanted, log_bounds bounds) {
         // Compacting now would make the snapshot of a waiting transfer too old to send.
         if (shipper_.has_waiting_transfer()) return;
@@ -295,7 +306,7 @@ private:
     const snapshot_shipper<Parts>& shipper_;
     bool serving_ = false;
     instant serving_since_{};
-    u64 rejected_bytes_ = 0;  // The largest append that did not fit, or 0 once it fits.
+    u64 rejected_bytes_ = 0;  // The size of the largest append that did not fit, or 0 once it fits.
     index_t replaced_at_;     // The entry that completed the last state replacement, or 0.
     index_t corrupt_upto_;    // The last corrupt log entry, or 0.
     index_t last_command_;    // The last command that a durable state machine has applied, or 0.
