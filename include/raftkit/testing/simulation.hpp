@@ -32,14 +32,16 @@ inline const char* why_no_retries(bool has_pointer, bool opaque) noexcept {
            "and replies that fit within once::bounds";
 }
 
-// Runs one simulation. Requires: `all` has an argument for every role except `invariant`.
+// Runs one simulation. `all` must contain at least one argument of each kind in `role`, except that
+// invariants are optional.
 template <class Machine, class Workload, class... Arguments>
 simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
     shared in(seed, pick<role::options>(all...), &reply_comparison<Machine>::same);
     if (waited_for_clock<Machine>) in.options.wait_for_clock = false;
     if (!reply_comparison<Machine>::possible)
         in.log.not_checked("replies, because their type may have padding and has no operator==");
-    // Padding that cannot be cleared would make the session tables differ.
+    // Send retries only if replies can be stored in the session table. A reply with a pointer is
+    // dropped, and padding that cannot be zeroed would make the tables of the nodes differ.
     using reply_form = typename reply_comparison<Machine>::form;
     constexpr bool keyed = raftkit::detail::keyed_machine<Machine>;
     in.sends_retries = keyed && !reply_form::opaque && !reply_form::dropped;

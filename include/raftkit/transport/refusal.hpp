@@ -1,6 +1,6 @@
 #pragma once
-// The reasons for rejecting a connection. The rejecting node sends the reason in the last frame of
-// the connection, so that both nodes can log it.
+// The reasons for rejecting a connection. The rejecting node sends the reason in the last message
+// of the connection, so that both nodes can log it.
 
 #include <raftkit/base/ordinal.hpp>
 
@@ -14,11 +14,13 @@ enum class refusal_reason : u8 {
     other_group,
     /// The node at the dialled address has another id than the dialling node expected.
     wrong_target,
-    /// The peer has a different data directory than the one that is known for its id.
+    /// The peer presented a different data directory than the one that is known for its node id,
+    /// for example because its disk was replaced.
     other_incarnation,
     /// The peer has this node's id or no id, or two running nodes share the peer's id.
     own_id,
-    /// The peer sent an invalid frame. This reason is never sent; the connection is just closed.
+    /// The peer sent invalid data. This reason is never sent to the peer; the connection is just
+    /// closed.
     garbage,
     /// The nodes have no protocol version in common. This reason is never sent to a peer that
     /// supports only version 1, which would treat it as an invalid frame.

@@ -51,7 +51,8 @@ enum class mode : u8 {
 
 /// Describes why a stream could not be secured or is no longer trusted.
 struct failure {
-    /// The `where` string of the error. It must be static, and equal for all failures of one kind.
+    /// The text for `error::where`. It must be a static string, and equal for all failures of one
+    /// kind.
     const char* place = "";
     /// True if the peer rejected this node.
     bool by_peer = false;

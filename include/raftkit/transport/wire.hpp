@@ -1,5 +1,6 @@
 #pragma once
-// The frame format of protocol version 1. wire/notes.hpp has the additions of version 2.
+// The wire format of protocol version 1, in which each message is encoded as one frame.
+// wire/notes.hpp has the additions of version 2.
 //
 // A frame is a header, a fixed part and a tail. The tail holds log records, which have their own
 // checksums, or snapshot bytes; it is borrowed rather than copied. All numbers are little-endian:
@@ -28,20 +29,22 @@ using detail::frame_kind;
 
 /// The protocol version in the header of every frame that encode() writes.
 inline constexpr u8 wire_version = 1;
-/// The first field of every hello.
+/// The first field of every `hello`. It identifies the protocol as raftkit's.
 inline constexpr u64 wire_magic = 0x316b7466'61722e01ULL;
 /// The size of a frame's header.
 inline constexpr u32 frame_header_bytes = 16;
-/// The maximum size of a frame's fixed part.
+/// The maximum size of a frame's fixed part, which holds the fixed-size fields of the message.
 inline constexpr u32 frame_fixed_max = 112;
 /// The maximum size of a frame's head, which is its header and its fixed part.
 inline constexpr u32 frame_head_max = frame_header_bytes + frame_fixed_max;
 static_assert(frame_head_max % 8 == 0);
 
-/// Snapshot chunks use a separate connection, the bulk lane, so that they never delay a heartbeat.
+/// The two kinds of connection between two nodes. Snapshot chunks use the bulk lane, so that they
+/// never delay a heartbeat. All other messages use the control lane.
 enum class wire_lane : u8 { control, bulk };
 
-/// The first frame of a connection, in both directions.
+/// The first message that each side sends on a connection. It identifies the sender and the
+/// intended receiver.
 struct hello {
     u64 cluster = 0, group = 0;
     node_id from, to;
@@ -49,7 +52,7 @@ struct hello {
     wire_lane lane = wire_lane::control;
 };
 
-/// The last frame of a rejected connection.
+/// The last message of a rejected connection. It tells the peer why it was rejected.
 struct refusal {
     refusal_reason reason{};
 };
@@ -67,8 +70,8 @@ struct frame_head {
 /// The decoded content of a frame.
 using wire_frame = std::variant<hello, refusal, envelope, bulk_envelope>;
 
-/// A frame that is ready to be sent: first head_span(), then `tail`. The tail is either borrowed
-/// from the message or owned by `copied`.
+/// An encoded message that is ready to be sent: first head_span(), then `tail`. The tail holds the
+/// variable-size bytes, and is either borrowed from the message or owned by `copied`.
 struct encoded_frame {
     std::array<std::byte, frame_head_max> head;
     u32 head_bytes = 0;
@@ -81,8 +84,9 @@ struct encoded_frame {
 
 namespace detail {
 
-// The maximum body size of any frame. One record may be as large as the log format allows,
-// regardless of the node's own limit for commands. The extra space is for headers and manifests.
+// The maximum body size of any frame. One log record may be as large as the log format allows,
+// regardless of the node's own limit for commands. The extra 128 KiB are for headers and snapshot
+// manifests.
 inline constexpr u32 frame_body_max = record_payload_max + (128u << 10);
 
 template <>
@@ -98,7 +102,8 @@ struct message_schema<refusal> : with_kind<frame_kind::refusal> {
     static void fields(auto& m, auto list) { list(m.reason); }
 };
 
-/// Verifies the checksum of a frame's head. `at` must point to head.head_bytes() bytes.
+/// Returns true if the checksum of a frame's header and fixed part is correct. `at` must point to
+/// head.head_bytes() bytes.
 bool head_is_sound(const frame_head& head, const std::byte* at) noexcept;
 
 }  // namespace detail
@@ -109,20 +114,23 @@ inline wire_lane lane_of(const bulk_envelope& mail) noexcept {
     return std::holds_alternative<snapshot_piece>(mail.body) ? wire_lane::bulk : wire_lane::control;
 }
 
-/// Encodes one frame and overwrites `into`. A `snapshot_offer` needs a copy of its two byte
-/// strings, and fails with `busy` if there is no memory for it. No other message can fail.
+/// Encodes a message as one frame and overwrites `into`. Encoding a `snapshot_offer` copies its two
+/// byte strings, and fails with `busy` if there is no memory for the copy. No other message can
+/// fail.
 result<void> encode(const envelope& mail, encoded_frame& into) noexcept;
 result<void> encode(const bulk_envelope& mail, encoded_frame& into) noexcept;
 void encode(const hello& greeting, encoded_frame& into) noexcept;
 void encode(const refusal& last, encoded_frame& into) noexcept;
 
-/// Decodes a header, so that the caller knows the frame's size before it allocates memory. `at`
-/// must point to `frame_header_bytes` bytes. Fails with `incompatible` for another protocol
-/// version, with `too_large` if the body exceeds `body_bytes_max`, and otherwise with `corrupt`.
+/// Decodes a frame's header, so that the caller knows the frame's size before it allocates memory.
+/// `at` must point to `frame_header_bytes` bytes. Fails with `incompatible` for another protocol
+/// version, with `too_large` if the body exceeds `body_bytes_max`, and with `corrupt` if the header
+/// is invalid in any other way.
 result<frame_head> peek_frame(const std::byte* at, u32 body_bytes_max) noexcept;
 
-/// Decodes the frame at `offset` in `from`, which must hold all of it. `head` is the result of
-/// peek_frame(). The message borrows its bytes from the block. Fails with `corrupt`.
+/// Decodes the frame at `offset` in `from`, which must hold the entire frame. `head` is the result
+/// of peek_frame(). The message borrows its bytes from `from`. Fails with `corrupt` if the frame is
+/// invalid.
 ///
 /// Log records are not verified here, because the core verifies them before it uses them. A caller
 /// that reads them without the core must call records_are_sound().

@@ -1,7 +1,8 @@
 #pragma once
 // Records which features and faults a simulated run exercised, and which pairs of them a series of
-// runs exercised together. Bugs hide in combinations, and a generator that never produces one of
-// them passes every seed. A feature is recorded when it takes effect, not when it is planned.
+// runs exercised together. Many bugs need a combination of features. If the fault generator never
+// produces that combination, every seed passes and the gap goes unnoticed. A feature is recorded
+// when it takes effect, not when it is planned.
 
 #include <array>
 #include <bitset>
@@ -14,7 +15,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing::coverage {
 
-// X(name, group). Two features with the same nonzero group exclude each other.
+// The list of features, each as X(name, group). Two features with the same nonzero group cannot
+// occur in the same run.
 #define RAFTKIT_SIM_FEATURES(X)  \
     X(one_founder, 1)            \
     X(two_founders, 1)           \

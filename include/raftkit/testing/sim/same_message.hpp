@@ -54,7 +54,7 @@ private:
 
 }  // namespace detail
 
-/// Whether two messages have the same type, equal fields and equal borrowed bytes.
+/// Returns true if two messages have the same type, equal fields and equal borrowed bytes.
 template <class... Kinds>
 bool same_message(const std::variant<Kinds...>& one, const std::variant<Kinds...>& other) noexcept {
     return detail::message_content(one) == detail::message_content(other);

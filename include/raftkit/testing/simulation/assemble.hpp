@@ -114,8 +114,9 @@ auto make_process(member_state& of, const node_options& options, machine_checks<
             std::make_unique<made>(options, std::move(log), std::move(wire), std::move(state),
                                    std::move(store), std::move(rules))};
     };
-    // Type erasure lets all state machines share one node type. The type-erased proxy does not
-    // support incremental snapshots, so a state machine that uses them is passed directly.
+    // Passing the state machine through a type-erased proxy lets all state machines share one node
+    // type. The proxy does not support incremental snapshots, so a state machine that uses them is
+    // passed directly.
     if constexpr (incremental_machine<Machine> && chaining_store<decltype(store)>) {
         return with(std::move(machine), nullptr);
     } else {

@@ -21,8 +21,8 @@ inline constexpr const char* sync_advice =
     "and open() must recover them. The SnapshotStore must sync its files and their directory "
     "before publish() returns.";
 
-// Where a state machine got its state from. If two state machines differ, the one whose kind is
-// listed later is the more likely to be wrong.
+// The origin of a state machine's state. If two state machines differ, the one whose `kind` comes
+// later in the enumeration is the more likely to be wrong.
 struct lineage {
     enum class kind : u8 { log, restored, own_files, restored_over };
     node_id node;
@@ -41,7 +41,8 @@ struct lineage {
 
 struct state_sample {
     enum class kind : u8 { view, digest, snapshot };
-    // limited, because each command keeps a sample
+    // The number of bytes that a sample keeps for failure messages. It is limited because the
+    // history stores one sample for each command.
     static constexpr std::size_t shown_bytes_max = 16u << 10;
 
     state_sample(kind how, std::string_view bytes)
@@ -74,6 +75,7 @@ public:
 
     index_t last() const noexcept { return last_; }
     // Returns true if any command produced a different reply or state than the first command did.
+    // If none did, the workload had no visible effect.
     bool varied() const noexcept { return varied_; }
     std::string entry_name(index_t at) const {
         const auto found = records_.find(at);
@@ -83,16 +85,18 @@ public:
             body = raftkit::detail::behind_frame(body);
         return "command " + excerpt(as_text(body)) + " (entry " + words(at) + ")";
     }
-    /// Returns true if two replies are equal apart from bytes that have no meaning.
+    /// Returns true if two replies are equal, ignoring bytes that have no meaning, such as padding.
     bool replies_match(std::string_view a, std::string_view b) const {
         return a == b || same_reply_(a, b);
     }
 
     // Records `next`, or compares it with the recorded entry. Call it before the entry is applied.
     void entry(const lineage& who, const entry_view& next);
-    // Records or compares a reply. Requires: entry() has accepted a command at index `at`.
+    // Records the first reply to the command at index `at`, and compares later replies with it.
+    // entry() must have accepted that command first.
     void reply(const lineage& who, index_t at, std::string_view bytes);
-    // Records or compares the state after the command at index `at`.
+    // Records the first state seen after the command at index `at`, and compares the states of
+    // other nodes and of replays with it.
     void state(const lineage& who, index_t at, state_sample now);
 
 private:

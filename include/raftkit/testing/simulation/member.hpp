@@ -70,8 +70,8 @@ public:
     void enable_idempotent_requests();
     /// Sends the next attempt of `client` to this node, if the node can accept one.
     void send_attempt(retrying_client& client, callback<std::string, prng&> workload, prng& dice);
-    // Saves a snapshot and compacts the log that it covers, unless a snapshot is in progress or has
-    // only just completed.
+    // Saves a snapshot and compacts the log that it covers. Does nothing if the previous snapshot
+    // is still in progress or completed less than three heartbeat intervals ago.
     void compact();
 
 private:
@@ -149,7 +149,7 @@ void cluster_member<Node>::start() {
     work.time = &in_.time;
     work.group = id().value;
     work.dice = prng(in_.dice.next());
-    // Make jobs slow, so that commands are applied while a snapshot image is being read.
+    // Make background jobs slow, so that commands are applied while a snapshot is being saved.
     work.job_max = in_.options.node.heartbeat_interval / 5;
     work.commit_max = work.commit_min + in_.options.node.heartbeat_interval / 20;
     work.who = this;

@@ -15,13 +15,15 @@ namespace testing {
 
 /// Options for `simulation()`.
 struct simulation_options {
-    u32 nodes = 3;      ///< The number of nodes, from 3 to 7. All of them are voters.
-    u32 faults = 20;    ///< The number of random faults that follow the fixed faults of every run.
+    u32 nodes = 3;  ///< The number of nodes, from 3 to 7. All of them are voters.
+    /// The number of random faults to inject after the fixed sequence of faults that starts every
+    /// run.
+    u32 faults = 20;
     bool print = true;  ///< Whether to print the report to standard error.
-    /// Whether to wait for the next real second before a restarted node replays its log. This
-    /// exposes a state machine that reads a clock with a resolution of seconds, which might not
-    /// advance during a run. Once a run has passed, later runs of that state machine type in the
-    /// same process do not wait.
+    /// Whether to wait for the next real second before a restarted node replays its log. The wait
+    /// exposes a state machine that wrongly reads a clock with a resolution of seconds, because
+    /// such a clock might otherwise not advance during a run. Once a run has passed, later runs of
+    /// that state machine type in the same process do not wait.
     bool wait_for_clock = true;
     /// The options of every node. The simulation sets `who`, `bootstrap` and `seed`.
     node_options node = node_defaults();
@@ -42,7 +44,8 @@ struct [[nodiscard]] simulation_report {
     std::string text;     ///< The failure, or a summary of the run and the skipped checks.
     u64 fingerprint = 0;  ///< A hash of the run's events. Identical runs have the same one.
     u64 commands = 0;     ///< The number of commands that were acknowledged to a client.
-    /// How often each of these events occurred.
+    /// The number of power cuts, node restarts, partitions, saved snapshots and installed
+    /// snapshots.
     u64 power_cuts = 0, restarts = 0, partitions = 0, snapshots = 0, installs = 0;
     /// The number of retries of idempotent requests whose reply was compared with the first reply.
     u64 retries = 0;
@@ -68,8 +71,8 @@ public:
     }
     /// Returns a file system interface to `disk()`.
     sim_files files() noexcept { return disk().files(); }
-    /// Returns raftkit's write-ahead log on this disk. Overrides the directory, segment size and
-    /// seed in `numbers`.
+    /// Returns raftkit's write-ahead log on this disk, with the options in `numbers`. The
+    /// directory, segment size and seed in `numbers` are replaced by the simulation's own values.
     basic_wal<sim_files, sim_runner> log(wal_options numbers = {}) {
         numbers.directory = "log";
         numbers.segment_bytes = 16u << 10;
@@ -106,22 +109,26 @@ template <class Make>
 simulated::argument<simulated::role::machine, Make> machine(Make make) {
     return {std::move(make)};
 }
-/// Sets the factory for the Storage. `make` is called as in `use::machine`.
+/// Sets the factory for the Storage. `make` is called at every start of a node, with a
+/// `simulated_host&` or with no argument.
 template <class Make>
 simulated::argument<simulated::role::storage, Make> storage(Make make) {
     return {std::move(make)};
 }
-/// Sets the factory for the Transport. `make` is called as in `use::machine`.
+/// Sets the factory for the Transport. `make` is called at every start of a node, with a
+/// `simulated_host&` or with no argument.
 template <class Make>
 simulated::argument<simulated::role::transport, Make> transport(Make make) {
     return {std::move(make)};
 }
-/// Sets the factory for the SnapshotStore. `make` is called as in `use::machine`.
+/// Sets the factory for the SnapshotStore. `make` is called at every start of a node, with a
+/// `simulated_host&` or with no argument.
 template <class Make>
 simulated::argument<simulated::role::snapshots, Make> snapshots(Make make) {
     return {std::move(make)};
 }
-/// Sets the factory for the policies. `make` is called as in `use::machine`.
+/// Sets the factory for the policies. `make` is called at every start of a node, with a
+/// `simulated_host&` or with no argument.
 template <class Make>
 simulated::argument<simulated::role::policies, Make> policies(Make make) {
     return {std::move(make)};

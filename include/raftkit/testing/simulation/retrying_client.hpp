@@ -18,7 +18,7 @@ namespace testing::simulated {
 /// A client session with one request at a time. Starting a request abandons the previous one.
 class retrying_client {
 public:
-    /// `session` must outlive the client.
+    /// Creates a client for the session named `session`. That string must outlive the client.
     explicit retrying_client(std::string_view session) noexcept : key_{session, 0} {}
 
     /// Returns true if the current request has used up its attempts.

@@ -28,7 +28,8 @@ private:
     using member = cluster_member<Node>;
     static constexpr bool has_snapshots = keeping_store<typename Node::store_type>;
     static constexpr u64 commands_per_step = 40;
-    // Clients pause after this many commands in one wait, so that a stuck run stays cheap.
+    // Clients stop sending after this many commands within one call of run_until(), so that a run
+    // that makes no progress uses little time and memory.
     static constexpr u64 commands_per_wait_max = 200;
 
     struct receiver {
@@ -54,8 +55,8 @@ private:
     void work(u64 commands);
 
     duration election_timeout() const noexcept { return in_.options.node.election_timeout_max; }
-    // How long to wait for progress. An interrupted snapshot transfer blocks log compaction until
-    // its lease expires.
+    // Returns how long to wait for progress. The time includes `snapshot_lease`, because an
+    // interrupted snapshot transfer blocks log compaction for that long.
     duration progress_timeout() const noexcept {
         return election_timeout() * 30 + in_.options.node.snapshot_lease * 2;
     }
@@ -152,7 +153,8 @@ void scenario<Node>::send_commands() {
 
 template <class Node>
 void scenario<Node>::send_idempotent_requests() {
-    // The session table changes with every entry, which would hide a workload without any effect.
+    // Wait until plain commands have shown that the workload has an effect. The session table
+    // changes with every entry, so enabling it earlier would hide a workload that has none.
     if (!in_.past.varied()) return;
     for (member& each : members_) each.enable_idempotent_requests();
     any().send_attempt(clients_[in_.dice.below(clients_.size())], workload_, workload_dice_);
@@ -207,7 +209,7 @@ void scenario<Node>::cut_all_power() {
 template <class Node>
 void scenario<Node>::random_faults() {
     for (u32 left = in_.options.faults; left > 0 && in_.log.ok();) {
-        // make the next fault hit a snapshot install
+        // Start a snapshot install in half of the rounds, so that the next fault interrupts it.
         if (has_snapshots && in_.dice.below(2) == 0) {
             member& one = isolate_until_compacted();
             heal();
@@ -289,8 +291,8 @@ void scenario<Node>::heal() {
     in_.net.heal();
 }
 
-// Ends all faults and waits until every node has applied new commands, which compares its state
-// with that of the other nodes.
+// Ends all faults and waits until every node has applied new commands. Applying a command makes the
+// history compare the node's state with that of the other nodes.
 template <class Node>
 void scenario<Node>::recover() {
     heal();

@@ -42,7 +42,8 @@ struct shared {
     network net;
     journal log;
     history past;
-    bool sends_retries = false;  ///< The state machine is wrapped in exactly_once.
+    /// Whether clients send and retry idempotent requests. This requires exactly_once.
+    bool sends_retries = false;
 };
 
 }  // namespace testing::simulated

@@ -22,7 +22,8 @@ namespace testing::simulated {
 template <class Machine>
 struct machine_checks {
     callback<std::optional<std::string>, const Machine&> view;
-    callback<const std::string*, const Machine&> broken_invariant;  // returns its name, or null
+    // Returns the name of the first invariant that does not hold, or null if all hold.
+    callback<const std::string*, const Machine&> broken_invariant;
 };
 
 template <class Machine>
@@ -40,7 +41,8 @@ struct reply_comparison {
     static constexpr bool by_portable_form = form::converted && !form::dropped && !form::opaque;
     static constexpr bool possible = !padded || by_operator || by_portable_form;
 
-    // Returns true if the replies are equivalent. Requires: their bytes differ.
+    // Returns true if two replies whose bytes differ are nevertheless equivalent, or cannot be
+    // compared. Call it only if the bytes differ.
     static bool same([[maybe_unused]] std::string_view a, [[maybe_unused]] std::string_view b) {
         if constexpr (by_operator) {
             const auto value = [](std::string_view from) {
@@ -57,8 +59,8 @@ struct reply_comparison {
     }
 };
 
-// A distinct image type, because the call table for simple_image itself is defined only in
-// precompiled mode.
+// Wraps simple_image in a distinct type. The function table that the type-erased proxy needs for
+// simple_image itself is defined only in precompiled mode, whereas this type gets its own table.
 struct simple_machine_image : raftkit::detail::simple_image {
     explicit simple_machine_image(simple_image&& of) noexcept : simple_image(std::move(of)) {}
 };
@@ -135,13 +137,14 @@ public:
     {
         machine_.on_membership(at, now);
     }
-    /// Forwards to exactly_once.
+    /// Returns `latest_until()` of the wrapped exactly_once state machine.
     instant latest_until() const noexcept
         requires takes_request_keys
     {
         return machine_.latest_until();
     }
-    /// Forwards to exactly_once.
+    /// Returns the wrapped state machine's functions for converting replies to and from the form in
+    /// which they are stored and forwarded.
     const raftkit::detail::reply_codec* reply_encoding() const noexcept {
         return raftkit::detail::reply_codec_of(machine_);
     }
@@ -170,9 +173,9 @@ private:
     bool has_state_ = false;
 };
 
-// Applies one entry at a time, so that a failure names the exact command. A state machine that
-// accepts batches receives already recorded entries as one batch, which checks that batch
-// boundaries do not affect the result.
+// Applies a new entry on its own, so that a failure names the exact command. If the state machine
+// accepts batches, the entries that the history has already recorded are applied as one batch. This
+// checks that batch boundaries do not affect the result.
 template <class Machine>
 result<void> watched_machine<Machine>::apply(command_range batch, reply_sink& replies) {
     const run all = batch.keep();
@@ -237,7 +240,8 @@ template <class Machine>
 void watched_machine<Machine>::check_state(index_t at) {
     std::optional<state_sample> now = sample();
     const std::string* broken = checks_.broken_invariant(user_machine());
-    if (!should_check()) return;  // the power may have been cut while those calls read the disk
+    // The power may have been cut while sample() or an invariant read the disk.
+    if (!should_check()) return;
     const std::string shown = broken != nullptr && now ? " State: " + excerpt(now->shown) : "";
     if (now) in_->past.state(lineage_, at, std::move(*now));
     if (broken == nullptr) return;
@@ -255,7 +259,8 @@ std::optional<state_sample> watched_machine<Machine>::sample() {
     if constexpr (digesting_machine<inner>) {
         return state_sample(state_sample::kind::digest, std::to_string(machine_.digest()));
     } else if constexpr (durable_machine<inner> || positioned_image<image>) {
-        // The image of such a state machine may lag behind its state, and a capture() that syncs
+        // Do not compare the snapshots of a state machine that is durable or that chooses its
+        // snapshot position. Its snapshot may lag behind its state, and a capture() that syncs
         // would hide lost writes.
         in_->log.not_checked(
             "states, because only replies can be compared for this state machine. Add digest() or "

@@ -26,8 +26,8 @@ struct member_state {
     simulated_host host() { return {id, disk, work}; }
 };
 
-// Sends messages through the simulated network first. It derives from the transport so that the
-// node still detects the transport's optional members.
+// Passes each message through the simulated network before the user's transport sends it. The class
+// derives from that transport so that the node still detects its optional members.
 template <class Transport>
 class delayed_transport : public Transport {
     static_assert(raftkit::detail::diagnose_transport<Transport>::said);
@@ -48,7 +48,8 @@ public:
     void send(const bulk_envelope& mail) noexcept {
         if (!of_->disk.crashed()) of_->in->net.send(of_->id, mail);
     }
-    /// Extension messages are subject to partitions and loss, but are not delayed.
+    /// Sends an extension message. Partitions and message loss can drop it, but it is never
+    /// delayed.
     void send_note(const core::note_envelope& mail) noexcept
         requires raftkit::need::transport_send_note<Transport>
     {
@@ -105,7 +106,8 @@ struct recording_observer {
     }
 };
 
-// Replaces the user's executors, because threads would make a run nondeterministic.
+// Wraps the user's policies and replaces their executors, because threads would make a run
+// nondeterministic.
 template <class Policies>
 struct watched_policies : Policies {
     static_assert(raftkit::detail::diagnose_policies<Policies>::said);

@@ -1,13 +1,14 @@
 #pragma once
-// Exchanges the hellos at the start of a connection, and decides whether to accept the peer.
+// Exchanges the hellos, in which both nodes identify themselves at the start of a connection, and
+// decides whether to accept the peer.
 
 #include <raftkit/transport/detail/tcp/state.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
-/// Validates a received hello against this node's identity. `expected` is the incarnation that is
-/// known for the sender, or 0 to accept any. Returns the reason for rejecting the hello, or nothing
-/// if it is acceptable. Thread-safe.
+/// Validates a received hello, the first message of a connection, against this node's identity.
+/// `expected` is the incarnation (data directory id) that is known for the sender, or 0 to accept
+/// any. Returns the reason for rejecting the hello, or nothing if it is acceptable. Thread-safe.
 inline std::optional<refusal_reason> judge_hello(const hello& greeting, const identity& self,
                                                  u64 expected) noexcept {
     if (greeting.cluster != self.cluster) return refusal_reason::other_cluster;
@@ -95,9 +96,10 @@ void tcp_state<Stream>::take_hello(tcp_connection& from, const hello& greeting) 
     send_parked(link);
 }
 
-// Counts a displacement of the link's accepted connection, and returns whether two nodes appear to
-// share one id. A restart or a network failure leaves only one stale connection that seems alive,
-// whereas two nodes with the same id displace each other repeatedly.
+// Records that `next` is about to replace the connection that the same peer dialled earlier.
+// Returns true if two running nodes appear to share the peer's id. A restart or a network failure
+// leaves only one stale connection that seems alive, whereas two nodes with the same id replace
+// each other's connections repeatedly.
 template <class Stream>
 bool tcp_state<Stream>::runs_twice(tcp_link& link, const tcp_connection& next) noexcept {
     const instant now = next.opened;
@@ -127,7 +129,7 @@ std::string tcp_state<Stream>::address_of(node_id id, const tcp_connection& over
 }
 
 // Reports a rejection and closes the connection. The peer is sent the reason first, so that it also
-// appears in the peer's log. `place`, if not null, replaces the default `where` string.
+// appears in the peer's log. `place`, if not null, replaces the default text of `error::where`.
 template <class Stream>
 void tcp_state<Stream>::refuse(tcp_connection& from, node_id who, refusal_reason reason,
                                const char* place) noexcept {

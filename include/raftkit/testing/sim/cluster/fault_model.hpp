@@ -14,8 +14,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
-// Returns true if the node still has the data directory that the configuration entry `listed`
-// identifies.
+// Returns true if the node still has the data directory that `listed`, its record in a
+// configuration, identifies.
 inline bool cluster::has_directory_of(const member& listed) {
     const sim_seat& node = seat(listed.id);
     if (node.lost()) return false;
@@ -24,7 +24,8 @@ inline bool cluster::has_directory_of(const member& listed) {
 }
 
 // Returns true if the intact voters for which `counts` holds form a quorum of the committed
-// configuration and of every later one that may still be committed.
+// configuration and of every later one that may still be committed. A voter is intact if it still
+// has its listed data directory and is not recovering from corruption.
 template <class Counts>
 bool cluster::has_intact_quorum(Counts counts) {
     const auto is_majority = [&](const configuration& in, member_role member::*half) {
@@ -46,8 +47,9 @@ bool cluster::has_intact_quorum(Counts counts) {
            });
 }
 
-// Returns true if a quorum is running without node `without`. A founder that has not joined yet
-// counts only if every founder is running and still has its bootstrap configuration.
+// Returns true if a quorum is running, not counting node `without`. A founder (a voter of the
+// bootstrap configuration) that has not joined the cluster yet counts only if every founder is
+// running and still has its bootstrap configuration.
 inline bool cluster::quorum_is_up(node_id without) {
     bool can_found = true;
     for (u64 id = 1; id <= world_.plan.voters; ++id) {
@@ -60,9 +62,10 @@ inline bool cluster::quorum_is_up(node_id without) {
     });
 }
 
-// Returns true if the run may wipe the node's disk. With start_rule::trusted, the operator
-// guarantees that no earlier data directory has voted. That guarantee cannot be given for a founder
-// that some other founder has never met.
+// Returns true if the run is allowed to wipe the node's disk. A quorum must remain, unless
+// `beyond_model` is true. With start_rule::trusted, the operator also guarantees that a node on an
+// empty disk has never voted. A founder (a bootstrap voter) is then wiped only after all other
+// founders have met it, because they could not recognize the wipe otherwise.
 inline bool cluster::may_lose(node_id who, bool beyond_model) {
     for (u64 id = 1; world_.plan.trusted_start && id <= world_.plan.voters; ++id) {
         const bool unknown = node_id{id} != who && seat({id}).is_founder() &&
@@ -115,8 +118,9 @@ inline void cluster::perform(const fault::old_disk& what) {
     }
 }
 
-// Polls until the removal of a lost data directory is committed, and then notifies the checker.
-// Until then, the acknowledgements from that directory still count.
+// Polls until the cluster has committed the removal of the member that used a lost data directory,
+// and then notifies the checker. Until then, the checker still counts the entries that were
+// acknowledged from that directory as durable.
 inline void cluster::watch_removal(node_id who, u32 wipes) {
     if (quiet_ || seat(who).wipes() != wipes) return;
     const configuration& committed = world_.check.members_now();
@@ -126,7 +130,8 @@ inline void cluster::watch_removal(node_id who, u32 wipes) {
     world_.time.after(milliseconds(100), 0, [this, who, wipes] { watch_removal(who, wipes); });
 }
 
-// Stops nodes for the rest of the run, as long as a quorum remains.
+// Stops up to `dead_at_rest` nodes for the rest of the run. A node is stopped only if a quorum
+// remains without it.
 inline void cluster::bury_some() {
     u32 left = world_.plan.dead_at_rest;
     for (std::size_t offset = 0; offset < all_.size() && left != 0 && world_.ok(); ++offset) {
@@ -138,8 +143,9 @@ inline void cluster::bury_some() {
     }
 }
 
-// Returns true if `survivor` is an intact voter that has contacted a running wiped voter and
-// expects a different data directory for it.
+// Returns true if `survivor` is able to notice that another voter's disk was wiped. It must be an
+// intact voter that has contacted the wiped voter, which must be running, and it must remember the
+// data directory that the wiped voter had before.
 inline bool cluster::can_detect_wipe(sim_seat& survivor) {
     const configuration& own = survivor.newest_members();
     if (!survivor.up() || survivor.weak() || !survivor.has_joined() || !own.votes(survivor.id()))
@@ -166,8 +172,9 @@ inline void cluster::check_loss_is_reported() {
         world_.fail({}, "I-21 no surviving node reports the wiped voter");
 }
 
-// Returns true if the original cluster has a leader that is not a founder and whose configuration
-// lists an earlier data directory of `founder`. That leader sends messages to `founder`.
+// Returns true if the original cluster's leader sends messages to `founder`, a bootstrap voter that
+// was wiped and has started a second cluster. That requires a leader that is not a bootstrap voter
+// itself, and whose configuration lists an earlier data directory of `founder`.
 inline bool cluster::first_cluster_contacts(node_id founder) {
     return raftkit::detail::some_of(seats_, [&](const auto& each) {
         const member* listed = each->leads() ? each->newest_members().find(founder) : nullptr;

@@ -1,7 +1,8 @@
 #pragma once
-// Part of testing/sim/cluster.hpp, which includes it: clients that send idempotent requests (I-18).
-// They send to any member, retry regardless of the reply, abandon or settle requests, and send
-// duplicates that arrive late.
+// Part of testing/sim/cluster.hpp, which includes it: clients that send idempotent requests, each
+// of which must be executed at most once (I-18 in testing/README.md). The clients send to any
+// member, retry regardless of the reply, abandon or cancel requests, and send duplicates that
+// arrive late.
 
 #include <raftkit/testing/sim/cluster.hpp>
 
@@ -9,8 +10,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
-// Starts an idempotent request. Its request id is either chosen by the node, or continues the
-// session of the previous request, or starts a new session.
+// Starts an idempotent request. The request id is chosen in one of three ways: the node assigns it,
+// it continues the client session of the previous request, or it starts a new session.
 inline void cluster::write_keyed(prng& dice) {
     sim_seat& at = seat(all_[dice.below(all_.size())]);
     if (!at.up() || at.speaks_1()) return;

@@ -1,7 +1,7 @@
 #pragma once
 // Part of testing/sim/cluster.hpp, which includes it: clients that read, and the check that their
-// reads are linearizable (I-8). A read with bounded staleness must see every operation that had
-// completed that long before the read began.
+// reads are linearizable (I-8 in testing/README.md). A read that may be stale by a time T must see
+// every operation that had completed at least T before the read began.
 
 #include <raftkit/testing/sim/cluster.hpp>
 
@@ -54,7 +54,8 @@ inline void cluster::ended(asked_read& mine, error why, byte_span) {
     index_t must_see = mine.began;
     if (mine.staleness.ns != 0) {
         RAFTKIT_MARK(sim_read_within_bound);
-        // The slowest simulated clock loses 30 %, so more real time may have passed.
+        // The node measured the staleness on its own clock, which may run up to 30 % slow. The true
+        // staleness may therefore be greater.
         const duration real =
             world_.plan.clock_every.ns != 0 ? mine.staleness * 3 / 2 : mine.staleness;
         must_see = answered_by(mine.began_at - real);

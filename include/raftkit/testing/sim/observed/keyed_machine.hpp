@@ -1,7 +1,7 @@
 #pragma once
 // The state machine of a simulated node: the register state machine wrapped in exactly_once. The
-// bounds are so small that sessions expire and the session table fills up within one run. Until the
-// cluster enables idempotent requests, commands go straight to the registers.
+// limits of its session table are so small that sessions expire and the table fills up within one
+// run. Until the cluster enables idempotent requests, commands go straight to the registers.
 
 #include <raftkit/node/exactly_once.hpp>
 #include <raftkit/testing/sim/observed.hpp>

@@ -1,6 +1,6 @@
 #pragma once
 // The transport of a simulated node. It fails the run if the node sends a message that the peer's
-// software version cannot read (I-16).
+// software version cannot read (I-16 in testing/README.md).
 
 #include <string>
 #include <utility>
@@ -47,9 +47,9 @@ inline std::string note_words(const core::note& said) {
 
 /// Connects a simulated node to the simulated network.
 ///
-/// Outgoing messages are held until the end of the poll, when the checker has seen all the state
-/// that they depend on. A crashed process sends nothing. A peer's announcement is delivered before
-/// its other messages, as on a real connection.
+/// Outgoing messages are held until the node's poll() returns, when the checker has seen all the
+/// state that they depend on. A crashed process sends nothing. As on a real connection, a peer's
+/// announcement of its capabilities is delivered before its other messages.
 class sim_transport {
 public:
     explicit sim_transport(witness_handle by) : by_(std::move(by)) {}
@@ -60,7 +60,8 @@ public:
     }
     void begin_again(u64 incarnation) noexcept {
         by_->incarnation = incarnation;
-        // The autopilot requires a transport that reports unexpected directories.
+        // The autopilot needs a transport that rejects and reports a peer whose data directory
+        // differs from the one known for its node id.
         const bool checks = by_->in->plan.checks_directories || by_->in->plan.heals;
         by_->in->net.attach(by_->id, {by_.get(), &take, incarnation, program_, &take_note, &refused,
                                       checks ? &lets_in : nullptr, &not_let_in});
@@ -139,8 +140,10 @@ private:
         if (by.speaks_1 || theirs == nullptr || (known != nullptr && *known == *theirs)) return;
         by.notes_arrived.emplace_back(core::note_envelope{peer, incarnation, *theirs});
     }
-    // Version 0.1 closes a connection that carries feature level 2. By then it has answered the
-    // version marker that opens each connection, so the sender learns its protocol version.
+    // Imitates version 0.1, which closes a connection that carries a configuration of feature
+    // level 2. By then it has answered the marker, which is the message that opens each connection
+    // to negotiate the protocol version. The sender thus learns that this node supports only
+    // version 1.
     static void answer_version_marker(sim_witness& by, node_id peer) {
         introduce answer;
         answer.answer = true;
@@ -162,7 +165,8 @@ private:
     }
     static void take_note(void* who, const core::note_envelope& mail) {
         auto* by = static_cast<sim_witness*>(who);
-        // The message was sent to an earlier process of this node, over a connection that is gone.
+        // A node that behaves like version 0.1 has no extension messages. This one was sent to an
+        // earlier process of the node, over a connection that no longer exists.
         if (by->speaks_1) return;
         if (by->in->log.in_words())
             by->in->say(by->id, "<- " + words(mail.peer) + " " + note_words(mail.body));

@@ -21,9 +21,9 @@ struct sim_witness {
     sim_disk* disk = nullptr;
     u64 incarnation = 0;
     std::deque<parcel> arrived;
-    std::vector<parcel> leaving;  // held until the end of the poll
-    // A log write failed. The node learns of it at the end of the poll and may finish that poll's
-    // work.
+    std::vector<parcel> leaving;  // outgoing messages, held until the node's poll() returns
+    // True if a write to the log has failed. The node learns of the failure only at the end of its
+    // current poll(), so it is allowed to finish the work of that poll.
     bool failed = false;
     bool published = false;  // this process has published a snapshot
     bool compacted = false;  // this process has compacted its log
@@ -31,16 +31,20 @@ struct sim_witness {
     void (*look)(void* seat) = nullptr;       // reports the core's status to the checker
     void (*wake)(void* seat) = nullptr;       // called when a message arrives
     bool speaks_1 = false;                    // the node behaves like version 0.1
-    flat_map<node_id, core::about> programs;  // the latest announcement received from each peer
+    flat_map<node_id, core::about> programs;  // the latest capabilities that each peer announced
     std::vector<kept_note> notes_arrived, notes_leaving;
     std::vector<node_id> refused_by;
-    bool* stored_level_2 = nullptr;  // set once any process of this node has stored feature level 2
-    instant now;                     // the time of the current poll
+    // Points to a flag that is set once any process of this node has stored a configuration of
+    // feature level 2.
+    bool* stored_level_2 = nullptr;
+    instant now;  // the time of the current poll
     flat_map<node_id, instant> heard_at;
-    flat_map<node_id, u64> known;  // the incarnation that the transport accepts from each peer
+    // The incarnation (data directory id) that the transport accepts from each peer.
+    flat_map<node_id, u64> known;
     std::vector<peer_refused> refusals;
-    bool rejected_a_directory = false;  // this process has rejected a peer's data directory
-    u64 contacted = 0;                  // one bit for each peer contacted since the faults ended
+    // True if this process has rejected a peer for having a different data directory than expected.
+    bool rejected_a_directory = false;
+    u64 contacted = 0;  // one bit for each peer contacted since the faults ended
 };
 using witness_handle = std::shared_ptr<sim_witness>;
 

@@ -32,8 +32,8 @@ inline instant sim_seat::local(instant at) const noexcept {
     return shown_ + duration{passed + passed / million * gains_ppm_ +
                              passed % million * gains_ppm_ / million};
 }
-// Returns the simulation time needed for `local_wait` to pass on the node's clock, rounded up. With
-// drift, the wait is limited to one hour.
+// Returns the simulation time needed for `local_wait` to pass on the node's clock, rounded up. If
+// the clock drifts, `local_wait` is first capped at one hour.
 inline duration sim_seat::real(duration local_wait) const noexcept {
     if (gains_ppm_ == 0) return local_wait;
     const i64 wait = std::min(local_wait, minutes(60)).ns;

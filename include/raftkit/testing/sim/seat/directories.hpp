@@ -1,6 +1,7 @@
 #pragma once
 // Part of testing/sim/seat.hpp, which includes it: the data directories that a simulated node has
-// over time, and the rule that only one of them may vote under its node id (I-20).
+// over time, and the rule that only one of them may vote under its node id (I-20 in
+// testing/README.md).
 
 #include <raftkit/testing/sim/seat.hpp>
 
@@ -29,8 +30,8 @@ inline void sim_seat::lose() {
     ++wipes_;
 }
 
-// Restarts the node on an empty disk. The operator never vouches for a replacement disk, so `rule`
-// is never start_rule::trusted.
+// Restarts the node on an empty disk. `rule` is never start_rule::trusted, because that rule
+// asserts that the node has never voted, which the operator cannot promise for a replacement disk.
 inline void sim_seat::renew(bool from_list, start_rule rule) {
     mend();
     lost_ = damaged_ = disturbed_ = incurable_ = false;
@@ -54,7 +55,9 @@ inline void sim_seat::mount_old_disk() {
     start();
 }
 
-// A node may stop as superseded only if its node id has also been used with another data directory.
+// Returns true, and stops the node for good, if `why` legitimately reports that another data
+// directory has taken this node's place. That is legitimate only if the node id has been used with
+// more than one data directory.
 inline bool sim_seat::stops_as_superseded(error why) {
     if (why.code != errc::foreign || !(directory_.renewed || directory_.remounted)) return false;
     if (in_->log.in_words()) in_->say(id_, std::string("stops: ") + why.where);
@@ -63,8 +66,8 @@ inline bool sim_seat::stops_as_superseded(error why) {
     return true;
 }
 
-// Called when this node has answered `asker`. Records the answer if this node was wiped and is
-// waiting to found the cluster again.
+// Called when this node has answered the introduction of node `asker`. Records the answer if this
+// node is a wiped bootstrap voter that is waiting to bootstrap the cluster again.
 inline void sim_seat::note_answer_of_wiped_founder(node_id asker) {
     const configuration& own = directory_.members;
     const bool waits = directory_.renewed && directory_.has_list && !own.index &&
@@ -72,8 +75,9 @@ inline void sim_seat::note_answer_of_wiped_founder(node_id asker) {
     if (waits) in_->answered_by_wiped[asker] |= u64{1} << id_.value;
 }
 
-// I-20: a replacement data directory may vote only once its own log lists it. It may act as a
-// founder if no earlier directory with the same node id ever joined.
+// Checks that a node on a replacement data directory starts voting only once a configuration in its
+// own log lists that directory (I-20 in testing/README.md). The node may instead act as a bootstrap
+// voter if no earlier directory with the same node id ever joined the cluster.
 inline void sim_seat::check_joining(const node_status& now) {
     if (std::exchange(directory_.joined, now.joined) || !now.joined) return;
     const bool first = !std::exchange(ever_joined_, true);

@@ -8,8 +8,9 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
-// I-19: a membership change must leave a quorum of responsive voters. The check uses the messages
-// that the transport delivered, not the node's own view. The simulation never forces a change.
+// Checks that a membership change leaves a quorum of responsive voters (I-19 in testing/README.md).
+// The check uses the messages that the transport delivered, not the node's own view. Forced changes
+// are exempt from the rule, but the simulation never forces a change.
 inline void sim_seat::check_change(const node_status& now) {
     const configuration* list = node_->members();
     if (list == nullptr || std::exchange(list_at_, list->index) >= list->index) return;
@@ -31,20 +32,23 @@ inline void sim_seat::check_change(const node_status& now) {
                   "I-19 accepts a membership change that leaves no quorum of responsive voters");
 }
 
-// I-11: limits the leadership transfers after the faults have ended. Leadership may pass through
-// all members once because a member declines it, and once more because of priorities. Transfers
-// during faults are not limited.
+// Counts a leadership transfer that happens after the faults have ended, and fails the run if there
+// are too many (I-11 in testing/README.md). Leadership is allowed to pass through all members
+// twice: once because members decline to lead, and once because of their priorities.
 inline void sim_seat::count_transfer() {
     if (++in_->late_transfers > 2 * (in_->plan.voters + in_->plan.spares) + 2)
         in_->fail(id_, "I-11 leadership keeps being transferred");
 }
 
-// I-20: a node must not vote while the committed configuration lists another data directory for it.
+// Checks that a node does not vote while the committed configuration lists another data directory
+// for its id (I-20 in testing/README.md).
 inline void sim_seat::check_vote(const message& sent) {
     const auto* answer = std::get_if<vote_reply>(&sent);
     const bool votes = std::holds_alternative<vote_request>(sent) || (answer && answer->granted);
     const configuration& agreed = in_->check.members_now();
-    if (directory_.remounted) return;  // Its stale votes are harmless: no quorum counts them.
+    // A node that restarted on its previous disk is allowed to vote, because no quorum counts those
+    // votes.
+    if (directory_.remounted) return;
     if (votes && !is_founder() && agreed.votes(id_) &&
         !same_directory(agreed.find(id_)->incarnation, incarnation()))
         in_->fail(id_, "I-20 votes while its id still belongs to another data directory");

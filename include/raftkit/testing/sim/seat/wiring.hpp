@@ -43,7 +43,8 @@ inline void sim_seat::make_witness() {
     witness_->id = id_;
     witness_->disk = &disk_;
     witness_->seat = this;
-    // A separate generator, so that the software version changes no other random choice.
+    // Choose the node's software version with a separate random generator, so that this choice does
+    // not affect any other random choice of the run.
     const bool old =
         in_->plan.old_members && !upgraded_ && prng(in_->plan.seed * 977 ^ group()).below(2) == 0;
     if (old && stored_level_2_) RAFTKIT_MARK(sim_old_program_refuses);
@@ -71,7 +72,9 @@ inline machine_watch sim_seat::watch() noexcept {
             [](void* who, const snapshot_meta& from, const register_state& now) {
                 auto* self = static_cast<sim_seat*>(who);
                 const bool replaced = from.through_log;
-                if (replaced && now.at != from.id.at) return;  // The next call has the position.
+                // A state that was replaced through the log learns its log position only later.
+                // This callback is then called again, and checks the state at that time.
+                if (replaced && now.at != from.id.at) return;
                 self->look();
                 if (replaced)
                     return self->in_->check.replaced(self->id_, now.at, now.chain, digest_of(now));

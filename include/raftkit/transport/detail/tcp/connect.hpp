@@ -1,6 +1,6 @@
 #pragma once
-// Dialling and accepting. This file decides which peers are dialled and when, and takes a new
-// connection as far as the exchange of hellos.
+// Dialling and accepting connections. This file decides which peers are dialled and when. It
+// handles a new connection up to the exchange of hellos, in which both nodes identify themselves.
 
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/transport/detail/tcp/state.hpp>
@@ -15,8 +15,9 @@ bool tcp_state<Stream>::to_be_dialled(node_id id, const tcp_peer& peer) const no
     return id != self_.self && !peer.address.empty() && (peer.listed || !configured_);
 }
 
-// Runs the work that is due: closes connections whose handshake has timed out, resumes accepting,
-// and dials peers. next_due() must cover each of these deadlines.
+// Runs the work that is due: closes connections whose handshake has timed out, resumes accepting
+// connections, and dials peers. next_due() must take the deadline of each of these tasks into
+// account.
 template <class Stream>
 void tcp_state<Stream>::tick(instant now) noexcept {
     if (!open_) return;
@@ -85,8 +86,9 @@ void tcp_state<Stream>::dial(node_id id, tcp_peer& peer, wire_lane lane, instant
     dial_next(id, peer, lane);
 }
 
-// Starts an asynchronous lookup of the peer's host name and returns false. If the bulk lane can
-// reuse the address of the open control connection, stores that address and returns true instead.
+// Finds the addresses to dial for the peer's host name. Returns true if one is available at once,
+// which happens when the bulk lane (the connection for snapshot chunks) can reuse the address of
+// the open control connection. Otherwise starts an asynchronous lookup and returns false.
 template <class Stream>
 bool tcp_state<Stream>::resolve(node_id id, tcp_peer& peer, wire_lane lane) noexcept {
     tcp_link& link = peer.link(lane);

@@ -11,8 +11,8 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 // Schedules an immediate dial if the peer's last connection has closed, to find out whether its
-// process has exited. This happens at most once per `reconnect_max`, because a peer may close the
-// connection after every hello.
+// process has exited. Such a dial happens at most once per `reconnect_max`, because a peer that
+// closes every connection right after the handshake would otherwise be dialled in a tight loop.
 template <class Stream>
 void tcp_state<Stream>::probe_soon(tcp_peer& peer) noexcept {
     if (peer.process == 0 || peer.has_open_connection()) return;

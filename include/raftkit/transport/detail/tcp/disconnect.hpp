@@ -28,8 +28,8 @@ void tcp_state<Stream>::close(tcp_connection& which) noexcept {
     tcp_link& link = peer->link(which.lane);
     if (link.dialled == &which) {
         link.dialled = nullptr;
-        // The reconnection delay keeps growing if the peer closes the connection soon after every
-        // hello.
+        // Reset the reconnection delay only if the connection stayed open for a while. The delay
+        // thus keeps growing if the peer closes every connection soon after it opens.
         const bool opened = which.opened != instant{};
         link.dropped = opened && monotonic_now() - which.opened < options_.reconnect_max;
         if (opened && !link.dropped) link.delay.reset();
@@ -45,8 +45,9 @@ void tcp_state<Stream>::close(tcp_connection& which) noexcept {
 }
 
 // Handles a connection that was closed by the peer or broken by the network. Older software
-// versions close the connection when a frame exceeds their limit, so repeated disconnections soon
-// after a large frame make the transport withhold such frames for a growing interval.
+// versions close the connection when a message exceeds their size limit. If the peer repeatedly
+// disconnects soon after a large message, the transport therefore drops messages of that size for a
+// growing interval.
 template <class Stream>
 void tcp_state<Stream>::hung_up(tcp_connection& which) noexcept {
     unanswered(which);
@@ -67,8 +68,9 @@ void tcp_state<Stream>::hung_up(tcp_connection& which) noexcept {
     end(which);
 }
 
-// Closes a connection that delivered an invalid frame. If the connection was not yet open, the
-// event is counted but not reported as a rejection, because any host can send data to the port.
+// Closes a connection that delivered invalid data. If the peer had not yet identified itself with a
+// valid hello, the event is counted but not reported as a rejection, because any host can send data
+// to the port.
 template <class Stream>
 void tcp_state<Stream>::end_for_garbage(tcp_connection& which) noexcept {
     ++counters_.garbage;
@@ -82,16 +84,17 @@ void tcp_state<Stream>::end_for_garbage(tcp_connection& which) noexcept {
     end(which);
 }
 
-// Closes the connection whose frame the sink is handling, if it belongs to `peer`. The records in
-// AppendEntries have their own checksums, which the core verifies and the transport does not.
+// Closes the connection whose message the node is currently handling, if it belongs to `peer`. The
+// node calls this when it finds a corrupt log record in an AppendEntries. The transport cannot
+// detect that itself, because only the Raft core verifies the checksums of records.
 template <class Stream>
 void tcp_state<Stream>::distrust(node_id peer) noexcept {
     if (reading_ != nullptr && reading_->peer == peer && !reading_->is_closed())
         end_for_garbage(*reading_);
 }
 
-// Closes the oldest incoming connection that has not sent its hello, if there are `strangers_max`
-// such connections.
+// Closes the oldest incoming connection that has not yet identified itself with a hello, if there
+// are at least `strangers_max` such connections.
 template <class Stream>
 void tcp_state<Stream>::end_oldest_stranger() noexcept {
     std::size_t strangers = 0;
@@ -115,8 +118,8 @@ void tcp_state<Stream>::note_reachable(node_id id, tcp_peer& peer) noexcept {
     states_.push_back({id, reachable});
 }
 
-// Frees the closed connections. Also forgets each disconnected peer that is known only from its own
-// hello.
+// Frees the closed connections. Also forgets each disconnected peer that is known only because it
+// once connected: it is not in the configuration, and has no fixed address or expected incarnation.
 template <class Stream>
 void tcp_state<Stream>::free_ended() noexcept {
     const auto ended = [](const auto& each) { return each->is_closed(); };

@@ -1,7 +1,8 @@
 #pragma once
 // Negotiates the protocol version, exchanges the capabilities of both nodes (`about`), and sends
-// extension messages. Each connection negotiates separately, so a node notices immediately when a
-// peer has restarted with another software version.
+// extension messages. A node offers version 2 by sending a marker, which is a version 1 message
+// that lists the versions it supports. Each connection negotiates separately, so a node notices
+// immediately when a peer has restarted with another software version.
 //
 //   hello ─▶ marker ─▶ their first frame ─┬─ a marker: use version 2 and send `about`
 //                                         └─ anything else: use version 1
@@ -47,8 +48,8 @@ void tcp_state<Stream>::take_about(tcp_connection& from, const core::about& thei
     report_program(from.peer, peer);
 }
 
-// Queues a report if the peer's capabilities have changed. The newest control connection decides,
-// because an older one may lead to a process that has since exited.
+// Queues a report if the peer's capabilities have changed. The capabilities are taken from the
+// newest control connection, because an older one may lead to a process that has since exited.
 template <class Stream>
 void tcp_state<Stream>::report_program(node_id id, tcp_peer& peer) noexcept {
     const tcp_connection* newest = nullptr;
@@ -66,8 +67,8 @@ void tcp_state<Stream>::report_program(node_id id, tcp_peer& peer) noexcept {
 }
 
 // Sends an extension message, or drops it if no connection supports protocol version 2. A request
-// prefers the connection that carries the replies to AppendEntries, so that its TCP acknowledgement
-// travels with the leader's reply.
+// to the leader prefers the connection on which the leader sends AppendEntries. The leader's TCP
+// acknowledgement of the request can then travel in the same packet as its reply.
 template <class Stream>
 void tcp_state<Stream>::send_note(const core::note_envelope& mail) noexcept {
     const tcp_peer* peer = open_ ? peers_.find(mail.peer) : nullptr;
@@ -83,8 +84,9 @@ void tcp_state<Stream>::send_note(const core::note_envelope& mail) noexcept {
     ++counters_.frames_dropped;
 }
 
-// Writes an extension message, or counts it as dropped. `about` is never retransmitted, so dropping
-// it closes the connection, and the next connection sends it again.
+// Writes an extension message, or counts it as dropped. The `about` message, which announces this
+// node's capabilities, is never retransmitted. If it is dropped, the connection is therefore
+// closed, so that the next connection sends it again.
 template <class Stream>
 void tcp_state<Stream>::write_note(tcp_connection& over, const core::note& body) noexcept {
     encoded_frame made;

@@ -16,7 +16,8 @@ namespace detail {
 
 inline constexpr const char* unknown_refusal = transport_errors.rejected_unknown;
 
-// Returns the `where` string for a rejection. `by_peer` is true if the peer rejected this node.
+// Returns the text for `error::where` that describes a rejected connection. `by_peer` is true if
+// the peer rejected this node.
 constexpr const char* place_of(refusal_reason reason, bool by_peer) noexcept {
     switch (reason) {
         case refusal_reason::other_cluster:

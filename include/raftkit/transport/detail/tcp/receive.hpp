@@ -7,7 +7,8 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-// Reads the control lanes first, so that a flood of snapshot chunks cannot delay a heartbeat.
+// Passes the received messages to `sink`. The control connections are read before the bulk
+// connections, so that a flood of snapshot chunks cannot delay a heartbeat.
 template <class Stream>
 template <class Sink>
 void tcp_state<Stream>::drain(Sink& sink) noexcept {
@@ -60,7 +61,8 @@ template <class Stream>
 template <class Sink>
 void tcp_state<Stream>::take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept {
     const bool awaits_hello = from.phase == connection_phase::greeting;
-    // A valid frame in the wrong phase or lane counts as garbage.
+    // A well-formed message is treated as invalid data if the connection does not expect it, for
+    // example a second hello, or a Raft message on the connection for snapshot chunks.
     const overloaded handlers{
         [&](const hello& greeting) {
             if (!awaits_hello) return end_for_garbage(from);
@@ -92,7 +94,8 @@ void tcp_state<Stream>::take_frame(tcp_connection& from, wire_frame& frame, Sink
 template <class Stream>
 void tcp_state<Stream>::take_refusal(tcp_connection& from, refusal_reason reason) noexcept {
     ++counters_.refused;
-    // No version sends `garbage` as a reason, so its meaning on the wire is unknown.
+    // No software version sends `garbage` as the reason for a rejection, so treat that value like
+    // an unknown reason code.
     const char* place =
         reason != refusal_reason::garbage ? place_of(reason, true) : unknown_refusal;
     refusals_.push_back({from.peer, reason, true,
@@ -109,8 +112,9 @@ void tcp_state<Stream>::take_note(tcp_connection& from, const core::note& body,
     if constexpr (core::note_sink<Sink>) sink.take_note({from.peer, from.incarnation, body});
 }
 
-// Records the connection that delivered an AppendEntries, so that the reply returns on it. If the
-// leader uses the connection that this node dialled, it has abandoned the one that it dialled.
+// Records the connection that delivered an AppendEntries, so that the reply returns on it. Two
+// nodes have a connection dialled by each. If the leader sends on the one that this node dialled,
+// the leader has abandoned the other one, so replies must stop using it.
 template <class Stream>
 void tcp_state<Stream>::choose_answerer(tcp_connection& from) noexcept {
     if (!from.dialled()) {
@@ -120,7 +124,8 @@ void tcp_state<Stream>::choose_answerer(tcp_connection& from) noexcept {
     }
 }
 
-// Delivers the queued reports to the sink, and discards the kinds that the sink does not accept.
+// Delivers the queued events about peers (reachability, capabilities, exits, rejections and failed
+// dials) to the sink. An event is discarded if the sink has no handler for its type.
 template <class Stream>
 template <class Sink>
 void tcp_state<Stream>::report(Sink& sink) noexcept {

@@ -1,7 +1,8 @@
 #pragma once
 // Support for secure streams such as TLS: the handshake that precedes the hellos, the report of a
-// failed handshake, and the fallback to plain TCP while a cluster migrates (mode::both). A trial is
-// a secure connection that is dialled beside a plain one, and replaces it once it is open.
+// failed handshake, and the fallback to plain TCP while a cluster migrates (mode::both). After a
+// fallback, the transport periodically dials a "trial": a secure connection that replaces the plain
+// one if it opens.
 //
 //   dial ─▶ securing ─▶ greeting ─▶ open           (mode::both)
 //              └ fails ─▶ dial plain ─▶ open ─ secure_again() ─▶ trial ─▶ open
@@ -11,10 +12,13 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-// Accepts one connection and charges the work to the time budget for unauthenticated connections.
-// While the budget is used up, new connections wait in the kernel's backlog, so that handshakes in
-// progress can finish before they are evicted. One connection is still accepted after every
-// `steps_an_accept_max` handshake steps, so that those handshakes cannot lock out new peers.
+// Accepts one incoming connection and prepares its secure handshake. Unauthenticated connections
+// may use only a limited share of the event loop's time, and this work counts towards that budget.
+//
+// While the budget is used up, new connections wait in the kernel's backlog. Accepting them could
+// close the oldest unauthenticated connections before their handshakes finish, because the number
+// of such connections is limited. As an exception, one connection is accepted after every
+// `steps_an_accept_max` handshake steps, so that slow handshakes cannot lock out new peers.
 template <class Stream>
 void tcp_state<Stream>::accept_stranger() noexcept {
     const instant now = monotonic_now();
@@ -34,17 +38,18 @@ void tcp_state<Stream>::begin_securing(tcp_connection& which) noexcept {
     which.caller = remote_host(which.socket());
 }
 
-// Continues the handshake of a connection that the poller has marked. A TLS server computes a
-// signature before it sees the client's certificate, so any host can make it do work. Incoming
-// handshakes therefore pause when their time budget is used up. Dialled connections never pause.
+// Continues the handshake of a connection whose socket is ready. A TLS server computes a signature
+// before it sees the client's certificate, so any host can make it do work. Incoming handshakes
+// therefore pause once they have used up their share of the event loop's time. Dialled connections
+// never pause.
 template <class Stream>
 void tcp_state<Stream>::securing_ready(tcp_connection& which) noexcept {
     if (which.dialled()) return secure_step(which);
     if (!stranger_step(which)) which.pause(), rearm();
 }
 
-// Runs one handshake step of an incoming connection. Returns false and does nothing if
-// unauthenticated connections have used up their share of the event loop's time.
+// Runs one handshake step of an incoming connection and returns true. Returns false and does
+// nothing if unauthenticated connections have used up their share of the event loop's time.
 template <class Stream>
 bool tcp_state<Stream>::stranger_step(tcp_connection& which) noexcept {
     const instant now = monotonic_now();
@@ -56,8 +61,9 @@ bool tcp_state<Stream>::stranger_step(tcp_connection& which) noexcept {
     return true;
 }
 
-// Resumes the paused handshakes in round-robin order. Otherwise a client that never stops sending
-// could use the entire time budget.
+// Resumes the incoming handshakes that were paused because they had used up their share of the
+// event loop's time. The order is round-robin, so that a client that never stops sending cannot
+// take the entire share.
 template <class Stream>
 void tcp_state<Stream>::resume_strangers() noexcept {
     for (std::size_t left = connections_.size(); left > 0; --left, ++next_resumed_) {
@@ -103,9 +109,10 @@ void tcp_state<Stream>::judge_again() noexcept {
     }
 }
 
-// Returns whether the connection being dialled uses plain TCP, and schedules the next trial. In
-// mode::both, the bulk lane is plain if the control lane fell back to plain TCP. `plain_next` stays
-// set until a dial connects, because some addresses of a host name may be unreachable.
+// Returns true if the connection being dialled should use plain TCP, and schedules the next attempt
+// to secure it. In mode::both, a connection is plain after a failed handshake (`plain_next`). That
+// flag stays set until a dial connects, because some addresses of a host name may be unreachable.
+// The bulk connection is also plain if the control connection is.
 template <class Stream>
 bool tcp_state<Stream>::dials_plain(tcp_peer& peer, wire_lane lane) noexcept {
     if (setup_.mode() != tcp_streams::mode::both) return setup_.mode() == tcp_streams::mode::plain;
@@ -126,7 +133,8 @@ instant tcp_state<Stream>::trial_due(const tcp_link& link) const noexcept {
     return wanted && is_plain(link) ? link.trial_at : never;
 }
 
-// Dials a trial connection to the address of the link's plain connection.
+// Dials a secure connection to the same address as the link's plain connection. If this trial
+// connection opens, it replaces the plain one.
 template <class Stream>
 void tcp_state<Stream>::try_securing(tcp_link& link, instant now) noexcept {
     link.trial_at = now + setup_.secure_again();

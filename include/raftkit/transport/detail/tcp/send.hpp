@@ -1,5 +1,6 @@
 #pragma once
-// Sends each frame on a connection of its lane. A frame that cannot be sent is dropped and counted.
+// Sends each message to its peer, on the bulk connection if it is a snapshot chunk and on the
+// control connection otherwise. A message that cannot be sent is dropped and counted.
 
 #include <raftkit/transport/detail/tcp/state.hpp>
 
@@ -35,15 +36,17 @@ bool tcp_state<Stream>::write(tcp_connection* over, const Mail& mail) noexcept {
     return encode(mail, made) && write_frame(*over, made);
 }
 
-// Writes or queues a frame, and returns false if the frame is dropped instead. A frame above the
-// format's limit is dropped, because the peer would close the connection. A single frame may exceed
-// the buffer limit, because its entry may have been accepted under a higher limit, either earlier
-// or by another leader.
+// Writes or queues an encoded message (a frame). Returns false if the frame is dropped instead.
+//
+// A frame that is larger than the wire format allows is dropped, because the peer would close the
+// connection. A single frame is allowed to exceed the send buffer's limit, because its log entry
+// may have been accepted under a higher limit, either earlier or by another leader.
 template <class Stream>
 bool tcp_state<Stream>::write_frame(tcp_connection& over, encoded_frame& made) noexcept {
     if (made.size() > frame_body_max) return false;
     const u64 room = std::max(options_.buffer_bytes_max / 2, made.size() + small_frames_max);
-    // Frames that are merely waiting for flush() must not cause this frame to be dropped.
+    // If the send buffer is too full, flush it first. Data that is only waiting for the next
+    // flush() must not cause this message to be dropped.
     if (over.queued_bytes() + made.size() > room && !over.is_stuck() && !over.flush()) {
         hung_up(over);
         return false;
@@ -61,8 +64,9 @@ bool tcp_state<Stream>::write_frame(tcp_connection& over, encoded_frame& made) n
     return true;
 }
 
-// Returns whether a large frame may be sent, and records it if so. Frames of a size that made the
-// peer disconnect are withheld until `large_again`, so that the peer still receives the others.
+// Returns true if a large message of `bytes` bytes may be sent now, and records its size and time.
+// If a message of at most this size recently made the peer disconnect, returns false until
+// `large_again`, so that the connection stays open for smaller messages.
 template <class Stream>
 bool tcp_state<Stream>::takes_large(tcp_connection& over, u64 bytes) noexcept {
     tcp_peer& peer = peer_for(over.peer);
@@ -87,9 +91,9 @@ void tcp_state<Stream>::flush() noexcept {
     if (!draining_) free_ended();
 }
 
-// Dials the bulk lane if necessary, and keeps a snapshot chunk until that connection opens. Returns
-// false if the chunk cannot be kept. The lane is dialled on demand, so dropping the first chunks
-// would make every transfer begin with a timeout.
+// Keeps a snapshot chunk until the bulk connection to the peer opens, and dials that connection if
+// necessary. Returns false if the chunk cannot be kept. The bulk connection is dialled only on
+// demand, so dropping the first chunks would make every transfer begin with a timeout.
 template <class Stream>
 bool tcp_state<Stream>::park(node_id to, tcp_peer& peer, const bulk_envelope& mail) noexcept {
     const auto* piece = std::get_if<snapshot_piece>(&mail.body);

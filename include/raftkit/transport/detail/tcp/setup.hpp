@@ -1,5 +1,6 @@
 #pragma once
-// Opens and closes the transport, and updates the addresses and incarnations of its peers.
+// Opens and closes the transport, and updates the addresses and incarnations (data directory ids)
+// of its peers.
 
 #include <raftkit/transport/detail/tcp/state.hpp>
 
@@ -105,7 +106,8 @@ void tcp_state<Stream>::members(const configuration& now) noexcept {
     if (open_) rearm();
 }
 
-// Adopts a new incarnation, and closes all connections because their hellos carried the old one.
+// Adopts a new incarnation (data directory id) for this node. Closes all connections, because this
+// node identified itself on them with the old incarnation.
 template <class Stream>
 void tcp_state<Stream>::begin_again(u64 incarnation) noexcept {
     self_.incarnation = incarnation;
@@ -113,8 +115,8 @@ void tcp_state<Stream>::begin_again(u64 incarnation) noexcept {
     if (open_) rearm();
 }
 
-// Sets the incarnation that is expected of a peer, and rejects its open connections from any other
-// data directory. An incarnation of 0 removes the expectation.
+// Sets the incarnation (data directory id) that a peer must present, and rejects the peer's open
+// connections that presented another data directory. An incarnation of 0 accepts any directory.
 template <class Stream>
 void tcp_state<Stream>::know(node_id id, u64 incarnation) noexcept {
     if (id == self_.self) return;

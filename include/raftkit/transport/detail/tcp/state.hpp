@@ -3,8 +3,9 @@
 // movable, but this object keeps its address because the poller points to it. The member functions
 // are defined in the headers that are included at the end of this file.
 //
-// In these headers, a "stranger" is an incoming connection whose hello has not been accepted yet,
-// and a "link" is one lane to one peer.
+// In these headers, a "hello" is the first message of a connection, which identifies its sender. A
+// "stranger" is an incoming connection whose hello has not been accepted yet. A "link" is the state
+// of one lane to one peer: the bulk lane for snapshot chunks, or the control lane for the rest.
 
 #include <algorithm>
 #include <memory>
@@ -76,25 +77,28 @@ private:
     struct owned_watcher : watcher {
         tcp_state* owner = nullptr;
     };
-    // The maximum number of incoming connections that have not sent their hello.
+    // The maximum number of incoming connections that have not yet identified themselves.
     static constexpr std::size_t strangers_max = 64;
-    // A hello from an unknown node is dropped once this many peers are known.
+    // Once this many peers are known, a connection from an unknown node is closed.
     static constexpr std::size_t peers_known_max = 2 * peers_max;
     static constexpr u64 control_bytes_a_drain = 4u << 20, bulk_bytes_a_drain = 1u << 20;
     // The maximum number of bytes that are batched for one write. Larger batches are no faster.
     static constexpr u64 gathered_bytes_max = 1u << 20;
-    // The allowance for small frames that are queued ahead of a frame that fills the buffer.
+    // The extra send buffer space for small messages that are queued ahead of a message that fills
+    // the buffer by itself.
     static constexpr u64 small_frames_max = 64u << 10;
-    // After this many handshake steps, a connection is accepted even if the time budget is used up.
+    // After this many handshake steps, a new connection is accepted even if unauthenticated
+    // connections have used up their share of the event loop's time.
     static constexpr u64 steps_an_accept_max = 8;
     static constexpr u32 spare_blocks_max = 8;
     static constexpr duration accept_pause = milliseconds(100);
-    // Two nodes are assumed to share an id if a live connection is displaced more than
-    // `taken_over_max` times in a row, each within `twin_memory` of the previous time. A node that
-    // restarts displaces its connection only once.
+    // A new incoming connection from a peer replaces the peer's previous one. If a live connection
+    // is replaced more than `taken_over_max` times in a row, at most `twin_memory` apart, two nodes
+    // are assumed to share an id. A node that restarts replaces its connection only once.
     static constexpr duration twin_memory = seconds(10);
     static constexpr u32 taken_over_max = 2;
-    // A disconnection within this time after a large frame is attributed to that frame.
+    // If a peer disconnects within this time after it was sent a large message, the transport
+    // assumes that the message exceeded the peer's size limit.
     static constexpr duration hang_up_soon = seconds(5);
     static constexpr duration unreached_again = minutes(1);
 
@@ -217,7 +221,8 @@ private:
     u64 steps_since_accept_ = 0;
     std::size_t next_resumed_ = 0;
     lean_vector<peer_unreached> unreached_;
-    std::optional<core::about> own_program_;  // Empty if only protocol version 1 is offered.
+    // The capabilities that this node announces. Empty if it offers only protocol version 1.
+    std::optional<core::about> own_program_;
     lean_vector<core::note_envelope> programs_;
     struct ended_process {
         node_id peer;
@@ -225,7 +230,7 @@ private:
     };
     lean_vector<ended_process> gone_;
     tcp_counters counters_;
-    tcp_connection* reading_ = nullptr;  // The connection whose frame the sink is handling.
+    tcp_connection* reading_ = nullptr;  // The connection whose message is being delivered.
 };
 
 }  // namespace detail
