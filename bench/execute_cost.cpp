@@ -1,6 +1,6 @@
 // Measures the overhead of execute() and co_await over propose(), on one node with a counter as its
-// state machine. With `--sync 0` the log does not wait for the disk, which would hide the
-// difference.
+// state machine. Disk latency would hide the difference, so `--sync 0` makes the log skip its
+// syncs.
 //
 //   execute_cost --rounds 15 --seconds 0.2 --sync 1 --directory .
 
@@ -35,7 +35,8 @@ void require(error why) {
     std::_Exit(1);
 }
 
-// Closed-loop clients: each sends a new command when its previous one completes, until `until`.
+// The state that a set of closed-loop clients shares. Each client sends a new command when its
+// previous command completes, and stops at the time `until`.
 struct load {
     instant until;
     std::atomic<u64> done{0};
@@ -97,7 +98,7 @@ error propose_and_wait(bare_node& to) {
 
 struct way {
     const char* name;
-    std::size_t beside;  // the index of the baseline in ways_of()
+    std::size_t beside;  // the index in ways_of() of the variant with which this one is compared
     std::function<void(load&)> run;
     std::vector<double> ns{}, ratios{};
 };
@@ -160,7 +161,8 @@ int main(int count, char** words) {
     require(loop.open().and_then([&] { return loop.start(); }).why());
 
     std::vector<way> ways = ways_of(bare, handle);
-    // The first two rounds are a warm-up, in which the logs fill their spare segments.
+    // The first two rounds are a warm-up and are not measured. During them, each log preallocates
+    // its spare segment files.
     for (int round = -2; round < rounds; ++round) {
         for (way& each : ways) {
             const instant begun = monotonic_now();

@@ -1,6 +1,6 @@
 #pragma once
-// The write-ahead log without a node, run on the calling thread. Its baseline is a plain file with
-// one pwritev and one fdatasync per group of records.
+// Runs the write-ahead log on the calling thread, without a node. The baseline for comparison,
+// `raw_file`, is a plain file with one pwritev and one fdatasync per group of records.
 
 #include <fcntl.h>
 #include <sys/uio.h>
@@ -66,7 +66,8 @@ public:
         const auto found = log_.open({1, 1, {1}, 0}, {&box_});
         return bool(found) && !found->found;
     }
-    /// Waits until the spare segments are filled, as they are in a long-running log.
+    /// Waits until the log has preallocated its spare segment files, as a long-running log would
+    /// have.
     void settle() const { wait_until_quiet({directory_}, 15); }
     bool append(const raftkit::run_view& entries) {
         raftkit::persist_batch batch;

@@ -1,6 +1,7 @@
 #pragma once
-// Reports one case of `durable_cluster`: a table of its rounds, and raftkit's ratios to the probe
-// and to the other systems, with their targets.
+// Reports one case of the `durable_cluster` benchmark. The report has a table of the rounds, and
+// raftkit's ratios to the other systems and to the probe, with the target for each ratio. The probe
+// (quorum_probe.hpp) is a minimal replication loop without Raft, which shows the hardware's limit.
 
 #include "load.hpp"
 
@@ -62,7 +63,8 @@ private:
                 {"payload bytes", static_cast<double>(case_.payload_bytes)},
                 {"in flight", static_cast<double>(case_.in_flight)}};
     }
-    // Targets apply only to three nodes with commands of the default size.
+    // Returns the target `value` if this case has three nodes, commands of the default size and
+    // `in_flight` concurrent commands. Other cases have no target.
     std::optional<double> wanted_at(unsigned in_flight, double value) const {
         if (case_.nodes != 3 || case_.payload_bytes != command_bytes) return {};
         return case_.in_flight == in_flight ? std::optional(value) : std::nullopt;
@@ -111,7 +113,9 @@ private:
                     at});
         }
     }
-    // The baseline has the same name whichever probe was faster, so that two runs can be compared.
+    // Compares raftkit with the probe, a minimal replication loop without Raft. The baseline is
+    // recorded as "faster probe" whichever variant of the probe won, so that two runs can be
+    // compared.
     void compare_with_probe(const system_rounds& kit, const system_rounds& probe) const {
         const std::string limit = "faster probe";
         std::optional<double> rate = wanted_at(1024, 0.85);

@@ -1,7 +1,8 @@
 #pragma once
-// The disk writes of the quorum probe. It cycles through as many zero-filled files as raftkit's log
-// uses in this benchmark, and none of them starts in the page cache. A single rewritten file would
-// stay cached, which a real log cannot rely on.
+// The disk writes of the quorum probe (quorum_probe.hpp), a minimal replication loop that serves as
+// a baseline. The probe cycles through as many zero-filled files as raftkit's log uses in this
+// benchmark, and none of them starts in the page cache. A single rewritten file would stay cached,
+// which a real log cannot rely on.
 
 #include <span>
 
@@ -21,8 +22,8 @@ constexpr std::size_t round_up(std::size_t bytes, std::size_t unit) {
     _exit(1);
 }
 
-/// A page-aligned buffer, so that a direct write needs no copy. Like the log's buffer for direct
-/// writes, it uses huge pages if the system grants them.
+/// A page-aligned buffer, so that an O_DIRECT write needs no copy. It uses huge pages if the system
+/// grants them, as the corresponding buffer of raftkit's log does.
 class page_buffer {
 public:
     std::byte* data() { return bytes_.get(); }
@@ -86,7 +87,8 @@ public:
 
 private:
     int zero_filled(const std::string& path) const {
-        // Bypass the page cache if possible, as the log does when it fills its spare segments.
+        // Bypass the page cache if possible, as raftkit's log does when it preallocates segment
+        // files.
         constexpr int flags = O_RDWR | O_CREAT | O_CLOEXEC;
         int file = open(path.c_str(), flags | O_DIRECT, 0640);
         if (file < 0) file = open(path.c_str(), flags, 0640);

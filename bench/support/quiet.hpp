@@ -1,6 +1,7 @@
 #pragma once
-// After a busy period, a log keeps filling and shrinking files for a while. That would take disk
-// bandwidth from the next system under test, so each measurement first waits for it to finish.
+// After a busy period, a log keeps zero-filling and shrinking its spare segment files in the
+// background. That work would take disk bandwidth from the next system under test, so each
+// measurement first waits for the work to finish.
 
 #include <filesystem>
 #include <map>
@@ -21,7 +22,8 @@ struct file_listing {
 
     void add(const log_directory& directory) {
         unsigned spares = 0;
-        // Files may appear and disappear during the scan. An error only counts as one more change.
+        // Files may appear and disappear during the scan. Errors are ignored, because they only
+        // make this listing differ from the previous one, which prolongs the wait.
         std::error_code ignored;
         for (std::filesystem::directory_iterator each(directory.path, ignored), end; each != end;
              each.increment(ignored)) {
@@ -38,7 +40,8 @@ struct file_listing {
 /// Waits until the logs' files stop changing. Gives up with a warning after `seconds`.
 inline void wait_until_quiet(const std::vector<log_directory>& all, double seconds) {
     constexpr std::int64_t moment_ns = 100'000'000;
-    // A log that was busy waits three seconds before it fills or shrinks to its number of spares.
+    // After a busy period, a log waits three seconds before it creates or deletes spare segment
+    // files to return to the configured number.
     constexpr std::int64_t recycling_ns = 3'500'000'000;
     const std::int64_t until = now_ns() + static_cast<std::int64_t>(seconds * 1e9);
     file_listing before;

@@ -20,20 +20,23 @@ struct series {
     std::vector<double> rounds;
 };
 
-/// Figures that differ in only one parameter are plotted as a curve.
+/// A numeric setting of a benchmark case, such as the payload size. Results that differ in only one
+/// parameter are plotted as a curve.
 struct parameter {
     std::string name;
     double value = 0;
 };
 
 struct figure {
-    /// The case. Together with the metric and the systems, it identifies the figure.
+    /// The name of the benchmark case. Together with the metric and the names of the systems, it
+    /// identifies this result.
     std::string name;
-    std::string metric;  ///< Includes the unit.
+    std::string metric;  ///< The measured quantity with its unit, such as "latency us".
     better is = better::higher;
     series of;
-    series beside{};  ///< The baseline in each round. May be empty.
-    /// The target for the ratio, or for the value if there is no baseline.
+    series beside{};  ///< The baseline's result in each round. Empty if there is no baseline.
+    /// The target for the ratio of `of` to the baseline `beside`. Without a baseline, it is the
+    /// target for the measured value itself.
     std::optional<double> wanted{};
     std::vector<parameter> at{};
 };

@@ -1,6 +1,7 @@
 #pragma once
-// The transports that benchmarks compare: plain TCP, and TLS if OpenSSL was found. `home` is a
-// node's directory, and the certificates are in a sibling directory.
+// The transports that benchmarks compare: plain TCP, and TLS if OpenSSL was found. The parameter
+// `home` of make() is a node's data directory. The certificates are in the directory `certificates`
+// next to it.
 
 #include <cstdio>
 #include <cstdlib>

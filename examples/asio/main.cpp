@@ -28,7 +28,8 @@ struct tickets {
 using ticket_node = raftkit::node<raftkit::wal, raftkit::tcp_transport,
                                   raftkit::simple_adapter<tickets>, raftkit::file_snapshots>;
 
-// The node owns a client from propose() until answer(). After that, the pending write owns it.
+// One connection and its proposal. The node owns this object from propose() until it calls
+// answer(). After that, the handler of the pending socket write owns it.
 struct client : raftkit::operation {
     explicit client(tcp::socket accepted) : operation(&answer), socket(std::move(accepted)) {
         deadline = raftkit::monotonic_now() + 5s;
@@ -45,7 +46,8 @@ struct client : raftkit::operation {
     std::string line;
 };
 
-// The acceptor is on the drive's strand, so its handler may use the propose() that takes no lock.
+// The acceptor runs on the same Asio strand as the node. Its handler can therefore call the
+// overload of propose() that takes no lock.
 void accept_clients(tcp::acceptor& acceptor, asio::steady_timer& pause, ticket_node& node) {
     acceptor.async_accept([&](asio::error_code failed, tcp::socket socket) {
         if (!acceptor.is_open()) return;

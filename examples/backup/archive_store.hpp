@@ -1,8 +1,8 @@
 #pragma once
-// The archive's snapshot store: a bucket that is encrypted if keys are given. Chunks of the log are
-// stored as snapshots, so they are encrypted too. An application that always has keys needs only
-// `sealed_store`. The rest of this file exists because the command line decides whether there are
-// keys.
+// The snapshot store of the backup archive. It writes to a bucket, and encrypts the data if
+// encryption keys are given. Chunks of the log are stored as snapshots, so they are encrypted too.
+// An application that always has keys needs only `sealed_store`. The rest of this file exists
+// because the command line decides whether there are keys.
 
 #include <string>
 #include <utility>
@@ -20,8 +20,8 @@ template <class Bucket>
 using sealed_store = coded<object_snapshots<Bucket>, codec::sealed<keys>>;
 
 /// Reads both plain and encrypted snapshots, so encryption can be enabled for an existing backup
-/// history. It cannot be disabled again: list() fails without the keys, and an archive always lists
-/// before it writes.
+/// history. Encryption cannot be disabled again, because list() then fails without the keys, and an
+/// archive always calls list() before it writes.
 template <class Bucket>
 class archive_store : public sealed_store<Bucket> {
     using sealed = sealed_store<Bucket>;
@@ -51,7 +51,8 @@ public:
         : sealed(object_snapshots<Bucket>(bucket, std::move(options)), codec::sealed<keys>(with)),
           seals_(with.given()) {}
 
-    /// Recovers without a key, so that list_as_stored() can then show which keys are missing.
+    /// Recovers the store without decrypting anything. This works even if an encryption key is
+    /// missing, so that list_as_stored() can then show which keys are needed.
     result<store_report> recover(const identity& who) { return plain::recover(who); }
     result<writer> create(const snapshot_manifest& asked) {
         const auto wrapped = [](auto made) {
@@ -59,7 +60,8 @@ public:
         };
         return seals_ ? wrapped(sealed::create(asked)) : wrapped(plain::create(asked));
     }
-    /// Lists the manifests without decrypting them, for key_of().
+    /// Lists the manifests without decrypting them. key_of() reads the id of the encryption key
+    /// from such a manifest.
     result<std::vector<snapshot_manifest>> list_as_stored() { return plain::list(); }
 
 private:

@@ -1,7 +1,7 @@
 #pragma once
 // Reads S3 credentials from the same places as AWS's tools: the environment, or else the shared
-// credentials file. The credentials of a role expire after a few hours. The file is read before
-// each request, so updating it keeps a backup running.
+// credentials file. The temporary credentials of an IAM role expire after a few hours. The file is
+// read before each request, so writing new credentials to the file keeps a backup running.
 //
 //   [default]
 //   aws_access_key_id = ...
@@ -86,8 +86,8 @@ inline result<s3_options::login> login_in(const std::string& text, const std::st
                    "]. Add the keys there, or select another profile with AWS_PROFILE");
 }
 
-/// Returns the current credentials. They may be empty: S3 then reports that they are missing, and a
-/// test server may not need them.
+/// Returns the current credentials. Empty credentials are not an error here: a test server might
+/// not need any, and S3 itself reports that they are missing.
 inline result<s3_options::login> login_now() {
     const s3_options::login set{from_environment("AWS_ACCESS_KEY_ID"),
                                 from_environment("AWS_SECRET_ACCESS_KEY"),

@@ -16,8 +16,8 @@ namespace backup {
 
 class reload_on_hangup {
 public:
-    /// Must be called before any other thread starts, so that all threads inherit the blocked
-    /// signal.
+    /// Blocks SIGHUP and starts the thread that waits for it. Construct this object before any
+    /// other thread starts, so that all threads inherit the signal mask.
     explicit reload_on_hangup(const keys& with) : keys_(with) {
         if (!keys_.given()) return;
         sigemptyset(&hangup_);

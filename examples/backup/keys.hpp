@@ -1,7 +1,8 @@
 #pragma once
-// The encryption keys from `--key-file`, if any. Without keys or without libsodium (BACKUP_SODIUM),
-// `keys` is still a cipher, but one that decrypts nothing. An encrypted snapshot is then recognized
-// as such, instead of being skipped or reported as corrupt.
+// The encryption keys from `--key-file`, if any. The class `keys` implements the cipher interface
+// even without a key file, or in a build without libsodium (BACKUP_SODIUM), but it then fails to
+// decrypt anything. An encrypted snapshot is thus reported as encrypted, instead of being skipped
+// or reported as corrupt.
 
 #include <optional>
 #include <string>
@@ -34,7 +35,8 @@ struct cipher {
 };
 #endif
 
-/// Copies share the same keys, so a reload affects all of them.
+/// A cipher with the keys from the key file. Copies of this object share the keys, so reload()
+/// affects all copies.
 class keys {
 public:
     static constexpr u32 id = 3, overhead = 40;
@@ -69,9 +71,12 @@ private:
 static_assert(codec::explaining_cipher<keys>);
 
 /// Returns the id of the key that encrypts a snapshot, or nothing if it is not encrypted. The id is
-/// not secret. `stored` is the manifest as the store inside `coded` lists it.
+/// not secret. `stored` must be the manifest as it is stored, before the `coded` store wrapper has
+/// decoded it.
 inline std::optional<u64> key_of(const snapshot_manifest& stored) {
-    u32 last = stored.codec;  // a chain of codecs has one byte per codec; find the last one
+    // The id of a codec chain has one byte per codec. The highest byte identifies the codec that
+    // was applied last.
+    u32 last = stored.codec;
     while (last > 0xff) last >>= 8;
     if (last != keys::id) return std::nullopt;
     const result<coded_snapshot::head> head = coded_snapshot::head_of(stored);

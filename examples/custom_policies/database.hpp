@@ -22,7 +22,8 @@ struct database {
     };
     struct transaction {
         header head;
-        raftkit::u64 keep_begin = 0, keep_end = ~raftkit::u64{0};  // other records are erased first
+        // Records outside the range [keep_begin, keep_end) are erased before `added` is inserted.
+        raftkit::u64 keep_begin = 0, keep_end = ~raftkit::u64{0};
         std::map<raftkit::u64, record> added{};
     };
 
@@ -50,7 +51,7 @@ struct database {
     header head;
     std::map<raftkit::u64, record> records;
     raftkit::u64 bytes = 0, bytes_moved = 0, syncs = 0;
-    /// If set, the commits that succeed before the disk fails.
+    /// If set, the number of commits that will still succeed before the simulated disk fails.
     std::optional<raftkit::u32> commits_left;
 
 private:

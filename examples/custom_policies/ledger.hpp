@@ -27,8 +27,8 @@ public:
         if (!stored_identity()) {
             database::transaction first{in_->head};
             first.head.owner = who;
-            // The incarnation lets peers distinguish this database from an earlier one of the same
-            // node.
+            // The incarnation is a random id for this database. It lets peers detect that a node
+            // has lost its data and has started again with a new database.
             if (who.incarnation == 0)
                 first.head.owner.incarnation = (raftkit::os_random() | 1) << 16;
             if (const raftkit::error why = in_->commit(std::move(first))) return why;
@@ -71,7 +71,7 @@ public:
         database::transaction change{in_->head, upto.at.index.value + 1};
         change.head.base = upto;
         commit(std::move(change));
-        port_.post(done_);  // the new size, or the failure
+        port_.post(done_);  // reports the log's new size, or the failure, to the node
     }
     void close() noexcept {}
 
@@ -103,8 +103,8 @@ private:
         }
         return found;
     }
-    // Loads one run of entries, which ends where the term changes. The node requests the rest
-    // later.
+    // Loads consecutive entries of a single term, starting at `asked.first`. If that does not cover
+    // the requested range, the node requests the remaining entries later.
     raftkit::error collect(const raftkit::load_request& asked, std::vector<raftkit::run>& into) {
         if (asked.first <= in_->head.base.at.index)
             return {raftkit::errc::compacted, 0, "ledger: below the base", asked.first.value};

@@ -16,8 +16,8 @@ using paths = std::vector<std::string>;
 
 constexpr const char* prefix = "past";
 
-// Presents the folder of one backup history as a whole bucket, so that its siblings are not
-// scanned.
+// A read-only bucket that contains only one folder of the archive: the backup history of one node.
+// Listing this bucket does not scan the folders of other nodes.
 class history_bucket {
 public:
     history_bucket(const std::string& folder, const identity& whose)
@@ -45,7 +45,8 @@ private:
     std::string lead_;
 };
 
-// Parses the owner from the folder's name. The path is resolved first, so `.` and links work too.
+// Returns the identity of the node whose backup history is in the folder `past`, parsed from the
+// folder's name. The path is resolved first, so `.` and symbolic links work too.
 std::optional<identity> archive_owner(const fs::path& past) {
     std::error_code unknown;
     return snapshot_objects::owner_in(fs::canonical(past, unknown).filename().string());
@@ -54,7 +55,8 @@ std::optional<identity> archive_owner(const fs::path& past) {
 paths histories_in(const std::string& place) {
     posix_files files;
     paths level{place}, found;
-    // `place` may be a history, a prefix or a bucket
+    // `place` is the folder of a backup history, its parent (a prefix) or its grandparent (a
+    // bucket), so search up to three levels.
     for (int depth = 0; depth < 3 && found.empty(); ++depth) {
         paths below;
         for (const std::string& each : level) {

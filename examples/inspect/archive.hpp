@@ -15,12 +15,14 @@ namespace inspect {
 
 struct archived {
     std::string path;
-    result<snapshot_reader_t> stored;  ///< Not decrypted. An error means that it is corrupt.
+    /// The reader of the stored data, which it does not decrypt. Holds an error if the snapshot is
+    /// corrupt.
+    result<snapshot_reader_t> stored;
 };
 
-/// Lists everything in or below `place`, which may be a bucket, a prefix, a backup history or a
-/// manifest. The result is grouped by history, newest first. Returns nothing if `place` is not part
-/// of an archive.
+/// Lists the snapshots and log chunks in or below `place`, which may be a bucket, a prefix, a
+/// backup history or a manifest. The result is grouped by history, newest first. Returns nothing if
+/// `place` is not part of an archive.
 std::optional<result<std::vector<archived>>> archived_in(const std::string& place);
 bool is_piece_of_log(const snapshot_manifest& of);
 

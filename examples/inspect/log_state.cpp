@@ -23,7 +23,8 @@ places snapshots_of(posix_files& files, const std::string& place) {
 
 namespace {
 
-// Without a node.identity file, the owner is taken from the first valid segment header.
+// Returns the identity of the node that wrote the log, from the first valid segment header. This is
+// the fallback for a directory without a node.identity file.
 identity owner_of(posix_files& files, const std::string& directory, const places& names) {
     for (const std::string& name : names) {
         if (!is_of_log(name)) continue;
@@ -42,8 +43,9 @@ std::optional<snapshot_meta> newest_of(posix_files& files, const std::string& di
     return whole.empty() ? std::nullopt : std::optional(whole.front().meta);
 }
 
-// Returns the offset of the frame that contains `entry`. The log's catalog indexes only some
-// frames, and `from` is the last indexed offset before the entry.
+// Returns the file offset of the frame (one batch of records in a log segment) that contains
+// `entry`. The log's in-memory index knows the offsets of only some frames, and `from` is the last
+// known offset before the entry. Returns `from` if the frame cannot be found.
 u64 offset_of(posix_files& files, const std::string& segment, u64 from, index_t entry) {
     const auto header = head_of(files, segment);
     auto file = files.open(segment, {});
@@ -60,7 +62,8 @@ u64 offset_of(posix_files& files, const std::string& segment, u64 from, index_t 
     }
 }
 
-// Locates the entry and the snapshot whose terms contradict each other.
+// Handles a log entry whose term contradicts a snapshot. Stores the entry's file and offset, and
+// the snapshot's path, in `into`.
 void locate_terms(posix_files& files, const std::string& directory, const core::start_plan& plan,
                   const wal_disk::log_point* near, log_state& into) {
     const std::optional<snapshot_meta>& snapshot = into.log.snapshot;
@@ -88,7 +91,8 @@ result<log_state> judge(posix_files& files, const std::string& directory, const 
     seen.members = log->log.members();
     log_state made{std::move(log->found), owner, known->has_value() && (*known)->peers.joined,
                    std::move(seen), std::move(log->stale)};
-    // A new cluster's imported snapshot exists before its log does.
+    // A cluster that is bootstrapped from an imported snapshot stores that snapshot before it
+    // writes its log. An unused log is not corruption in that case.
     const bool begins = never_used(made.log) && made.log.snapshot &&
                         made.log.snapshot->installing &&
                         made.log.snapshot->origin == snapshot_origin::imported;
@@ -106,7 +110,8 @@ result<log_state> judge(posix_files& files, const std::string& directory, const 
 result<log_state> examine_log(posix_files& files, const std::string& directory,
                               const places& names) {
     auto seen = judge(files, directory, names);
-    // A running node changes its files during the scan, so only a persistent problem counts.
+    // A running node changes its files during the scan, which can look like corruption. A problem
+    // is therefore reported only if three scans in a row fail.
     for (int looks = 1; looks < 3 && (!seen || seen->refused); ++looks)
         seen = judge(files, directory, names);
     return seen;

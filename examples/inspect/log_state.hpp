@@ -21,15 +21,16 @@ struct log_state {
     identity owner;
     bool joined = false;  ///< Whether the node has contacted all of its initial members.
     core::recovered log;
-    std::vector<u64> stale;     ///< The segments that recovery does not read.
+    std::vector<u64> stale;     ///< The numbers of the obsolete log segments, which recovery skips.
     std::string contradicts{};  ///< The path of a snapshot that contradicts the log, if any.
 };
 
 /// Examines the log in `directory`. `names` are the files in that directory.
 result<log_state> examine_log(posix_files& files, const std::string& directory,
                               const places& names);
-/// Prints why the node would fail to start, or which state a durable state machine must have.
-/// Returns false if the node would fail to start.
+/// Prints why the node would fail to start, if it would. If the state machine keeps its own files
+/// and no snapshot covers the compacted log, prints the log index that those files must have
+/// reached. Returns false if the node would fail to start.
 bool report_start(const log_state& seen, const request& asked);
 /// Returns a segment's header, or nothing if it is invalid.
 std::optional<wal_disk::segment_header> head_of(posix_files& files, const std::string& segment);

@@ -1,5 +1,6 @@
-// Resolves a path from the command line to a snapshot. The path may name one snapshot, a store (its
-// newest snapshot), or a node, whose running server is asked for a current snapshot.
+// Resolves a path from the command line to a snapshot. The path can name a single snapshot. It can
+// name a snapshot store, whose newest snapshot is then used. It can also name a node's data
+// directory, whose running server is then asked for a current snapshot.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,8 +19,9 @@ namespace {
 
 using given = serving::given_snapshot;
 
-// Retention may rename a snapshot during a read, and the server keeps its files only while this
-// program is connected. The directories and the connections therefore stay open until exit.
+// The sockets to servers and the snapshot directories stay open until this program exits. A server
+// keeps a snapshot's files only while this program is connected. Its retention policy can still
+// rename the directory, so the files are read through the open descriptor.
 std::vector<raftkit::tcp_socket> pins;
 std::vector<posix_file> directories;
 
@@ -41,7 +43,8 @@ result<snapshot_reader_t> open_newest(const std::string& store) {
     return refuse(store + " has no snapshot");
 }
 
-// Several backup histories are ambiguous, because only their logs show which one is the newest.
+// Opens the snapshot that `place` selects from the archived snapshots in `all`. Fails if `all`
+// spans several backup histories, because only their logs would show which history is the newest.
 result<snapshot_reader_t> open_archived(const std::string& place, std::vector<archived>& all) {
     if (all.size() == 1 && snapshot_disk::id_in(place.substr(place.rfind('/') + 1), ""))
         return std::move(all[0].stored);
@@ -92,7 +95,8 @@ result<snapshot_reader_t> open_state(const std::string& node) {
                 ")");
         }
         auto opened = open_pinned(store_of(node) + "/" + state.text);
-        // It may have been renamed just before it was opened.
+        // The server may have renamed the snapshot's directory just before this program opened it.
+        // Request a snapshot again in that case.
         if (!opened && opened.why().code == errc::not_found && tries < 3) continue;
         pins.push_back(std::move(state.pin));
         if (opened && !state.remark.empty()) remark(node + ": " + state.remark);
@@ -107,7 +111,7 @@ std::string store_of(const std::string& place) {
     const std::string inner = place + "/snap";
     const error why = files.list(inner).why();
     const bool missing = why.code == errc::not_found || why.os == ENOTDIR;
-    return missing ? place : inner;  // an unreadable directory still exists
+    return missing ? place : inner;  // an unreadable snap directory does not count as missing
 }
 
 result<snapshot_reader_t> open_directory(const std::string& path) {

@@ -47,8 +47,8 @@ private:
         const snapshot_manifest& manifest() const noexcept override { return from.manifest(); }
         result<chunk> read(u32 section, u64 offset, u32 bytes_max) override {
             result<chunk> got = from.read(section, offset, bytes_max);
-            // The key has already decrypted the manifest, so an authentication failure means
-            // corruption.
+            // The key has already decrypted the manifest, so it is the right key. A chunk that
+            // fails authentication must therefore be corrupt.
             if (got.why().code != errc::unauthentic) return got;
             return error{errc::corrupt, 0, "snapshot: a chunk was changed after it was sealed"};
         }

@@ -15,8 +15,8 @@ bool has_keys();
 
 /// Returns the id of the snapshot's key, or nothing if it is not encrypted. Needs no key file.
 std::optional<u64> key_of(const snapshot_manifest& stored);
-/// Returns whether the snapshot is the remainder of an interrupted install, which an encrypting
-/// store keeps among its snapshots.
+/// Returns whether the snapshot is the partial data of an interrupted InstallSnapshot transfer. An
+/// encrypting store keeps such data among its complete snapshots.
 bool is_unfinished(const snapshot_manifest& stored);
 
 /// Decrypts a manifest or a reader. Fails with `unauthentic` if the key is missing or wrong.

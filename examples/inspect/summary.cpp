@@ -20,7 +20,8 @@ std::string counted(u64 count, const char* what) {
     return number(count) + " " + what + (count == 1 ? "" : "s");
 }
 
-// Returns the newest configuration in the log, or else that of the snapshot or the log's base.
+// Returns the newest configuration in the log. If the log has none, returns the configuration of
+// the snapshot or the one saved at the last compaction (the log's base), whichever is newer.
 configuration members_of(const core::recovered& log) {
     if (!log.members.empty()) return log.members.back();
     return log.snapshot && log.snapshot->id.at.index >= log.base.at.index ? log.snapshot->members
@@ -28,7 +29,7 @@ configuration members_of(const core::recovered& log) {
 }
 
 void print_members(const configuration& all) {
-    const std::string text = text_of(all);  // the first word is a label, which is dropped below
+    const std::string text = text_of(all);  // starts with a label, which is not printed
     const std::size_t first = text.find(' ');
     line("members",
          first == text.npos
@@ -53,7 +54,7 @@ void print_log(posix_files& files, const std::string& place, const places& names
             : "entries " + number(first.value) + " to " + number(last.value) + ", terms " +
                   number(core::term_at(log, first).value) + " to " + number(log.last.term.value);
     line("log", entries + "; " + serving::size_text(bytes) + " in " + counted(count, "file"));
-    if (!log.hard.term) return;  // the node has never had a term, or lost it with the log
+    if (!log.hard.term) return;  // the node never had a term, or lost it along with its log
     line("votes", "term " + number(log.hard.term.value) +
                       (log.hard.voted_for ? ", voted for node " + number(log.hard.voted_for.value)
                                           : ", no vote cast yet"));
@@ -65,7 +66,9 @@ void print_snapshots(posix_files& files, const std::string& place) {
     for (const std::string& each : all) {
         const auto one = open_published(files, each);
         if (!one) {
-            if (files.list(each)) complain(each, one.why());  // otherwise a running node removed it
+            // Report the error only if the directory still exists. A running node may have deleted
+            // the snapshot in the meantime.
+            if (files.list(each)) complain(each, one.why());
             continue;
         }
         const snapshot_manifest& of = one->manifest();

@@ -14,7 +14,8 @@ using serving::role;
 
 struct subcommand_row {
     std::string_view container, name;
-    int arity;  // includes the container command; -N means at least N
+    // The number of arguments, counting the command and the subcommand. -N means at least N.
+    int arity;
     role needs;
     const char *arguments, *what;
 };
@@ -231,7 +232,7 @@ std::string help_of(const command_row& row, words args, int protocol) {
     if (count == 0) return "";
     std::string text;
     reply_writer reply(text, protocol);
-    reply.array(2 * count + 3);  // the same layout as in Redis
+    reply.array(2 * count + 3);  // as in Redis: a title, two lines per subcommand, two for HELP
     reply.status(upper(row.name) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:");
     for (const subcommand_row& each : subcommands) {
         if (each.container != row.name) continue;

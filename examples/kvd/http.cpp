@@ -59,8 +59,9 @@ session::flow session::answer_http(std::string_view path) {
     return flow::on;
 }
 
-// Reads one header line, or returns false if more input is needed. The headers determine whether
-// the request is authorized.
+// Reads one HTTP header line and returns true. Returns false if the line is incomplete, or if the
+// headers are too large, which closes the connection. After the last header, it checks the
+// credentials and answers the request.
 bool session::take_headers() {
     std::string_view line;
     if (!parser_.header_line(line)) {

@@ -18,7 +18,7 @@ void do_auth(session& self, words args) {
                 [&self] { self.answer().status("OK"); });
 }
 
-void do_acl(session& self, words) { self.answer().bulk(self.who.name()); }  // WHOAMI
+void do_acl(session& self, words) { self.answer().bulk(self.who.name()); }  // ACL WHOAMI
 
 void session::log_in(std::string_view user, std::string_view password,
                      std::function<void()> when_right) {
@@ -28,7 +28,7 @@ void session::log_in(std::string_view user, std::string_view password,
     };
     serving::login given{std::string(user), serving::secret(password)};
     raftkit::server_tools::wipe(const_cast<char*>(password.data()),
-                                password.size());  // erases the parser's copy
+                                password.size());  // erases the password from the input buffer
     if (!who.needs_login()) return decide(user == "default");
     who.log_in(std::move(given), [this, decide](bool right) {
         decide(right);
@@ -36,8 +36,9 @@ void session::log_in(std::string_view user, std::string_view password,
     });
 }
 
-// Returns false if the command was rejected. An unknown subcommand or a wrong number of arguments
-// passes, so that its own error is reported instead.
+// Checks that the user's role allows the command. If it does not, sends an error and returns false.
+// Returns true for an unknown subcommand or a wrong number of arguments, so that the client
+// receives that more specific error later.
 bool session::permits(const command_row& row, words args) {
     if (who.may() == serving::role::admin) return true;
     const permission needed = permission_for(row, args);
@@ -53,8 +54,8 @@ bool session::permits(const command_row& row, words args) {
     return false;
 }
 
-// The session processes no further commands until the reload completes, which keeps replies in
-// order.
+// Starts to reload the certificates and the users file. The session processes no further commands
+// until the reload completes, which keeps the replies in order.
 void session::begin_reload() {
     reloading_ = std::make_shared<bool>();
     server_->reload([this, lives = std::weak_ptr(reloading_)](const std::string& why) {

@@ -14,7 +14,7 @@ class session;
 
 struct shown_member {
     raftkit::node_id id;
-    std::string name;  ///< Redis identifies a node by 40 hexadecimal digits.
+    std::string name;  ///< The node id as 40 hexadecimal digits, the form that Redis uses.
     address at;
     bool leads = false, silent = false;
 };

@@ -19,10 +19,13 @@ struct once_request : raftkit::any_member::write {
     request* of = nullptr;
     once_key named;
     std::string entry;
-    std::string refusal;  // the error to report if the request is settled instead of executed
+    // The error for a request that this node rejected. The client receives it only if no earlier
+    // attempt of the request was executed.
+    std::string refusal;
 };
 
-// Returns "" for errors that are reported as for any other write.
+// Returns the error reply for a failure that is specific to ONCE. Returns "" for any other failure,
+// which the caller reports like that of an ordinary write.
 std::string once_error_text(const once_request& asked, raftkit::error why) {
     const auto cause = static_cast<errc>(why.detail);
     if (why.code == errc::stale_session && !asked.refusal.empty()) return asked.refusal;
@@ -105,8 +108,9 @@ void do_once(session& self, words args) {
     self.begin_once_session();
 }
 
-// Performs a linearizable read first. A session based on a lagging member's log time could expire
-// immediately.
+// Implements ONCE BEGIN. A session's expiry is derived from the timestamp of the last applied
+// entry, so a session from a lagging member could expire immediately. A linearizable read therefore
+// brings this node up to date first.
 void session::begin_once_session() {
     auto asked = std::make_unique<begin_request>();
     asked->of = &add_request(request::what_for::once_begin);
@@ -134,7 +138,9 @@ session::flow session::dispatch_once(words args) {
     std::string why = read_once_line(args, server_->cluster_id(), line);
     const bool alone = line.command.size() == 1;
     const bool exec = alone && same_text(line.command[0], "exec");
-    // An EXEC without a transaction is a retry, which may already have been executed.
+    // ONCE ... EXEC outside a transaction is a retry, and an earlier attempt may have been
+    // executed. Like SETTLE, it executes nothing: it returns the earlier reply, or cancels the
+    // request.
     const bool settles = exec ? !transaction_ : alone && same_text(line.command[0], "settle");
     if (transaction_ && !exec) {
         transaction_failed_ = true;
@@ -149,8 +155,9 @@ session::flow session::dispatch_once(words args) {
         fail(why);
         return flow::on;
     }
-    // Only consecutive requests of one session may be pipelined, because only the deduplication
-    // table keeps retried requests in order.
+    // A request is pipelined only if it directly follows the previous request of the same ONCE
+    // session. The deduplication table keeps such requests in order even when they are retried. Any
+    // other request waits until its predecessors have completed.
     const request* newest = newest_under_way();
     const bool follows = newest != nullptr && newest->use == request::what_for::once &&
                          line.key.session == last_once_.session &&
@@ -171,8 +178,8 @@ session::flow session::dispatch_once(words args) {
     asked->named = line.key;
     asked->key = asked->named.for_node();
     asked->key.in_order = in_order;
-    // An earlier attempt may have been executed, so a rejection now must not hide that attempt's
-    // reply.
+    // A request that this node rejects is still proposed, but without its command. If an earlier
+    // attempt was executed, the client then receives that attempt's reply instead of the rejection.
     asked->key.settles = settles || !asked->refusal.empty();
     if (!asked->key.settles) asked->entry = raftkit::as_text(entry_.bytes());
     if (entry_.memory() > serving::buffer_kept) entry_.release();

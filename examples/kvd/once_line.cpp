@@ -13,7 +13,8 @@ using raftkit::u64;
 constexpr std::size_t name_bytes = 8 + 1 + 10 + 1 + 32;
 constexpr raftkit::i64 millisecond = 1'000'000;
 
-// Combines both halves of a cluster id, which derive from the name and from the initial members.
+// Folds a cluster id into 32 bits. Both halves matter: the upper half is a hash of the cluster's
+// name, and the lower half is a hash of its initial members.
 constexpr u64 short_id(u64 cluster) { return (cluster ^ cluster >> 32) & 0xffff'ffff; }
 
 bool read_hexadecimal(std::string_view text, u64& into) {

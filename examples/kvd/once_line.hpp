@@ -1,6 +1,7 @@
 #pragma once
 // Parses the arguments of ONCE. A session's name contains everything that a server needs, including
-// its expiry. No server therefore has to remember a new session, and none can extend it:
+// its expiry. A server therefore does not have to remember a new session, and cannot extend its
+// lifetime. The formats of the name and of the command are:
 //
 //   cluster - until - 128 random bits, in hexadecimal       until: log time, in milliseconds
 //   ONCE session number [DONE number] command ... | EXEC | SETTLE
@@ -18,10 +19,11 @@ std::string once_session_name(raftkit::u64 cluster, raftkit::instant until, raft
                               raftkit::u64 more_random);
 
 struct once_key {
-    std::array<char, 24> session{};  // `until`, and the random bits
+    std::array<char, 24> session{};  // the session's expiry time and its 128 random bits
     raftkit::u64 number = 0, done = 0;
 
-    /// Returns the library's request key, which refers to this object's memory.
+    /// Returns the request id in the library's form. The result points into this object, and must
+    /// not outlive it.
     raftkit::any_member::request_key for_node() const;
 };
 
@@ -30,7 +32,8 @@ struct once_key {
 /// with an unknown outcome.
 class once_run {
 public:
-    /// Records a request. Returns whether the preceding number arrived on this connection.
+    /// Records a request. Returns true if the same connection also sent the preceding number of
+    /// this session, in which case the two requests must be executed in order.
     bool take(const once_key& key);
 
 private:
@@ -40,7 +43,7 @@ private:
 
 struct once_line {
     once_key key;
-    words command;  // not empty
+    words command;  // the command and its arguments; never empty
 };
 
 /// Parses the arguments of ONCE into `into`. Returns an error message or "".

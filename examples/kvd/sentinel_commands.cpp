@@ -19,7 +19,8 @@ using fields = std::vector<std::pair<const char*, std::string>>;
 
 std::string milliseconds(raftkit::duration of) { return std::to_string(of.ns / 1'000'000); }
 
-// Returns the fields that all kinds of node share. `kind` is "master", "slave" or "sentinel".
+// Returns the fields of a SENTINEL reply that are the same for masters, replicas and sentinels.
+// `kind` is "master", "slave" or "sentinel".
 fields fields_of(session& by, const std::string& name, const shown_member& of, const char* kind) {
     const raftkit::duration patience = by.host().values().election_max;
     const std::string heard = of.silent ? milliseconds(patience) : "0";

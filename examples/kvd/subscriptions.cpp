@@ -23,7 +23,7 @@ void subscriptions::change(std::span<const std::string_view> args, reply_writer&
         reply.integer(static_cast<std::int64_t>(count()));
     };
     std::vector<std::string> named(args.begin() + 1, args.end());
-    if (named.empty()) named = known;  // UNSUBSCRIBE without arguments removes all
+    if (named.empty()) named = known;  // a bare UNSUBSCRIBE removes every subscription
     if (named.empty()) answer(nullptr);
     for (const std::string& each : named) {
         if (begins && count() >= subscriptions_max) {
