@@ -31,7 +31,8 @@ std::string host_of_authority(std::string_view authority) {
     return host;
 }
 
-// Returns "" for the origin "null", which a page can use to hide where it comes from.
+// Returns the host name in the value of an Origin header. Returns "" for the value "null", with
+// which a web page can hide where it comes from.
 std::string host_of_origin(std::string_view origin) {
     const std::size_t scheme = origin.find("://");
     return scheme == std::string_view::npos ? "" : host_of_authority(origin.substr(scheme + 3));
@@ -58,8 +59,9 @@ bool is_known(const std::string& host, const std::vector<std::string>& names) {
     });
 }
 
-// Browsers send Sec-Fetch-Mode and Sec-Fetch-Site together or not at all. The fetch() of Node.js
-// sends only Sec-Fetch-Mode, together with Accept-Language.
+// Returns whether the request's headers look like those of a browser. Browsers send Sec-Fetch-Mode
+// and Sec-Fetch-Site together or not at all. A request with only Sec-Fetch-Mode comes from a
+// program such as Node.js, even if it also has Accept-Language.
 bool is_browser(const sender& by) {
     if (by.has_origin || !by.site.empty()) return true;
     return !by.has_mode && (by.has_language || by.has_mozilla);

@@ -31,7 +31,9 @@ struct refusal {
     int status = 0;  ///< The HTTP status, or 0 if the request is accepted.
     std::string why;
 };
-/// Checks a request against the rules. `names` are the allowed hosts, normalized by known_name().
+/// Checks whether a request is a cross-site request from a browser, or uses an unknown host name.
+/// `names` are the allowed hosts, normalized by known_name(). `asks_for_status` allows a link from
+/// another site, which is harmless for a status page.
 refusal refusal_of(const sender& by, bool asks_for_status, const std::vector<std::string>& names);
 
 /// Normalizes an allowed host name, or returns "" if it is invalid. A leading dot allows the domain

@@ -16,7 +16,8 @@ namespace {
 namespace tls = raftkit::tls;
 constexpr raftkit::i64 day = 86'400;
 
-// Erases the passphrase from the environment, which other processes can read while this one runs.
+// Returns the private key's passphrase, and erases it from the environment. Other processes can
+// read this process's environment for as long as it runs.
 tls::secret take_passphrase() {
     char* const text = std::getenv("TLS_KEY_FILE_PASS");
     if (text == nullptr) return {};
@@ -89,8 +90,9 @@ peer_transport certificates::transport(const raftkit::tcp_options& numbers) cons
     return peer_transport(numbers, setup);
 }
 
-// A file that serves both peers and clients is rejected for both. Otherwise the node would present
-// to its clients a certificate that its peers reject.
+// If peers and clients share a certificate file that is invalid for peers, the file is not loaded
+// for clients either. Otherwise the node would present to its clients a certificate that its peers
+// reject.
 std::string certificates::load() {
     std::string why;
     const protection_options& of = state_->of->protection;
@@ -163,7 +165,7 @@ certificate_facts certificates::facts(const peer_transport& wire) const {
             const auto known = std::ranges::find_if(made.files, same);
             if (known == made.files.end()) {
                 made.files.emplace_back(one.file, one.not_after);
-            } else {  // peers and clients may use different chains of one file
+            } else {  // the file's chains for peers and for clients can expire at different times
                 known->second = std::min(known->second, one.not_after);
             }
         }

@@ -36,10 +36,10 @@ public:
     ~certificates();
 
     peer_transport transport(const raftkit::tcp_options& numbers) const;
-    /// Loads or reloads the files. Blocks, and may be called on any thread. Returns why a file was
-    /// rejected, or "".
+    /// Loads or reloads the certificate, key and secret files. Blocks, and may be called on any
+    /// thread. Returns why a file was rejected, or "".
     std::string load();
-    /// Returns a number that increases whenever new files take effect.
+    /// Returns a number that increases whenever reloaded certificates or keys take effect.
     raftkit::u64 generation() const;
 
     struct concern {

@@ -12,10 +12,10 @@ struct client_tls;
 class channel {
 public:
     explicit channel(raftkit::tcp_socket socket);
-    /// Requires that the handshake is complete.
+    /// Wraps a TLS connection whose handshake is complete.
     channel(raftkit::tcp_socket socket, std::unique_ptr<client_tls> tls);
     channel(channel&&) noexcept;
-    /// Sends close_notify, without which curl reports a truncated response.
+    /// Sends the TLS close_notify alert, without which curl reports a truncated response.
     ~channel();
 
     const raftkit::tcp_socket& socket() const { return socket_; }
@@ -24,8 +24,8 @@ public:
     /// Reads whole TLS records, so that no input stays in a buffer that the poller cannot see.
     /// `into` must have space for 32 KiB.
     raftkit::result<raftkit::u64> read(raftkit::mutable_byte_span into);
-    /// Returns whether the stream ended right after the last read. The poller may never report
-    /// this.
+    /// Returns whether the last read() also reached the end of the TLS stream. Check this after
+    /// each read, because the poller might not report another event for the socket.
     bool ended() const;
     raftkit::result<raftkit::u64> write(raftkit::byte_span bytes);
     /// Returns whether TLS holds output that the socket has not accepted. To send that output, call

@@ -26,7 +26,8 @@ parts parts_of(const std::string& text) {
     return {text.substr(0, colon), text.substr(colon)};
 }
 
-// A dual-stack socket reports IPv4 addresses as [::ffff:10.0.0.1], which an IPv4 client cannot use.
+// Converts an IPv4-mapped address such as [::ffff:10.0.0.1] to 10.0.0.1. A dual-stack socket
+// reports IPv4 addresses in the mapped form, which an IPv4 client cannot use.
 std::string without_mapping(const std::string& host) {
     const std::string mapped = "[::ffff:";
     if (!host.starts_with(mapped) || host.find('.') == std::string::npos) return host;
@@ -37,7 +38,7 @@ std::string without_mapping(const std::string& host) {
 
 std::string address_for(const raftkit::tcp_socket& client, const std::string& listed) {
     const auto at = raftkit::parse_address(listed);
-    if (!at) return listed;  // `listed` has a host name
+    if (!at) return listed;  // a host name is never a wildcard address
     const bool any_host = is_wildcard(*at), any_port = listed.ends_with(":0");
     const auto found = raftkit::local_address(client);
     if ((!any_host && !any_port) || !found) return listed;

@@ -9,7 +9,8 @@
 
 namespace serving {
 
-/// Returns the steps by which the node of `of` joins a cluster, in the server's own terms.
+/// Returns the instructions that tell an operator how to add this node to a cluster. They name this
+/// server's own options and commands.
 inline raftkit::server_tools::join_steps join_steps_of(const options& of) {
     const std::string id = std::to_string(of.id.value);
     const auto own = of.cluster.find(of.id);
@@ -21,21 +22,23 @@ inline raftkit::server_tools::join_steps join_steps_of(const options& of) {
     return {"--join ", add, std::string("send ") + of.found_request + " to"};
 }
 
-/// Says what the node's first start waits for; empty if it does not wait. A joining node passes
-/// through old configurations while it catches up, and does not wait for their members.
+/// Describes what a node without data is waiting for before it can start, or returns "" if it is
+/// not waiting. A node that was added with --join replays old configurations while it catches up.
+/// It does not wait for their members, so the text is empty for such a node.
 inline std::string first_start_text(const options& of, const raftkit::node_status& now) {
     if (of.join != 0 && now.readiness != raftkit::node_readiness::state::not_added) return {};
     return raftkit::server_tools::first_start_text(now, join_steps_of(of));
 }
 
-/// Returns `first_start_text` in parentheses after a blank, or nothing if that is empty.
+/// Returns the result of first_start_text() as " (TEXT)", or "" if that result is empty.
 inline std::string first_start_note(const options& of, const raftkit::node_status& now) {
     const std::string text = first_start_text(of, now);
     return text.empty() ? text : " (" + text + ")";
 }
 
-/// Returns a sentence to append to the advice to add `member` to --client-peers, if that change
-/// alone would make the next start fail. Otherwise returns "".
+/// Returns a sentence that tells the operator to add `member` to --cluster too, or "" if it is
+/// already listed there. The sentence follows the advice to add `member` to --client-peers, which
+/// alone would make the next start fail.
 inline std::string cluster_note(const options& of, raftkit::node_id member,
                                 const std::string& peer_address) {
     if (of.cluster.contains(member)) return {};

@@ -11,13 +11,14 @@ namespace serving {
 
 namespace {
 
-// The maximum number of reserved descriptors, an eighth of the usual limit. Unauthenticated
-// connections on the peer port may use 64. The rest is for log files and snapshot transfers.
+// The maximum number of file descriptors that clients cannot use, an eighth of the usual limit of
+// 1024. Unauthenticated connections on the peer port can take up to 64 of them. The rest are for
+// log files and snapshot transfers.
 constexpr int kept_max = 128;
 
-// Linux doubles a process's descriptor table when it is full, which blocks a multi-threaded
-// process's call for about 10 ms. That would stall the event loop just when many clients connect,
-// so the table is grown in advance. Each entry costs eight bytes.
+// Linux doubles a process's descriptor table when it is full. In a multi-threaded process, the
+// system call that triggers this blocks for about 10 ms. That would stall the event loop just when
+// many clients connect, so the table is grown in advance. Each entry costs eight bytes.
 void grow_descriptor_table(int count) noexcept {
     const int any = ::open("/", O_RDONLY | O_CLOEXEC);
     if (any < 0) return;

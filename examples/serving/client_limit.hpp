@@ -1,7 +1,8 @@
 #pragma once
 // Reserves file descriptors for the node's log, snapshots and peers, so that clients cannot use
-// them all. The system always assigns the lowest free number. Rejecting clients from a certain
-// descriptor number on therefore reserves all higher numbers, however many files are open already.
+// them all. The system always assigns the lowest free descriptor number. The server rejects every
+// client whose descriptor reaches a threshold, which keeps the higher numbers free however many
+// files are open already.
 
 #include <array>
 #include <string_view>

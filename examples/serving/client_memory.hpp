@@ -1,7 +1,7 @@
 #pragma once
-// Accounts for the total size of the clients' buffers. Above the limit, large requests and replies
-// wait, so the total shrinks as clients read their replies. If it does not shrink, the server
-// disconnects the clients that do not read.
+// Tracks the total size of the clients' buffers. While the total exceeds the limit, the server
+// delays large requests and replies, so the total shrinks as clients read their pending replies. If
+// it does not shrink, the server disconnects the clients that do not read.
 
 #if defined(__linux__)
 #include <malloc.h>

@@ -8,8 +8,9 @@
 namespace serving {
 
 /// Enables TCP keepalive, to detect a client that vanished without closing its connection. Probing
-/// starts after `seconds` of silence, and three unanswered probes break the connection. 0 disables
-/// it. Unlike set_silence_limit(), it does not affect a live client that does not read its replies.
+/// starts after `seconds` of silence, and three unanswered probes break the connection. If
+/// `seconds` is 0, keepalive stays off. Unlike set_silence_limit(), keepalive does not affect a
+/// live client that does not read its replies.
 inline void keep_alive(const raftkit::tcp_socket& client, raftkit::u64 seconds) noexcept {
     if (seconds == 0) return;
     const auto set = [&](int level, int name, int value) {
@@ -30,7 +31,8 @@ inline bool has_input(const raftkit::tcp_socket& client) noexcept {
     return ::recv(client.fd(), &first, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
 }
 
-/// Returns whether the peer has closed or reset the connection. Unread input hides a close.
+/// Returns whether the peer has closed or reset the connection. A close is not detected while the
+/// socket still has unread input.
 inline bool has_hung_up(const raftkit::tcp_socket& peer) noexcept {
     char first = 0;
     const auto got = ::recv(peer.fd(), &first, 1, MSG_PEEK | MSG_DONTWAIT);

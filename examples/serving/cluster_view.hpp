@@ -31,24 +31,27 @@ public:
         leader_ = now.leader;
     }
 
-    /// Returns a member, possibly this node, that has restarted without its data. Returns 0 if
-    /// there is none, or if it is the member that was returned last.
+    /// Returns the id of a member, possibly this node, that has restarted without its data. Returns
+    /// 0 if there is none. It also returns 0 instead of the same id twice in a row, so that the
+    /// caller warns only once.
     raftkit::node_id take_lost_member(raftkit::node_id self) {
         const raftkit::node_id who = lost_here_ ? self : lost_data_;
         lost_data_ = {};
         lost_here_ = false;
         return who == std::exchange(lost_told_, who ? who : lost_told_) ? raftkit::node_id{} : who;
     }
-    /// Returns a member that disconnects because this node's entries exceed its size limit. Returns
-    /// 0 if there is none, or if it is the member that was returned last.
+    /// Returns the id of a member that disconnects because this node's entries exceed that member's
+    /// size limit. Returns 0 if there is none. It also returns 0 instead of the same id twice in a
+    /// row, so that the caller warns only once.
     raftkit::node_id take_small_limit() {
         const raftkit::node_id who = std::exchange(small_limit_, {});
         return who == std::exchange(small_limit_told_, who ? who : small_limit_told_)
                    ? raftkit::node_id{}
                    : who;
     }
-    /// Returns whether this node was removed from the cluster. A node that is catching up may pass
-    /// through old configurations that omit it, so its log must also have stopped growing.
+    /// Returns whether this node was removed from the cluster. A node that is catching up can
+    /// replay old configurations that omit it. A node therefore counts as removed only after its
+    /// log has also stopped growing for two election timeouts.
     bool is_removed(const raftkit::configuration* members, const raftkit::node_status& now,
                     raftkit::instant clock) {
         const bool outside = members != nullptr && !members->members.empty() && !members->joint &&
@@ -65,8 +68,8 @@ public:
         if (member == now.self || member == now.leader) return false;
         for (raftkit::u32 at = 0; at < now.peer_count; ++at) {
             const auto& peer = now.peers[at];
-            // A new leader has not yet received replies from all members, so it does not report
-            // them as silent.
+            // A new leader has not yet received replies from all members. During its first election
+            // timeout, it reports only disconnected members as silent.
             if (peer.id == member && since_leader_changed() > patience)
                 return !peer.reachable || !peer.active;
         }

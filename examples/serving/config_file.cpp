@@ -42,8 +42,9 @@ letter_span without_comment(letter_span of) {
     return of;
 }
 
-// A spreadsheet exports a line that contains a comma or a quote inside quotes, and doubles the
-// inner quotes. Returns the original line, or "" if the line does not have that form.
+// When a spreadsheet exports a line that contains a comma or a quote, it encloses the line in
+// quotes and doubles the inner quotes. Returns the original line, or "" if the line does not have
+// that form.
 std::string without_cell_quotes(std::string_view line) {
     std::string made;
     if (line.substr(0, 1) != "\"") return made;
@@ -85,7 +86,8 @@ std::string_view as_written(std::string_view text) {
     return text.substr(first, text.find_last_not_of(blanks) + 1 - first);
 }
 
-// `written` is everything after the equals sign, including blanks.
+// Parses an option's value into `into`. `written` is everything after the equals sign, including
+// blanks.
 void take_value(letter_span written, config_line& into) {
     into.as_written = as_written(text_of(written));
     letter_span value = trimmed(written);
@@ -104,7 +106,8 @@ void take_value(letter_span written, config_line& into) {
             into.why = "remove the '" + std::string(last) +
                        "' at the end of the line, or put the value in quotes if that character "
                        "belongs to it";
-        // A typographic dash is kept, because it may be part of a name.
+        // Drop invisible characters and replace no-break spaces. Keep typographic dashes, because
+        // one could be part of a file name or another name.
         for (const letter& each : value) {
             if (each.kind == letter_kind::invisible) continue;
             into.value += each.kind == letter_kind::blank ? plain(each.bytes) : each.bytes;
@@ -194,7 +197,8 @@ config_file read_config(const std::string& path) {
         const std::size_t end = std::min(all.find_first_of("\r\n", at), all.size());
         const std::string_view line = all.substr(at, end - at);
         const std::string where = path + ":" + std::to_string(++number) + ": ";
-        // A zero byte would truncate a path in system calls, while messages would show all of it.
+        // Reject zero bytes. A system call would truncate a path at the zero byte, while error
+        // messages would show the full path.
         const std::string why = line.find('\0') != std::string_view::npos
                                     ? "the line contains a zero byte: is this a text file?"
                                     : take_line(line, number, made.lines);

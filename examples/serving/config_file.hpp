@@ -9,8 +9,9 @@ namespace serving {
 struct config_line {
     int number = 0;  ///< The line number, starting at 1.
     std::string name, value;
-    std::string as_written;  ///< The value including its quotes, as earlier versions read it.
-    std::string why;         ///< Why the value is invalid, or empty.
+    /// The value including its quotes, as earlier versions of the servers read it.
+    std::string as_written;
+    std::string why;  ///< Why the value is invalid, or empty.
 };
 
 struct config_file {

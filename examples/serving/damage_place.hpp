@@ -9,9 +9,9 @@
 
 namespace serving {
 
-/// Returns "PATH" or "PATH at offset N". The library reports offset 0 when it has no offset, so 0
-/// is shown only for a header or a chunk, which can be at the start of a file. No offset is shown
-/// for a missing file.
+/// Returns "PATH" or "PATH at offset N". The library also reports offset 0 when the offset is
+/// unknown. Offset 0 is therefore shown only if the description `what` mentions a header or a
+/// chunk, which can be at the start of a file. No offset is shown for a missing file.
 inline std::string damage_place(const std::string& path, raftkit::u64 offset,
                                 std::string_view what) {
     const auto is_of = [&](std::string_view part) {

@@ -15,7 +15,9 @@ namespace serving {
 inline std::string why_no_data_directory(const std::string& data) {
     namespace fs = std::filesystem;
     namespace layout = raftkit::snapshot_disk;
-    std::error_code unreadable;  // the node reports that when it opens the directory
+    // An unreadable path is accepted here, because the node reports the error when it opens the
+    // directory.
+    std::error_code unreadable;
     const auto has_node = [&](const fs::path& at) {
         return fs::exists(at / "node.identity", unreadable);
     };
@@ -30,7 +32,10 @@ inline std::string why_no_data_directory(const std::string& data) {
 
     for (fs::path inner = place; inner.has_relative_path(); inner = inner.parent_path()) {
         const fs::path outer = inner.parent_path();
-        // Any other existing folder inside a data directory was created or mounted on purpose.
+        // A path inside another node's data directory is rejected if it leads through that node's
+        // "snap" or "sqlite" folder, or through a folder that does not exist yet. An existing
+        // folder with a different name is accepted, because the operator created or mounted it on
+        // purpose.
         const bool its_own = inner.filename() == "snap" || inner.filename() == "sqlite";
         if (!has_node(outer) || (!its_own && fs::exists(inner, unreadable))) continue;
         return "this path is inside the data directory of a node. Give --data " + outer.string() +

@@ -21,8 +21,8 @@ struct place {
     const sockaddr* get() const { return reinterpret_cast<const sockaddr*>(&address); }
 };
 
-// A socket address holds only about 100 bytes. A longer path is reached through a descriptor of the
-// directory, under /proc/self/fd.
+// Returns the address of the Unix socket in `directory`. Such an address holds only about 100
+// bytes. If the path is longer, the directory is opened and addressed as /proc/self/fd/N.
 raftkit::result<place> place_in(const std::string& directory) {
     place made;
     made.address.sun_family = AF_UNIX;
@@ -57,7 +57,8 @@ raftkit::result<raftkit::tcp_socket> listen_in(const std::string& directory) {
     auto made = open_socket();
     if (!made) return made;
     remove_socket(directory);
-    // On Linux, bind() creates the file with the mode of the socket.
+    // On Linux, bind() creates the socket file with the permissions that fchmod() has set on the
+    // descriptor.
     (void)::fchmod(made->fd(), 0600);
     if (::bind(made->fd(), at->get(), sizeof at->address) != 0)
         return error{errc::io, errno, "bind"};

@@ -18,13 +18,15 @@
 namespace serving {
 
 inline constexpr const char* data_socket_name = "node.sock";
-// The limits include the newline.
+// The maximum lengths of a request line and of an answer line, including the newline.
 inline constexpr std::size_t request_bytes_max = 64, answer_bytes_max = 512;
 
-/// Listens on the socket in `directory`, which no other process may be serving. A socket left by a
-/// dead process is replaced. Any other file of that name is kept and causes an error.
+/// Listens on the Unix socket in `directory`. The caller must ensure that no other server is using
+/// the directory. A socket left by a dead process is replaced. Any other file of that name is kept
+/// and causes an error.
 raftkit::result<raftkit::tcp_socket> listen_in(const std::string& directory);
-/// Removes the socket from `directory`, which no other process may be serving.
+/// Removes the Unix socket from `directory`. The caller must ensure that no other server is using
+/// the directory.
 void remove_socket(const std::string& directory);
 /// Returns a connected, non-blocking socket. Fails with `not_found` if no server is listening.
 raftkit::result<raftkit::tcp_socket> connect_in(const std::string& directory);

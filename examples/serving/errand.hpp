@@ -51,7 +51,9 @@ private:
     std::atomic<bool> over_{false};
     raftkit::waker back_;
     calling_watcher completion_watcher_;
-    raftkit::thread_executor thread_;  // destroyed first, which waits for a running job
+    // Declared last, so that it is destroyed first. Its destructor waits for a running job, which
+    // uses the other members.
+    raftkit::thread_executor thread_;
 };
 
 }  // namespace serving

@@ -16,7 +16,8 @@ namespace serving {
 
 namespace {
 
-// The server has no other use for SIGURG, and debuggers pass it through silently.
+// The signal that makes the thread yield the CPU. The server has no other use for SIGURG, and
+// debuggers pass it through silently.
 constexpr int nudge = SIGURG;
 
 thread_local timer_t timer;
@@ -28,8 +29,9 @@ void nudge_in(long microseconds) noexcept {
     ::timer_settime(timer, 0, &once, nullptr);
 }
 
-// The handler re-arms a one-shot timer. Under a tracer, handling a signal takes longer than the
-// period, so a periodic timer would prevent all progress.
+// The signal handler, which yields the CPU and re-arms a one-shot timer. A periodic timer would
+// prevent all progress under a tracer such as strace, where handling a signal takes longer than the
+// period.
 void offer(int) noexcept {
     const int was = errno;
     const raftkit::duration worked = thread_cpu_time() - worked_before;
@@ -67,7 +69,8 @@ giving_way::giving_way() noexcept {
 
 giving_way::~giving_way() {
     if (!made_) return;
-    // A late signal must not arm a timer id that another thread has reused.
+    // Block the signal before deleting the timer. Otherwise a pending signal would run the handler,
+    // which could arm a timer id that another thread has since reused.
     mask_nudges(SIG_BLOCK);
     ::timer_delete(timer);
 }

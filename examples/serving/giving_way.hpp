@@ -1,8 +1,8 @@
 #pragma once
-// While this object exists, its thread yields the CPU every 100 us. It is meant for a long library
-// call that cannot be split. Without it, the event loop and the log's thread could wait up to 10 ms
-// for the scheduler's tick when they wake on the same CPU. A low priority would also work, but
-// could starve the thread while it holds a process-wide lock.
+// While this object exists, its thread yields the CPU every 100 us. Use it around a long call that
+// cannot be split, such as a password hash. Without the yields, the event loop and the log's thread
+// could wait up to 10 ms for the scheduler's tick when they wake on the same CPU. A low priority
+// would also work, but could starve the thread while it holds a process-wide lock.
 
 #include <raftkit/base/instant.hpp>
 
@@ -10,8 +10,8 @@ namespace serving {
 
 class giving_way {
 public:
-    /// Does nothing if no system timer is available. A thread may have only one such object at a
-    /// time.
+    /// Starts a timer that makes the calling thread yield periodically. Does nothing if no system
+    /// timer is available. A thread must not have more than one `giving_way` object at a time.
     giving_way() noexcept;
     giving_way(giving_way&&) = delete;
     ~giving_way();

@@ -12,7 +12,9 @@ namespace serving {
 
 class guessers {
 public:
-    static constexpr raftkit::u32 wrong_max = 8;  // more than a person would mistype
+    // The number of wrong passwords that marks an address as guessing. It is more than a person
+    // would mistype.
+    static constexpr raftkit::u32 wrong_max = 8;
     static constexpr std::size_t hosts_max = 1024;
     static constexpr raftkit::duration memory = raftkit::minutes(1);
 

@@ -40,7 +40,8 @@ void handshakes::begin(raftkit::tcp_socket with) {
 void handshakes::on_ready(caller& who) {
     if (paused_.empty() && next_step_at() <= monotonic_now()) return step(who);
     who.place.queue(monotonic_now());
-    // The next step will detect a socket error, and any TLS alert that preceded it.
+    // Pause this handshake until the CPU budget allows its next step. The socket need not be
+    // watched meanwhile: that step will detect a socket error, and any TLS alert that preceded it.
     loop_->unwatch(who);
     paused_.push_back(&who);
     timer_.arm(next_step_at());
@@ -76,7 +77,8 @@ void handshakes::refuse(caller& who) {
         who.tls->fail({raftkit::tls::fault::plain,
                        "the client used plain TCP on the --tls-port: configure the client for TLS "
                        "(redis-cli --tls, https://)"});
-        // Closing a socket with unread input would reset the connection and discard the message.
+        // Drain the input first. Closing a socket with unread input would reset the connection, and
+        // the client would lose the error message.
         std::array<std::byte, 16384> unwanted{};
         (void)raftkit::receive_some(who.socket, unwanted);
         const raftkit::byte_span words = raftkit::as_bytes(std::string_view(when_plain_));

@@ -37,7 +37,8 @@ private:
         raftkit::u64 held_back = 0;
     };
 
-    // Returns when the next step may run. Up to 100 us of work may run without a pause.
+    // Returns the earliest time at which the next handshake step is allowed to run. The margin lets
+    // up to 100 us of work, which is charged as 200 us, run without a pause.
     raftkit::instant next_step_at() const { return charged_until_ - raftkit::microseconds(200); }
     void on_ready(caller& who);
     void step(caller& who);
@@ -50,12 +51,12 @@ private:
     strangers* among_ = nullptr;
     const char* when_plain_ = "";
     std::function<void(channel)> welcome_;
-    // Finished handshakes stay in `over_` until the iteration ends, because their callbacks may
-    // still be on the stack.
+    // Finished handshakes stay in `over_` until the event-loop iteration ends, because their
+    // callbacks may still be on the stack.
     std::list<caller> going_, over_;
     std::deque<caller*> paused_;
-    // Each step moves this time forward by twice its CPU time, which limits the handshakes to half
-    // of the event loop's time.
+    // Each handshake step advances `charged_until_` by twice the CPU time that it used, and later
+    // steps wait for that time. This limits handshakes to half of the event loop's time.
     raftkit::instant charged_until_{};
     raftkit::timer timer_;
     calling_watcher alarm_;

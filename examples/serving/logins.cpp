@@ -26,7 +26,8 @@ void logins::use(std::shared_ptr<const users> now) {
         return next == nullptr || next->hash != users_->find(each.first)->hash;
     });
     users_ = std::move(now);
-    // These attempts passed with the old users file, and must be checked against the new one.
+    // The attempts in `admitted_` were accepted under the old users file but have not completed
+    // yet. Requeue them, so that they are checked against the new file.
     quick_.insert(quick_.begin(), admitted_.begin(), admitted_.end());
     admitted_.clear();
     start_next_hash();
@@ -36,8 +37,8 @@ void logins::ask(const std::shared_ptr<attempt>& one) {
     // Drop the attempts of disconnected clients, so that rapid reconnects cannot grow the queues.
     const auto gone = [](const std::weak_ptr<attempt>& waits) { return waits.expired(); };
     std::erase_if(quick_, gone);
-    // A client that left a slow queue learned from the delay that its guess was wrong, so it counts
-    // as a failed login.
+    // A client that disconnected while it waited for the slow hash counts as a failed login. The
+    // delay already told it that its password did not match the cached correct one.
     refused += std::erase_if(slow_, gone) + std::erase_if(last_, gone);
     quick_.push_back(one);
     start_next_hash();
@@ -50,7 +51,8 @@ bool logins::matches_cached_hash(const attempt& one) const {
 
 void logins::start_next_hash() {
     while (!hashing_.busy() && (!quick_.empty() || has_slow_attempts())) {
-        // Slow hashes get a turn, or a stream of new attempts would starve every first login.
+        // Quick hashes have priority, but for at most `quick_run_max` at a time. Otherwise a stream
+        // of new attempts would starve the slow hashes, which every user's first login needs.
         const raftkit::instant now = raftkit::monotonic_now();
         if (!has_slow_attempts() || !last_was_quick_) quick_since_ = now;
         const bool quickly = !quick_.empty() && now - quick_since_ < quick_run_max;
@@ -93,14 +95,16 @@ void logins::check_quick_hash(const std::weak_ptr<attempt>& waits, const std::st
 }
 
 // A correct password is remembered even if its client was disconnected in the meantime. Otherwise a
-// client that reconnects would start over each time.
+// client that times out and reconnects would wait for a new slow hash each time.
 void logins::check_slow_hash(const claim& asked, const std::weak_ptr<attempt>& waits,
                              const std::string& made) {
-    const user* const now = users_->find(asked.given.name);  // the file may have been reloaded
+    // The users file may have been reloaded while the hash was computed.
+    const user* const now = users_->find(asked.given.name);
     if (now != nullptr && constant_time_equal(now->hash, made)) return accept(asked, waits);
     ++refused;
     guessers_.was_wrong(asked.host, raftkit::monotonic_now());
-    // The host may just have reached the limit of wrong passwords, so requeue its other attempts.
+    // The client's address may just have reached the limit of wrong passwords. Requeue all waiting
+    // attempts, so that those from this address move to the lowest-priority queue.
     for (const std::weak_ptr<attempt>& each : std::exchange(slow_, {})) {
         const std::shared_ptr<attempt> other = each.lock();
         other != nullptr ? queue_for_slow_hash(other) : void(++refused);

@@ -1,7 +1,8 @@
 #pragma once
 // Checks passwords on a background thread, because a hash takes tens of milliseconds. A failover
-// can bring a thousand clients at once, so a password that was correct before is recognized by a
-// quick hash and takes priority.
+// can bring a thousand clients at once, so the server caches a cheap ("quick") hash of each
+// password that was correct before. A login that matches the cache skips the slow hash of the users
+// file.
 //
 //   ask ─▶ quick hash ─┬─ matches the cache ─▶ accept, with all waiting attempts that are equal
 //                      └─ otherwise ─▶ slow hash ─▶ accept and cache, or reject
@@ -26,13 +27,16 @@ public:
     struct claim {
         login given;
         std::string host;
-        std::string quick;  ///< The quick hash of the password, once it has been computed.
+        /// A cheap hash of the password, for comparison with the cache of correct passwords. Empty
+        /// until it has been computed.
+        std::string quick;
     };
     struct attempt : claim {
-        /// Receives the user, or null if the login failed.
+        /// The completion callback. It receives the authenticated user, or null if the login
+        /// failed.
         std::function<void(const user* right)> then;
-        /// Called with true when the attempt is queued last as a likely guess, and with false when
-        /// it is accepted.
+        /// Called with true when the attempt moves to the lowest-priority queue, because its
+        /// address has sent many wrong passwords. Called with false when the attempt is accepted.
         std::function<void(bool)> stands_last;
     };
 
@@ -40,11 +44,12 @@ public:
     void use(std::shared_ptr<const users> now);
     /// Returns the users, or null if the server requires no login.
     const users* known() const { return users_.get(); }
-    /// Queues an attempt. Releasing the pointer cancels it. Requires that known() is not null.
+    /// Queues a login attempt. The queue holds only a weak pointer, so the caller cancels the
+    /// attempt by releasing `one`. Requires that known() is not null.
     void ask(const std::shared_ptr<attempt>& one);
 
-    /// The number of failed logins, including clients that disconnected while they waited for the
-    /// slow hash.
+    /// The number of failed logins, including clients that disconnected while they waited for their
+    /// password to be checked against the users file.
     raftkit::u64 refused = 0;
 
 private:
@@ -52,8 +57,8 @@ private:
 
     static constexpr raftkit::duration quick_run_max = raftkit::milliseconds(20);
 
-    // Each login is followed by the client's first requests. The pauses between groups leave time
-    // for the established clients.
+    // Successful logins complete in groups of at most `group_max`, because each client then sends
+    // its first requests. The pauses between groups leave time for the established clients.
     static constexpr int group_max = 4;
     static constexpr raftkit::duration between_groups = raftkit::milliseconds(1);
 
@@ -71,10 +76,12 @@ private:
     std::shared_ptr<const users> users_;
     std::string quick_setting_;
     std::map<std::string, std::string> right_;  // user name -> quick hash of the correct password
-    queue quick_, slow_, last_, admitted_;      // `last_` is served only when `slow_` is empty
+    // The attempts that wait for a quick hash, for a slow hash, for a slow hash at the lowest
+    // priority (only when `slow_` is empty), and for the completion of an accepted login.
+    queue quick_, slow_, last_, admitted_;
     guessers guessers_;
     bool last_was_quick_ = false;
-    raftkit::instant quick_since_{};  // since when quick hashes have delayed slow ones
+    raftkit::instant quick_since_{};  // when quick hashes began to delay the slow ones
     raftkit::timer next_group_;
     calling_watcher admits_;
     errand hashing_{"passwords"};

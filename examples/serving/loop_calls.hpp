@@ -12,7 +12,7 @@ struct loop_calls {
     std::function<bool(raftkit::watcher&, raftkit::u32 events)> watch;
     std::function<void(raftkit::watcher&, raftkit::u32 events)> change;
     std::function<void(raftkit::watcher&)> unwatch;
-    /// Also shown on the status page.
+    /// Logs a warning, which the status page also shows.
     std::function<void(const std::string& line)> warn;
     std::function<void(const std::string& line)> tell;
 };

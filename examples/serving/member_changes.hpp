@@ -67,9 +67,10 @@ inline std::string check_replacement(const raftkit::configuration& list, raftkit
     return "give the peer address of node " + std::to_string(fresh.value) + " as HOST:PORT";
 }
 
-/// Returns the error message for a change that would leave no quorum. An operator who removes a
-/// live member while another is dead has usually picked the wrong one. `status` and `force` are
-/// this server's spellings of the status command and the force option.
+/// Returns the error message for a membership change that would leave no quorum. The message points
+/// to the unresponsive members, because an operator who removes a live member while another is dead
+/// has usually picked the wrong one. `status` and `force` are this server's spellings of the status
+/// command and the force option.
 inline std::string no_majority_text(raftkit::u64 missing, const char* status, const char* force) {
     return "refused: the change would leave no quorum, which would block all writes and membership "
            "changes. " +

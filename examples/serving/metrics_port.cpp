@@ -35,7 +35,8 @@ raftkit::result<void> metrics_port::open(const loop_calls& loop, const std::stri
     return raftkit::error{raftkit::errc::io, errno, "io/poller.add"};
 }
 
-// Accepts one connection per event-loop iteration, because each may request all metrics.
+// Accepts only one connection per event-loop iteration, because each connection can make the server
+// format all metrics.
 void metrics_port::accept() {
     auto next = raftkit::accept_tcp(listener_);
     if (!next) {  // out of file descriptors
@@ -80,7 +81,8 @@ std::string metrics_port::answer(std::string_view request) const {
                      "other requests\n");
 }
 
-// The entry stays in the list until the iteration ends, because its callback may be on the stack.
+// Closes the connection. `who` stays in `callers_` until the event-loop iteration ends, because its
+// callback may still be on the stack.
 void metrics_port::end(caller& who) {
     if (!who.socket.is_open()) return;
     loop_->unwatch(who);

@@ -1,7 +1,7 @@
 #pragma once
 // The --metrics port, for Prometheus and readiness probes, which have no credentials. It answers
-// GET /metrics and GET /readyz. It serves one request per connection, and few connections at a
-// time.
+// GET /metrics and GET /readyz. It serves one request per connection, and limits the number of
+// concurrent connections.
 
 #include <functional>
 #include <list>

@@ -51,7 +51,9 @@ raftkit::node_options node_numbers(const options& of, raftkit::u64 command_bytes
     made.apply_slice = std::min(made.apply_slice, of.heartbeat);
     made.command_bytes_max =
         std::max(made.command_bytes_max, static_cast<raftkit::u32>(command_bytes_max));
-    made.progress_interval = raftkit::seconds(1);  // for the status page; server_lines logs fewer
+    // The status page needs frequent snapshot progress reports. `server_lines` logs only one every
+    // ten seconds.
+    made.progress_interval = raftkit::seconds(1);
     return made;
 }
 

@@ -29,7 +29,8 @@ std::string list_of(const std::vector<u64>& ids) {
     return text;
 }
 
-// Uses the threshold of alerts.yml, which requires space for two snapshots and the log.
+// Uses the same threshold as the Prometheus alert in alerts.yml: the disk must have free space for
+// two snapshots and the log, plus 1 GB.
 bool disk_is_nearly_full(const overview& of) {
     return of.free_bytes != raftkit::unmeasured &&
            of.free_bytes < 2 * of.now.snapshot_bytes + of.now.log_bytes + 1'000'000'000;
@@ -47,8 +48,9 @@ std::string start_text(const raftkit::node_status& now) {
     return text;
 }
 
-// A member that was started with a different configuration does respond, so it is reported
-// separately. Waiting for it would not help.
+// Describes which members a new cluster is waiting for before it can bootstrap. A member that was
+// started with a different initial configuration is reported separately, because it does respond
+// and waiting for it would not help.
 std::string founding_text(const overview& of) {
     const raftkit::node_status& now = of.now;
     std::vector<u64> missing;
@@ -69,7 +71,7 @@ std::string founding_text(const overview& of) {
     return text + raftkit::server_tools::other_cluster_text(now, of.join) + ". ";
 }
 
-// Says why the node cannot take part in the cluster at all; empty if it can.
+// Describes why the node cannot take part in the cluster at all. Returns "" if it can take part.
 std::string isolation_text(const overview& of) {
     const raftkit::node_status& now = of.now;
     if (now.waits_for_count != 0 && !now.leader) return founding_text(of);
@@ -93,7 +95,7 @@ std::string isolation_text(const overview& of) {
            " s, so it cannot accept writes. ";
 }
 
-// Describes how many more voters may fail. Only a leader knows this.
+// Describes how many more voter failures the cluster can tolerate. Only a leader knows this.
 std::string spare_text(const raftkit::node_status& now) {
     if (now.spare_voters == 0) return "If one more voter fails, writes will stop. ";
     return "The cluster can tolerate " + json_number(now.spare_voters) +
@@ -238,8 +240,9 @@ verdict judge(const overview& of) {
     std::vector<u64> silent, late;
     std::string waiting;
     bool installs = false;
-    // The autopilot's message already explains why its member is silent. The exception is a member
-    // that should be catching up, which may never respond.
+    // The autopilot (automatic membership management) has its own message about the member that it
+    // is handling, so that member is not also listed as unresponsive. The exception is a member
+    // that should be catching up, because it might never respond.
     const bool explained = now.care.waits_for != raftkit::member_care::wait::catching_up;
     for (const overview::member& each : of.members) {
         if (each.silent && !(explained && each.id == now.care.id)) silent.push_back(each.id.value);
@@ -328,7 +331,7 @@ std::string json_text(std::string_view text) {
         const auto byte = static_cast<unsigned char>(each.bytes[0]);
         if (each.kind == letter_kind::not_utf8) {
             made += "\\ufffd";
-            // '<' is escaped for embedding in HTML
+            // '<' is escaped too, so that the JSON can be embedded in HTML.
         } else if (byte < 0x20 || byte == 0x7f || byte == '<') {
             char code[8];
             std::snprintf(code, sizeof code, "\\u%04x", byte);

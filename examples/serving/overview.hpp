@@ -28,9 +28,9 @@ struct overview {
     /// A snapshot that is being saved, transferred or restored.
     struct transfer {
         const char* what = "";
-        raftkit::node_id peer;  ///< The other node of a transfer.
+        raftkit::node_id peer;  ///< The node that sends the snapshot to this one, or receives it.
         raftkit::u64 index = 0, bytes = 0;
-        raftkit::u64 bytes_total = 0;  ///< 0 if it is not known yet.
+        raftkit::u64 bytes_total = 0;  ///< The total size, or 0 if it is not known yet.
         raftkit::error waits{};        ///< Why the transfer has not started, if it is waiting.
     };
 
@@ -41,17 +41,17 @@ struct overview {
     raftkit::u64 free_bytes = raftkit::unmeasured;
     raftkit::duration uptime{}, without_leader{};
     raftkit::i64 unix_ms = 0;
-    std::vector<std::string> warnings;  ///< Log lines, newest first.
+    std::vector<std::string> warnings;  ///< Recent warnings from the node's log, newest first.
     bool removed = false;               ///< Whether this node was removed from the cluster.
     bool secured = false;               ///< Whether the requesting client uses TLS.
     struct protected_by {
         std::string peers, clients;
-        /// Each file and its expiry.
+        /// The path and the expiry time of each certificate file.
         std::vector<std::pair<std::string, std::string>> certificates;
         std::vector<std::string> open;      ///< One sentence for each unprotected port.
         std::vector<std::string> pressing;  ///< Problems that will soon lock out peers or clients.
     } protection;
-    raftkit::server_tools::join_steps join;  ///< How this node would join a cluster.
+    raftkit::server_tools::join_steps join;  ///< Instructions for adding this node to a cluster.
 
     const member* find(raftkit::node_id id) const;
     /// Fills in the replication progress and `transfers`. Requires that `now` and `members` are
@@ -70,7 +70,8 @@ struct verdict {
 /// Assesses the health of the node and its cluster.
 verdict judge(const overview& of);
 
-/// Describes what the autopilot is waiting for, or returns "" if it is not waiting.
+/// Describes what the autopilot (automatic membership management) is waiting for, or returns "" if
+/// it is not waiting.
 std::string care_text(const raftkit::node_status& now);
 bool needs_operator(const raftkit::member_care::status& care);
 

@@ -100,7 +100,8 @@ void protection::log_startup_warnings() {
     log_certificate_warnings(true);
 }
 
-// Logs all certificate warnings once a day, and the urgent ones every hour.
+// Logs all certificate warnings once a day, and the urgent ones every hour. If `all` is true, logs
+// all of them now.
 void protection::log_certificate_warnings(bool all) {
     const instant now = monotonic_now();
     concerns_ = tls.concerns();
@@ -113,7 +114,8 @@ void protection::log_certificate_warnings(bool all) {
     }
 }
 
-// The timer also wakes the event loop, so that unauthenticated connections time out promptly.
+// Runs every 250 ms, and starts a reload when one is due. The tick also wakes an idle event loop,
+// so that unauthenticated connections time out promptly.
 void protection::tick() {
     timer_.drain();
     const instant now = monotonic_now();

@@ -25,15 +25,15 @@ public:
     protection(protection&&) = delete;
     ~protection();
 
-    /// Loads the files at startup. Returns an error message or "".
+    /// Loads the certificates and the users file at startup. Returns an error message or "".
     std::string load();
     /// Starts the periodic reloads. `users_changed` is called after the users have changed, and
     /// must check each session's login again. Returns false on a system error.
     bool open(const loop_calls& loop, std::function<void()> users_changed);
     void log_startup_warnings();
 
-    /// The callback of reload(). It receives an error message or "", after a read of the files that
-    /// began after the call.
+    /// The callback of reload(). It receives an error message, or "" on success. The result always
+    /// comes from a read of the files that began after reload() was called.
     using reloaded = std::function<void(const std::string& why)>;
     void reload(reloaded then);
 
@@ -63,7 +63,7 @@ private:
     raftkit::server_tools::secret_file users_file_;
     secret users_taken_;
     bool asked_ = false;
-    raftkit::u64 generation_ = 0;           // of the certificates
+    raftkit::u64 generation_ = 0;           // the last seen value of tls.generation()
     std::vector<reloaded> next_, waiting_;  // the callbacks of the next and of the running reload
     std::string failed_;                    // why the last reload failed
     raftkit::instant reload_at_{}, failure_said_{}, all_said_{}, pressing_said_{};
@@ -71,7 +71,8 @@ private:
     raftkit::timer timer_;
     raftkit::waker hangups_;
     calling_watcher alarm_, hung_up_;
-    errand reading_{"reload"};  // destroyed first, because its job uses the members above
+    // Declared last, so that it is destroyed first. Its running job uses the other members.
+    errand reading_{"reload"};
 };
 
 }  // namespace serving

@@ -109,8 +109,9 @@ bool is_label(std::string_view text) {
                "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-") == text.npos;
 }
 
-// Derives the name that peers' certificates must contain. The default cluster name is not accepted,
-// because a test cluster with the same CA and that name could then impersonate this one.
+// Derives the name that peers' certificates must contain. The cluster name must be given
+// explicitly. With the default name, a test cluster that uses the same CA could impersonate this
+// cluster.
 std::string settle_peer_name(options& values) {
     protection_options& told = values.protection;
     if (told.tls_cluster == "no" || !told.cluster_secret_file.empty()) return {};
@@ -133,7 +134,8 @@ std::string settle_peer_name(options& values) {
     return {};
 }
 
-// A host name does not count as loopback, because listen_at() then listens on all addresses.
+// Returns whether `text` is a numeric loopback address. A host name never counts as loopback,
+// because listen_at() listens on all addresses when it is given a host name.
 bool is_loopback(const std::string& text) {
     const auto at = raftkit::parse_address(text);
     if (!at) return false;

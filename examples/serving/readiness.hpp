@@ -7,7 +7,7 @@
 
 namespace serving {
 
-/// What a server answers to a readiness probe.
+/// A server's answer to a readiness probe.
 struct readiness_report {
     bool ready = false;
     const char* state = "";  ///< The name of the `raftkit::node_readiness::state`.

@@ -1,14 +1,16 @@
 #pragma once
-// The servers' snapshot trigger. It fires every --snapshot-entries entries, or earlier if the log
-// has outgrown the state or is old. A few large values therefore cannot fill the disk or slow down
-// the next start.
+// The servers' snapshot trigger. It fires every --snapshot-entries entries. It fires earlier if the
+// log has grown large relative to the state, or if the last snapshot is old. A few large values
+// therefore cannot fill the disk or slow down the next start.
 
 #include <raftkit/policy/defaults.hpp>
 
 namespace serving {
 
 struct save_trigger {
-    raftkit::trigger::entries by_option{};  ///< A count of `by_hand` also disables `by_growth`.
+    /// The trigger for --snapshot-entries. A count of `trigger::by_hand` disables all automatic
+    /// snapshots, including those of `by_growth`.
+    raftkit::trigger::entries by_option{};
     raftkit::trigger::standard by_growth{};
 
     raftkit::result<void> validate() const noexcept {

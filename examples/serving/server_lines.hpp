@@ -1,6 +1,6 @@
 #pragma once
-// A server's log. The node reports snapshot progress every second for the status page, and this
-// observer logs it only every ten seconds.
+// The observer that writes a server's diagnostic log. The node reports snapshot progress every
+// second for the status page, but this observer logs the progress only every ten seconds.
 
 #include <algorithm>
 #include <vector>
@@ -13,7 +13,8 @@ class server_lines : public raftkit::presets::log_lines {
 public:
     using log_lines::on;
     void on(const raftkit::snapshot_progress& now) noexcept {
-        if (now.waits) return log_lines::on(now);  // log_lines rate-limits these reports itself
+        // The base class already rate-limits the reports of a snapshot that is waiting to start.
+        if (now.waits) return log_lines::on(now);
         const auto same = [&](const raftkit::snapshot_progress& each) {
             return each.use == now.use && each.peer == now.peer;
         };
@@ -28,7 +29,8 @@ public:
 
 private:
     static constexpr raftkit::duration pause = raftkit::seconds(10);
-    std::vector<raftkit::snapshot_progress> written_;  // the last logged report of each running job
+    // The last logged progress report of each running snapshot job.
+    std::vector<raftkit::snapshot_progress> written_;
 };
 
 }  // namespace serving

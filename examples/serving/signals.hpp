@@ -21,8 +21,9 @@ inline constexpr signal_row ending_signals[] = {
     {SIGTERM, "SIGTERM"}, {SIGINT, "SIGINT"},       {SIGQUIT, "SIGQUIT"},
     {SIGPWR, "SIGPWR"},   {SIGXCPU, "SIGXCPU"},     {SIGALRM, "SIGALRM"},
     {SIGPROF, "SIGPROF"}, {SIGVTALRM, "SIGVTALRM"}, {SIGPOLL, "SIGPOLL"}};
-/// The log goes to stderr, so SIGUSR1 and SIGUSR2 have no log file to reopen. With SIGXFSZ ignored,
-/// a write that exceeds the file size limit fails with an error.
+/// The signals that the server ignores. Other daemons reopen their log file on SIGUSR1 or SIGUSR2,
+/// but this server logs to stderr. With SIGXFSZ ignored, a write that exceeds the file size limit
+/// fails with an error instead of killing the process.
 inline constexpr int ignored_signals[] = {SIGUSR1, SIGUSR2, SIGPIPE, SIGXFSZ};
 
 inline std::atomic<raftkit::waker*> hangup_wakes{nullptr};

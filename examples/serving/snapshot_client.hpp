@@ -14,7 +14,7 @@ struct given_snapshot {
     outcome how = outcome::nobody;
     /// The snapshot's name in DIR/snap if it was made, or else an error message.
     std::string text;
-    std::string remark;       ///< Which writes the snapshot may lack. Usually empty.
+    std::string remark;  ///< A warning that the snapshot could lack recent writes. Usually empty.
     raftkit::tcp_socket pin;  ///< The snapshot stays readable until this socket is closed.
 };
 

@@ -20,7 +20,8 @@ namespace serving {
 
 /// Returns the message for a failed snapshot, including the remedy.
 std::string refusal_of(const raftkit::error& why);
-/// Describes which writes a snapshot may lack if no quorum confirmed this node's leadership.
+/// Returns a warning that the snapshot could lack acknowledged writes. It applies when no quorum
+/// confirmed this node's leadership before the snapshot was taken.
 std::string remark_of(raftkit::node_id self, raftkit::node_id leader);
 
 template <class Node>
@@ -33,17 +34,18 @@ public:
     /// is the timeout for confirming leadership.
     raftkit::result<void> open(Node& node, raftkit::drive::loop<Node>& loop,
                                const std::string& directory, raftkit::duration read_timeout);
-    /// Call it after each event-loop iteration. It resumes accepting after a shortage of
-    /// descriptors.
+    /// Must be called after each event-loop iteration. If a shortage of file descriptors made the
+    /// port stop accepting connections, this resumes accepting them after a pause.
     void turn_end();
     /// Removes the socket. Call it after the event loop has exited and before the node is
-    /// destroyed. The node's lock then guarantees that the socket does not belong to another
-    /// process.
+    /// destroyed. The node still holds its lock on the data directory then, which guarantees that
+    /// the socket does not belong to another process.
     void close();
 
 private:
-    // A snapshot request can outlive its client, and may finish on another thread. Whichever of
-    // `finished` and `left` happens second releases the snapshot.
+    // The progress of one client's snapshot request. The request can outlive its client, and can
+    // complete on another thread. The snapshot is released once the request has completed
+    // (`finished`) and the client has disconnected (`left`), by whichever event comes second.
     enum class stage : raftkit::u8 { idle, under_way, finished, left };
     struct client;
     struct round : raftkit::operation {
@@ -126,7 +128,7 @@ void snapshot_port<Node>::close() {
 template <class Node>
 void snapshot_port<Node>::accept() {
     auto next = raftkit::accept_tcp(listener_);
-    if (!next) {  // out of descriptors; the pending connection would make the event loop spin
+    if (!next) {  // out of descriptors; stop polling for a while, or the event loop would spin
         loop_->unwatch(accepts_);
         accept_again_at_ = raftkit::monotonic_now() + raftkit::milliseconds(100);
         return;
@@ -150,8 +152,8 @@ void snapshot_port<Node>::accept() {
     if (!loop_->watch(*free, raftkit::poll_in)) free->socket.close();
 }
 
-// Returns a free slot, or null. A client that has requested nothing for five seconds loses its
-// slot.
+// Returns a free slot in `clients_`, or null. A client that has not sent a request within five
+// seconds of connecting is disconnected to free its slot.
 template <class Node>
 typename snapshot_port<Node>::client* snapshot_port<Node>::place() {
     const raftkit::instant long_ago = raftkit::monotonic_now() - raftkit::seconds(5);
@@ -187,7 +189,8 @@ void snapshot_port<Node>::leave(client& who) {
 }
 
 // A snapshot contains only what this node has applied, so a linearizable read first waits for all
-// acknowledged writes. If the read fails, the snapshot is still taken and the answer has a remark.
+// acknowledged writes. If the read fails, the snapshot is still taken and the answer warns that
+// recent writes could be missing.
 template <class Node>
 void snapshot_port<Node>::begin(client& of) {
     of.now = stage::under_way;

@@ -36,9 +36,10 @@ public:
             waits = failed = queued_ = false;
         }
         bool taken() const { return among_ != nullptr; }
-        /// Marks the connection as waiting for the server to continue its handshake. That time does
-        /// not count against its grace period. Otherwise a busy server would close every connection
-        /// in mid-handshake, and complete none.
+        /// Marks the connection as waiting for the server to continue its TLS handshake. The
+        /// waiting time does not count against the grace period, after which a new connection can
+        /// take over the slot. Otherwise a busy server would close every connection in
+        /// mid-handshake, and complete none.
         void queue(raftkit::instant now) {
             queued_ = true;
             queued_at_ = now;
@@ -47,8 +48,9 @@ public:
             queued_ = false;
             queued_for_ = queued_for_ + (now - queued_at_);
         }
-        bool waits = false;   ///< Whether its password is being checked.
-        bool failed = false;  ///< Whether it has sent a wrong, or very likely wrong, password.
+        bool waits = false;  ///< Whether the connection's password is being checked.
+        /// Whether the client has sent a wrong password, or its address has recently sent many.
+        bool failed = false;
 
     private:
         friend strangers;
@@ -63,8 +65,8 @@ public:
     bool has_room(raftkit::instant now) const {
         return all_.size() < count_max || next_to_evict(now) != nullptr;
     }
-    /// If all slots are taken, closes the oldest connection that has failed to log in or has used
-    /// up its grace period.
+    /// If all slots are taken, closes the oldest connection that has failed to log in, or that has
+    /// not logged in within its grace period of one to three seconds.
     void make_room(raftkit::instant now) {
         if (place* const goes = all_.size() >= count_max ? next_to_evict(now) : nullptr) end(*goes);
     }
@@ -72,8 +74,9 @@ public:
         while (!all_.empty() && now - all_.front()->since_ >= stay_max) end(*all_.front());
     }
     raftkit::u64 ended = 0;
-    /// Whether clients use TLS. That lengthens the grace period, because a client that opens a
-    /// thousand connections responds slowly on each.
+    /// Whether clients use TLS. If they do, a connection gets more time before it can lose its
+    /// slot, because a client that opens a thousand connections at once completes each handshake
+    /// slowly.
     bool shake_hands = false;
 
 private:

@@ -14,7 +14,9 @@ struct client_tls : raftkit::tls::session {
     client_tls(const raftkit::tls::credentials& of, bool dialled, std::string host)
         : session(of, dialled, {}, std::move(host)), keys(of), judged(of.generation()) {}
     raftkit::tls::credentials keys;
-    raftkit::u64 judged;  ///< The generation of `keys` with which the peer was last verified.
+    /// The value of `keys.generation()` when the peer's certificate was last verified. A different
+    /// value means that the certificates have been reloaded since.
+    raftkit::u64 judged;
 };
 #else
 using peer_transport = raftkit::tcp_transport;

@@ -14,7 +14,8 @@ struct range {
     u32 first, last;
     letter_kind kind;
 };
-// The joiners U+200C and U+200D are omitted, because some languages need them to spell words.
+// The ranges of Unicode code points that need special handling. The joiners U+200C and U+200D are
+// not listed as invisible, because some languages need them to spell words.
 constexpr range ranges[] = {
     {0x09, 0x09, letter_kind::blank},
     {0x0b, 0x0c, letter_kind::blank},

@@ -19,8 +19,8 @@ using raftkit::server_tools::trimmed;
 constexpr std::string_view hash_letters =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789./$=";
 
-// Rejects a truncated hash, which would match no password. A shell produces one by expanding
-// $y$j9T$ inside double quotes.
+// Returns whether `text` is a complete crypt(5) hash. A truncated hash would match no password. A
+// shell truncates a hash inside double quotes, where it expands $y$j9T$ as variables.
 bool is_hash(const std::string& text) {
     constexpr std::pair<std::string_view, std::size_t> kinds[] = {
         {"$y$", 43},  {"$gy$", 43}, {"$7$", 43}, {"$2a$", 53},
@@ -114,7 +114,8 @@ const user* users::find(std::string_view name) const {
     return found != all_.end() ? &found->second : nullptr;
 }
 
-// Hashes differ in cost, so an unknown name borrows the cost of one of the real users.
+// The users' hashes differ in cost. The password for an unknown name is hashed with the settings of
+// a real user, so that the response time does not reveal which names exist.
 const user& users::stand_in_for(std::string_view name) const {
     const raftkit::u64 drawn = digest_of(all_.begin()->second.hash + std::string(name));
     return std::next(all_.begin(), static_cast<std::ptrdiff_t>(drawn % all_.size()))->second;
@@ -122,7 +123,8 @@ const user& users::stand_in_for(std::string_view name) const {
 
 std::string hash_of(const secret& password, const std::string& setting) {
     const std::string_view text = password.reveal();
-    // crypt stops at a zero byte, and would accept every password with the same prefix.
+    // Reject a password with a zero byte. crypt would ignore the rest, and so accept every password
+    // with the same prefix.
     if (text.size() > users::password_bytes_max || text.find('\0') != text.npos) return {};
     const auto work = std::make_unique<crypt_data>();
     const char* const made = crypt_rn(text.data(), setting.c_str(), work.get(), sizeof *work);

@@ -48,7 +48,8 @@ std::string read_name_and_role(std::string_view name, std::string_view role_name
 /// Hashes a password, which is slow by design. `setting` is an existing hash or a result of
 /// new_setting(). Returns "" if the password cannot be hashed.
 std::string hash_of(const secret& password, const std::string& setting);
-/// Use `quick` only for a secret that cannot be guessed, or for a hash that is never stored.
+/// How expensive a password hash is to compute. Use `quick` only for a secret that cannot be
+/// guessed, or for a hash that is never written to a file.
 enum class hash_cost { slow, quick };
 std::string new_setting(hash_cost cost);
 

@@ -26,7 +26,7 @@ void visitor::log_in(login given, std::function<void(bool right)> then) {
     attempt_->host = host_;
     attempt_->stands_last = [this](bool last) { place_.failed = last; };
     attempt_->then = [this, then = std::move(then)](const user* right) {
-        attempt_ = nullptr;  // logins keeps it alive during this call
+        attempt_ = nullptr;  // the caller in `logins` keeps the attempt alive during this call
         place_.waits = false;
         place_.failed = true;
         if (right != nullptr) {

@@ -18,7 +18,8 @@ struct gate {
 
 class visitor {
 public:
-    /// The limit on input before a login. It covers ten arguments of 16 KiB, or HTTP headers.
+    /// The maximum number of bytes that a client can send before it has logged in. This is enough
+    /// for ten command arguments of 16 KiB, or for the headers of an HTTP request.
     static constexpr std::size_t stranger_bytes_max = 256u << 10;
 
     /// `end` closes the connection. It is called if the client does not log in soon enough.
@@ -31,7 +32,8 @@ public:
     bool is_stranger() const { return place_.taken(); }
     /// Returns whether a password check is in progress.
     bool is_checked() const { return attempt_ != nullptr; }
-    /// Counts input. Returns false if an unauthenticated client has exceeded `stranger_bytes_max`.
+    /// Adds `bytes` to the input received before the login. Returns false if an unauthenticated
+    /// client has exceeded `stranger_bytes_max`.
     bool count_input(std::size_t bytes) {
         return !is_stranger() || (input_ += bytes) <= stranger_bytes_max;
     }
@@ -40,13 +42,16 @@ public:
     /// current user unchanged. Requires `needs_login()` and `!is_checked()`.
     void log_in(login given, std::function<void(bool right)> then);
     /// Authenticates an HTTP request by its Authorization header, and caches a correct header.
-    /// Returns true if may() already applies to this request. Otherwise it applies once `then` is
-    /// called.
+    /// Returns true if the check is already complete, whatever its outcome, so that may() gives the
+    /// request's role. Returns false if a password check has started. In that case, may() is valid
+    /// once `then` is called.
     bool log_in_by(std::string_view authorization, std::function<void()> then);
     void log_out();
-    /// Returns whether the user is unchanged in the current users file.
+    /// Returns whether the current users file still lists this connection's user with the same
+    /// password hash and role.
     bool is_still_a_user() const;
-    /// Call it when the connection closes.
+    /// Cancels a pending login, and frees the connection's slot among the unauthenticated
+    /// connections. Call it when the connection closes.
     void leave();
 
 private:

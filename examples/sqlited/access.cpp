@@ -8,7 +8,8 @@ namespace sqlited {
 
 namespace {
 
-// The message never quotes the header, because people sometimes put the password in the name field.
+// Explains why a request is not authenticated. The message never quotes the Authorization header,
+// because people sometimes put the password in the name field.
 std::string why_no_user(const session& from, const std::string& node, int logins) {
     if (logins == 0) {
         return node +
@@ -28,8 +29,9 @@ std::string why_no_user(const session& from, const std::string& node, int logins
 
 }  // namespace
 
-// A browser attaches its saved login to requests from any page. With logins or TLS, a matching host
-// name is therefore not sufficient.
+// A browser attaches its saved login to requests from any page. If the server uses logins or TLS, a
+// page on the same host is therefore not trusted automatically. Pages that were loaded from another
+// port or without TLS are rejected too.
 serving::refusal refusal_of_page(session& from, const request& asked, const serving::sender& by) {
     const bool status = asked.method == "GET" &&
                         (asked.path() == "/status" || asked.path() == serving::overview_path);

@@ -43,11 +43,12 @@ statement_head head_of(std::string_view sql) {
     return head;
 }
 
-// The schema `temp` belongs to one connection, so a restart or a snapshot loses its content. The
-// authorizer of log entries (replay.cpp) recognizes only the keyword TEMP, not the schema's name.
+// Returns whether the statement uses the schema `temp`. That schema belongs to one connection, so a
+// restart or a snapshot loses its content. The SQLite authorizer that checks log entries
+// (replay.cpp) recognizes only the keyword TEMP, not the schema's name.
 bool uses_temporary_state(const statement_head& head) {
     if (spells(head[0], "PRAGMA")) return spells(head[1], "temp") && head[2] == ".";
-    if (spells(head[0], "ANALYZE")) {  // It would create temp.sqlite_stat1.
+    if (spells(head[0], "ANALYZE")) {  // ANALYZE on `temp` would create temp.sqlite_stat1.
         return spells(head[1], "temp") || spells(head[1], "sqlite_temp_master") ||
                spells(head[1], "sqlite_temp_schema");
     }
@@ -83,7 +84,7 @@ const char* check_statement(const json& item, const std::string& sql, statement_
 // Cuts the SQL after its final semicolon if only comments follow, which `run_statements` would
 // take for a second statement. Returns whether the SQL changed.
 bool remove_trailing_comments(std::string& sql) {
-    std::size_t end = sql.npos;  // of the first semicolon after the last other token
+    std::size_t end = sql.npos;  // the position just after the first of the trailing semicolons
     sql_tokens tokens(sql);
     for (std::string_view token = tokens.next(); !token.empty(); token = tokens.next()) {
         const auto token_end = static_cast<std::size_t>(token.data() - sql.data()) + token.size();
@@ -94,9 +95,10 @@ bool remove_trailing_comments(std::string& sql) {
     return true;
 }
 
-// A query's connection has its own settings, which say nothing about writes. Copying the writer's
-// settings to it would break queries: `trusted_schema` decides which views can be read. Returns
-// whether the SQL changed.
+// Replaces a query such as `PRAGMA foreign_keys` by a SELECT of the value that writes use. Queries
+// run on a separate connection, whose own settings would give a misleading answer. That connection
+// cannot simply use the writer's settings, because `trusted_schema` decides which views can be
+// read. Returns whether the SQL changed.
 bool substitute_write_setting(std::string& sql) {
     const statement_head head = head_of(sql);
     const auto pragma = pragma_of(head);
@@ -105,7 +107,8 @@ bool substitute_write_setting(std::string& sql) {
     while (rest.next().data() != pragma[0].data()) {
     }
     for (std::string_view token = rest.next(); !token.empty(); token = rest.next()) {
-        if (token != ";") return false;  // An assignment or a second statement fails later.
+        // Leave an assignment or a second statement unchanged. It fails when it is executed.
+        if (token != ";") return false;
     }
     for (const write_setting& setting : write_settings) {
         if (!spells(pragma[0], setting.pragma)) continue;
@@ -135,7 +138,7 @@ std::string admit_statements(std::string& body, statement_use use) {
     for (json& item : statements) {
         auto& sql = (item.is_array() ? item[0] : item).get_ref<std::string&>();
         if (const char* why = check_statement(item, sql, use)) return error_json(why, number);
-        // Serializing JSON is recursive, so deep nesting would overflow the stack below.
+        // Reject deep nesting, which would overflow the stack in the recursive `statements.dump()`.
         if (is_nested_too_deeply(item)) return error_json(invalid_value_text, number);
         changed |= remove_trailing_comments(sql);
         if (use == statement_use::query) changed |= substitute_write_setting(sql);

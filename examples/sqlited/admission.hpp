@@ -10,7 +10,7 @@
 
 namespace sqlited {
 
-/// Says whether statements are bound for the log or for a read-only connection.
+/// Distinguishes statements that will enter the log from those that run on a read-only connection.
 enum class statement_use { write, query };
 
 /// Normalizes the JSON list of statements in `body` and returns an empty string, or returns the

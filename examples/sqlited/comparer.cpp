@@ -18,10 +18,13 @@ using raftkit::result;
 namespace {
 
 constexpr error superseded{errc::busy, 0, "a newer comparison started before this one finished"};
-// The budget also limits the file's growth, and that limit stays until the next entry sets one.
+// The limit on SQLite's virtual machine steps for a comparison's log entries. The entries do no
+// work, but the limit must not be tiny: it also determines how far the database file can grow,
+// until the next entry sets a new limit.
 constexpr u64 comparison_steps_max = 1'000'000;
 
-// The body is [["", number, ...]].
+// Returns a log entry with one empty SQL statement, whose parameters are `numbers`. Its JSON body
+// is [["", number, ...]].
 template <class... Numbers>
 std::string encode(comparison_step step, Numbers... numbers) {
     const json body = json::array({json::array({"", numbers...})});
@@ -44,7 +47,8 @@ std::optional<std::array<u64, Count>> decode(std::string_view body) {
     return numbers;
 }
 
-// Closes the state on return, which may include a long checkpoint.
+// Returns the digest of `state`, and closes its read transaction before returning. Closing can
+// include a long SQLite checkpoint.
 result<u64> scan(pinned_state&& state, const std::atomic<bool>& cancelled) {
     const pinned_state owned = std::move(state);
     return content_digest(owned.reader, cancelled);

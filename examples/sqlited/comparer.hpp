@@ -6,11 +6,12 @@
 //   each member  opens a read transaction, and              compares the claim with
 //                scans it on a background thread            its own digest
 //
-// The library's `digest_interval` uses the same two entries, but calls `digest()` on the apply
-// thread, where a scan of the whole database would stall every write.
+// The library's `digest_interval` also uses a mark entry and a claim entry, but calls `digest()` on
+// the apply thread, where a scan of the whole database would stall every write.
 //
-// Both entries hold one empty statement, whose parameters carry the numbers, and are told apart by
-// a header byte that 0.1 and 0.2 ignore. A member of those releases executes them without effect.
+// The mark and the claim each hold one empty SQL statement, whose parameters carry the numbers. A
+// header byte distinguishes them from ordinary entries. Releases 0.1 and 0.2 ignore that byte, so
+// their members execute both entries without effect.
 
 #include <atomic>
 #include <condition_variable>
@@ -30,12 +31,14 @@ enum class comparison_step : u8 { none, mark, claim };
 
 /// This node's view of one comparison.
 struct comparison {
-    u64 id = 0;                        ///< Chosen at random by the proposer of the mark.
-    raftkit::index_t at;               ///< The mark's index; 0 before the first comparison.
-    std::optional<u64> digest;         ///< Set when this node's scan has succeeded.
-    raftkit::error failure;            ///< Set when this node's scan has failed.
-    std::optional<u64> leader_digest;  ///< Set when the claim has been applied.
-    raftkit::node_id leader;           ///< The proposer of the claim.
+    u64 id = 0;  ///< A random id, chosen by the node that started the comparison.
+    /// The log index at which the replicas are compared; 0 before the first comparison.
+    raftkit::index_t at;
+    std::optional<u64> digest;  ///< This node's digest, once its scan has succeeded.
+    raftkit::error failure;     ///< Set when this node's scan has failed.
+    /// The leader's digest, once the entry that carries it has been applied.
+    std::optional<u64> leader_digest;
+    raftkit::node_id leader;  ///< The leader that computed `leader_digest`.
 
     bool scan_finished() const noexcept { return digest || failure; }
     bool differs() const noexcept { return digest && leader_digest && digest != leader_digest; }
@@ -43,10 +46,12 @@ struct comparison {
 
 /// Returns the log entry that starts a comparison.
 std::string mark_entry(u64 id);
-/// Returns the log entry that publishes the digest which `leader` computed for the mark `at`.
+/// Returns the log entry that publishes the digest which `leader` computed for its database at the
+/// log index `at`.
 std::string claim_entry(raftkit::index_t at, u64 digest, raftkit::node_id leader);
 
-/// Takes part in the newest comparison. Thread-safe.
+/// Computes this node's digest for the newest comparison of the replicas, and records the leader's
+/// digest. Thread-safe.
 class comparer {
 public:
     /// `on_change` receives every change of state, in order, on the apply thread or on the scan
@@ -55,12 +60,15 @@ public:
     comparer(comparer&&) = delete;
     ~comparer() { stop(); }
 
-    /// Starts to scan `state`, which was opened right after the mark was applied. A scan that is
-    /// still running fails with `busy`, so a node that replays many marks holds only two states.
+    /// Handles the log entry that starts a comparison (a mark). `state` is a read transaction that
+    /// was opened right after that entry was applied, and a background thread scans it. A previous
+    /// scan that is still running fails with `busy`, so a node that replays many marks has at most
+    /// two such transactions open.
     void apply_mark(raftkit::index_t at, std::string_view body,
                     raftkit::result<pinned_state> state);
-    /// Records the leader's digest. A claim for a mark that this process has not applied, for
-    /// example because of a restart or a snapshot, is ignored.
+    /// Handles the log entry that carries the leader's digest (a claim). The entry is ignored if
+    /// this process has not applied the entry that started the comparison, for example because of a
+    /// restart or a snapshot.
     void apply_claim(std::string_view body);
     /// Cancels the scan and waits for its thread. `on_change` is not called afterwards.
     void stop();

@@ -17,10 +17,11 @@ constexpr const char* schema_queries[] = {
     ("SELECT type, name, tbl_name, sql FROM sqlite_schema "
      "WHERE tbl_name NOT IN ('raftkit_position', 'raftkit_load')")};
 
-// Yields one query per table, which selects the row id and the stored columns. A column may hide
-// any of the row id's three names, and a table of the maximum width leaves no result column for
-// it. Virtual generated columns (hidden = 2) are computed by the reader, not stored. The pragma
-// functions are taken from `temp`, because a table in `main` could hide them.
+// This SQL generates one query per table, which selects the row id and the stored columns. The row
+// id is selected by one of its three names that no column uses. It is omitted if the table already
+// has the maximum number of columns. Virtual generated columns (hidden = 2) are omitted, because
+// they are not stored. The pragma functions are taken from `temp`, because a table of the same name
+// in `main` would shadow them.
 constexpr const char* table_queries = R"(
     SELECT printf('SELECT %s%s FROM main."%w" NOT INDEXED',
         (SELECT id.column1 || ',' FROM (VALUES ('rowid'), ('_rowid_'), ('oid')) AS id
@@ -40,7 +41,8 @@ void add_number(digest128_builder& digest, u64 number) {
     digest.update(bytes);
 }
 
-// The type and the length keep 1 apart from '1', and ('a', 'bc') apart from ('ab', 'c').
+// Adds one column value to the digest. The value's type and length are hashed too, so that 1
+// differs from '1', and ('a', 'bc') differs from ('ab', 'c').
 void add_value(digest128_builder& digest, sqlite3_stmt* row, int column) {
     const int type = sqlite3_column_type(row, column);
     add_number(digest, static_cast<u64>(type));

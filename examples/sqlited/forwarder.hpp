@@ -34,7 +34,7 @@ private:
     void tick();
 
     leader_link::means with_;
-    std::list<leader_link> links_;  // tick() removes the closed ones
+    std::list<leader_link> links_;  // tick() removes the connections that have been closed
     raftkit::timer timer_;
     raftkit::server_tools::resolver names_;
     serving::calling_watcher alarm_, names_found_;

@@ -15,10 +15,11 @@ using raftkit::result;
 
 namespace {
 
-// These return an address in this process, or SQLite's version.
+// SQL functions that return a memory address or SQLite's version, which differ between nodes.
 constexpr sql_function about_this_node[] = {
     {"fts3_tokenizer", 1}, {"fts3_tokenizer", 2}, {"fts5_source_id", 0}};
-// The budget of a schema change in the rehearsal database, whose tables are all empty.
+// The limit on SQLite's virtual machine steps for a schema change in the `rehearsal` database. That
+// database has the real schema but only empty tables, so a small limit is enough.
 constexpr surroundings little{0, 0, 1'000'000};
 constexpr const char* limit_pages = "PRAGMA max_page_count = 20000";
 
@@ -98,7 +99,8 @@ result<void> rehearsal::begin(const connection& state) {
         if (!of_sqlite) (void)on_.run(text_in(objects->get(), 0));
     }
     if (step != SQLITE_DONE) return state.last_error();
-    // Use the settings of the writing connection, on which a cascade also runs triggers.
+    // Use the settings of the connection that executes writes, on which a foreign key cascade also
+    // runs triggers.
     const std::string rest = has_statistics ? ";ANALYZE" : "";
     auto done = on_.run("PRAGMA foreign_keys = ON;PRAGMA recursive_triggers = ON;" +
                         std::string(limit_pages) + rest);
@@ -130,7 +132,9 @@ std::string rehearsal::called_by(const std::string& sql) const {
     return on_.prepare(sql) ? "" : missing_function(sqlite3_errmsg(on_.get()));
 }
 
-// SQLite compiles defaults, views and triggers only for a statement that uses them.
+// Returns the name of an inexact function that reading or writing `table` would call, or "". SQLite
+// compiles defaults, views and triggers only for a statement that uses them, so this prepares a
+// SELECT, an INSERT, a DELETE and an UPDATE.
 result<std::string> rehearsal::called_by_use_of(const std::string& table) const {
     const auto uses = on_.prepare(
         "SELECT printf('SELECT * FROM \"%w\"', ?1) UNION ALL "

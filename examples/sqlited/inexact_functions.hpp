@@ -14,8 +14,8 @@ struct sql_function {
     const char* name;
     int arguments;
 };
-/// SQLite's mathematical functions that approximate. The list omits those that IEEE 754 makes
-/// reproducible: sqrt(), mod(), ceil(), floor(), trunc(), pi(), degrees() and radians().
+/// SQLite's mathematical functions whose results are approximations. The list omits those that IEEE
+/// 754 makes reproducible: sqrt(), mod(), ceil(), floor(), trunc(), pi(), degrees() and radians().
 inline constexpr sql_function approximating[] = {
     {"acos", 1}, {"acosh", 1}, {"asin", 1},  {"asinh", 1}, {"atan", 1}, {"atan2", 2}, {"atanh", 1},
     {"cos", 1},  {"cosh", 1},  {"exp", 1},   {"ln", 1},    {"log", 1},  {"log", 2},   {"log10", 1},

@@ -163,7 +163,8 @@ http_parser_settings leader_link::callbacks() {
     };
     made.on_headers_complete = [](http_parser* parser) {
         self(parser).end_of_header();
-        // Also fails if there is no Content-Length, which the parser reports as the maximum value.
+        // Reject an oversized response. This also rejects a response without Content-Length, for
+        // which the parser reports the maximum value.
         return parser->content_length > answer_bytes_max ? -1 : 0;
     };
     made.on_body = [](http_parser* parser, const char* text, std::size_t size) {
@@ -198,7 +199,8 @@ void leader_link::receive() {
     if (!got) return end(describe_error(got.why()));
     const auto size = static_cast<std::size_t>(*got);
     const std::size_t used = http_parser_execute(&parser_, &settings, piece.data(), size);
-    // Leftover bytes in either direction would be mistaken for part of the next exchange.
+    // Reuse the connection only if the request was fully sent and nothing follows the response.
+    // Leftover bytes would be mistaken for part of the next request or response.
     keeps_alive_ &=
         used == size && sent_ == out_.reveal().size() && !channel_->unsent() && !channel_->ended();
     if (whole_) return take_answer();

@@ -40,7 +40,7 @@ struct forwarded_request {
 
 class leader_link : serving::calling_watcher {
 public:
-    /// Large enough for the response to any write.
+    /// The maximum size of the leader's response. It is large enough for the response to any write.
     static constexpr std::size_t answer_bytes_max = 5u << 20;
     static constexpr raftkit::duration idle_max = raftkit::seconds(10);
 
@@ -56,7 +56,8 @@ public:
     /// Returns whether the link is waiting for `address` to be resolved.
     bool waits_for(const std::string& address) const;
     void dial(std::vector<raftkit::socket_address> places);
-    /// Returns whether the link is idle and suits `next`. Closes it if it has become unusable.
+    /// Returns whether the link is idle and has the same leader address and credentials as `next`.
+    /// Closes the link if it has become unusable.
     bool can_take(const forwarded_request& next);
     /// Sends the request. Requires `can_take(next)`.
     void take(forwarded_request next);

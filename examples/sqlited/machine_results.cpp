@@ -10,8 +10,9 @@ namespace sqlited {
 
 namespace {
 
-// The arguments are built from integers and powers of two, so they are exact on every host. There
-// are many, because hosts disagree on only a few.
+// SQL that generates the arguments with which the functions are tested. They are built from
+// integers and powers of two, so they are exact on every host. There are 1024 rows, because hosts
+// disagree on the results for only a few arguments.
 constexpr const char* numbers =
     "WITH RECURSIVE n(k) AS (SELECT 0 UNION ALL SELECT k + 1 FROM n WHERE k < 1023), "
     "x(k, a, b) AS (SELECT k, (k * 2 + 1) / 2048.0, 1 + (k * k + 1) / 4096.0 FROM n) ";
@@ -34,7 +35,8 @@ constexpr const char* compile_options_query =
 class results {
 public:
     explicit results(const connection& in) : in_(&in) {}
-    // Adds the exact bits of the query's results. An error message counts as a result too.
+    // Adds the exact bits of the query's results to the checksum. An error message counts as a
+    // result too.
     void add(const std::string& sql) {
         const auto asked = in_->prepare(sql);
         while (asked && sqlite3_step(asked->get()) == SQLITE_ROW) {

@@ -20,8 +20,9 @@ namespace {
 
 constexpr std::size_t form_bytes_max = 32 * 1024;
 
-// Rejects parameters that are repeated or not in `names`. If a misspelt id were ignored, for
-// example, a leadership transfer would go to another node.
+// Collects the parameters from the URL and the form body in `into`. Returns an error message or "".
+// A parameter that is repeated or not in `names` is an error. If a misspelt `id` were ignored, for
+// example, leadership would be transferred to the wrong node.
 std::string read_form(const request& asked, std::vector<std::string_view> names, request& into) {
     std::string usage = std::string(asked.path()) + " accepts only";
     for (const std::string_view each : names) usage += " " + std::string(each) + "=...";
@@ -31,7 +32,7 @@ std::string read_form(const request& asked, std::vector<std::string_view> names,
     into.target = asked.target + (asked.target == asked.path() ? "?" : "&") + asked.body;
     std::string_view rest = std::string_view(into.target).substr(asked.path().size());
     while (!rest.empty()) {
-        rest.remove_prefix(1);  // ? or &
+        rest.remove_prefix(1);  // skips the separator, ? or &
         const std::string_view one = rest.substr(0, rest.find('&'));
         rest.remove_prefix(one.size());
         const std::string_view name = one.substr(0, one.find('='));
@@ -55,7 +56,8 @@ std::string read_flag(const request& form, const std::string& name, bool& into) 
     return name + ": give true or false, " + serving::not_this(text);
 }
 
-// Answers 409 if a retry cannot help, because 503 makes clients retry.
+// Returns a callback that sends the HTTP response when the operation completes. It uses status 409
+// for a failure that a retry cannot fix, because 503 makes clients retry.
 server::answered answer_when_done(session& from, const request& asked) {
     return from.continuation([asked](session& to, raftkit::error why, const std::string&) {
         if (!why) return to.answer(200, "{}");
@@ -116,7 +118,8 @@ void found_cluster(session& from, request& /*asked*/) {
     why.empty() ? from.answer(200, "{}") : from.answer(409, error_json(why));
 }
 
-// The request must name the level, so that an operator cannot lock out older versions by accident.
+// The request must name the feature level, so that an operator cannot lock out older versions by
+// accident.
 void raise_level(session& from, request& asked) {
     request form;
     raftkit::u64 level = 0;

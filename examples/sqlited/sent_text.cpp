@@ -74,7 +74,8 @@ std::string why_no_json(std::string_view body) {
         read += each.bytes.size();
         ++column;
         cause = cause_of(each);
-        if (each.kind == letter_kind::not_utf8) break;  // the parser notices one byte later
+        // The JSON parser reports this one byte later.
+        if (each.kind == letter_kind::not_utf8) break;
         if (after_comma && (each.bytes == "]" || each.bytes == "}"))
             cause = "the end of a list: remove the comma before it";
         if (!each.is_space() && each.bytes != "\n" && each.bytes != "\r")
@@ -85,7 +86,8 @@ std::string why_no_json(std::string_view body) {
            std::to_string(column) + (cause.empty() ? "" : ", which is " + cause);
 }
 
-// SQLite compares names by their bytes. A precomposed accent therefore differs from a combining
+// Returns whether `text` appears to contain accented letters, which can explain a "no such table"
+// error. SQLite compares names by their bytes, so a precomposed accent differs from a combining
 // one, and only the letters A to Z are case-insensitive.
 bool has_accents(std::string_view text) {
     return std::any_of(text.begin(), text.end(),
@@ -112,7 +114,8 @@ std::string with_cause(std::string answer) {
     if (said.is_discarded() || !said["error"].is_string()) return answer;
     auto& text = said["error"].get_ref<std::string&>();
     const bool unknown = text.starts_with("no such ");
-    // Other errors may quote the user's data, in which such characters are intended.
+    // Look for typographic or invisible characters only in syntax errors and "no such ..." errors.
+    // Other errors can quote the user's data, in which such characters are intended.
     if (!unknown && !text.starts_with("near \"") && !text.starts_with("unrecognized token"))
         return answer;
     std::string cause;
