@@ -102,8 +102,8 @@ namespace core {
 // Commands behind the first list that has it are framed: port/request_key.hpp.
 inline constexpr u16 trait_keyed = 1;
 /// From the first configuration that has this trait, the session table stores replies in their
-//  portable form (session/detail/portable_reply.hpp). It is only agreed with or after
-// `trait_keyed`.
+/// portable form (session/detail/portable_reply.hpp). A cluster agrees on this trait together with
+/// `trait_keyed` or after it.
 inline constexpr u16 trait_portable_replies = 2;
 /// The traits that a state machine wrapped in `exactly_once` supports.
 inline constexpr u16 traits_of_exactly_once = trait_keyed | trait_portable_replies;

@@ -10,6 +10,9 @@
 //
 // In both cases the node delays its campaigns for a minute, so it leads again only if no other node
 // can.
+//
+// Invariant: every transfer that this duty starts has a reason, which the observer receives with
+// the role change.
 
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/node/detail/leader/leader_duty.hpp>

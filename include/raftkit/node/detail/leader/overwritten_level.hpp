@@ -3,6 +3,8 @@
 // still remain in the log's files. Version 0.1 rejects a log that contains such an entry anywhere,
 // so the entry would prevent a downgrade. This duty takes snapshots and compacts the log until the
 // entry is gone.
+//
+// Invariant: this duty has at most one snapshot request in progress.
 
 #include <atomic>
 
@@ -58,7 +60,9 @@ private:
         request_.what = operation::kind::snapshot;
         request_.trailing = 0;
         request_.finish = [](operation& request, error, byte_span) noexcept {
-            static_cast<snapshot_request&>(request).running = false;
+            const bool was_running =
+                static_cast<snapshot_request&>(request).running.exchange(false);
+            RAFTKIT_ASSERT(was_running);
         };
         state_.inbox.submit(request_);
     }

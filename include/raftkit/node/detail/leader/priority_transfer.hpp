@@ -1,6 +1,8 @@
 #pragma once
 // Transfers leadership to a voter with a higher priority, once that voter has kept up for ten
 // election timeouts. If leadership soon comes back, the pause before the next transfer doubles.
+//
+// Invariant: the target of a transfer is another voter, whose priority is higher than this node's.
 
 #include <raftkit/node/detail/leader/leader_duty.hpp>
 

@@ -3,6 +3,9 @@
 // node takes a snapshot until the state replacement has completed or been aborted, so followers
 // with a full log can never store the remaining entries. The first entry of the next leader aborts
 // the replacement.
+//
+// Invariant: the leader steps down only if its commit index has not moved for a whole election
+// timeout.
 
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/node/detail/leader/leader_duty.hpp>
@@ -24,6 +27,7 @@ public:
             stuck_at_ = waiting ? now.commit : index_t{};
             stuck_since_ = state_.now;
         } else if (state_.now - stuck_since_ >= state_.options.election_timeout_max) {
+            RAFTKIT_ASSERT(state_.leads() && stuck_at_ == now.commit);
             stuck_since_ = state_.now;
             state_.core->give_way();
         }

@@ -5,6 +5,8 @@
 //
 // The previous leader may be shutting down, so another voter is preferred for one heartbeat
 // interval.
+//
+// Invariant: a transfer starts only while this node leads and has committed an entry of its term.
 
 #include <raftkit/node/detail/leader/leader_duty.hpp>
 

@@ -14,6 +14,8 @@
 // admission expires.
 //
 // Event-loop thread only.
+//
+// Invariant: the transport is never told to expect a data directory under this node's own id.
 
 #include <vector>
 
@@ -115,6 +117,7 @@ void expected_directories<Transport>::update(const peer_book& book,
         for (const node_id before : bound_) {
             if (!is_among(before, bound)) transport_.know(before, 0);
         }
+        RAFTKIT_ASSERT(!is_among(state_.self.self, bound));
         bound_ = std::move(bound);
     }
 }

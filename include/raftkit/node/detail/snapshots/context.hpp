@@ -1,6 +1,8 @@
 #pragma once
 // The state and the services that the objects of the snapshot manager (../snapshots.hpp) share. The
 // context refers to none of those objects. Only the event loop may use it.
+//
+// Invariant: a job of destroy_later() stays alive until it has run, and is then released once.
 
 #include <optional>
 #include <utility>
@@ -68,7 +70,8 @@ public:
     }
     /// Frees `job`, a job that destroy_later() started, after it has run.
     void destroyed(const operation* job) {
-        drops_.erase_if([&](const auto& each) { return each.get() == job; });
+        const auto released = drops_.erase_if([&](const auto& each) { return each.get() == job; });
+        RAFTKIT_ASSERT(released == 1);
     }
 
     bool idle() const noexcept { return drops_.empty() && throttled.empty(); }

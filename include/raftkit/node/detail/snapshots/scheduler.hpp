@@ -78,7 +78,8 @@ public:
         if (std::exchange(shared_.check_compaction, false)) compact_log({.policy = true});
     }
     instant deadline() const noexcept {
-        auto& rules = parts_.policies;  // Not const: a stateful policy fails the concepts as const.
+        // A const reference would make a policy with state fail the concepts that are tested below.
+        auto& rules = parts_.policies;
         instant next = never;
         if constexpr (timed_trigger<bare<decltype((rules.trigger))>>) {
             if (shared_.saves.asks_trigger(parts_.now) || uses_marks())
@@ -151,6 +152,7 @@ public:
         }
         if (parts_.archived && !corrupt_upto_)
             keep = keep_for_archive(keep, *parts_.archived, bounds);
+        RAFTKIT_ASSERT(keep <= std::max(bounds.first, bounds.newest.next()));
         if (keep > now.first) parts_.core->compact_to(keep);
         if (uses_marks()) compact_to_durable_index(wanted, bounds);
     }

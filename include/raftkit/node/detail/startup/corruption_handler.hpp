@@ -1,6 +1,8 @@
 #pragma once
 // Asks the corruption policy what to do about corrupt data, and reports the decision to the
 // observer. The last finding is kept for node::found().
+//
+// Invariant: last() returns the finding that was last reported to the observer.
 
 #include <optional>
 
