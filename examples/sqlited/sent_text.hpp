@@ -1,18 +1,19 @@
 #pragma once
 // Handles request bodies that people have saved or pasted. Unambiguous mistakes in the JSON around
-// the SQL are corrected. The SQL itself is never changed, but an error names any look-alike
-// character in it.
+// the SQL are corrected. The SQL itself is never changed, but an error about the SQL names any
+// look-alike character in it: a Unicode character that resembles an ASCII one.
 
 #include <string>
 #include <string_view>
 
 namespace sqlited {
 
-/// Normalizes `body` to a JSON list of statements and returns "". Otherwise returns an error
-/// message and leaves `body` unchanged.
+/// Normalizes `body` to a JSON list of statements, and returns "" on success. On failure, returns
+/// an error message and leaves `body` unchanged.
 std::string take_statements(std::string& body);
 
-/// Returns `answer`, with an explanation added if it is an error caused by look-alike characters.
+/// Returns `answer`. If it reports an error that was caused by Unicode characters that only look
+/// like ASCII ones, an explanation is added.
 std::string with_cause(std::string answer);
 
 /// Returns why `body` cannot be the start of an SQLite database, or "" if it may be.

@@ -27,7 +27,8 @@ std::size_t length_through(std::string_view sql, std::string_view terminator, st
     return found == sql.npos ? sql.size() : found + terminator.size();
 }
 
-// Returns 0 if `sql` starts with a token.
+// Returns the length of the whitespace, SQL comment or byte order mark at the start of `sql`, or 0
+// if `sql` starts with a token.
 std::size_t blank_length(std::string_view sql) {
     if (sql.starts_with("--")) return length_through(sql, "\n", 2);
     if (sql.starts_with("/*")) return length_through(sql, "*/", 2);
@@ -35,7 +36,8 @@ std::size_t blank_length(std::string_view sql) {
     return std::min(sql.find_first_not_of(whitespace), sql.size());
 }
 
-// A doubled quote stands for the quote itself, except between brackets.
+// Returns the length of the quoted token at the start of `sql`. A doubled quote character is an
+// escape and does not end the token. A name in [brackets] has no such escape.
 std::size_t quoted_length(std::string_view sql) {
     if (sql[0] == '[') return length_through(sql, "]", 1);
     std::size_t end = 0;

@@ -14,7 +14,8 @@ struct leader_at {
     std::string id, address;
 };
 
-// `hindrance` is why forwarding failed, or "" if this kind of request is never forwarded.
+// Redirects the client to the leader at `address`. `hindrance` is the reason why this node could
+// not forward the request, or "" if such requests are never forwarded.
 void redirect(session& to, const std::string& target, const std::string& address,
               const std::string& hindrance) {
     std::string text = "this node is not the leader: send the request to " + address +

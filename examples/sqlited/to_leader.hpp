@@ -1,7 +1,8 @@
 #pragma once
 // Handles a request that only the leader can execute but that reached another node. Clients drop
-// their credentials when they follow a redirect, so a small authenticated request over TLS is
-// forwarded. Other requests get status 307. The result of forwarding decides the response:
+// their credentials when they follow a redirect, so this node itself forwards a small authenticated
+// request that arrived over TLS. Other requests are redirected with HTTP status 307. The result of
+// forwarding decides the response:
 //
 //   not sent ─▶ 307      answered ─▶ that answer      no answer ─▶ a query: 307; a change: 504
 
@@ -9,10 +10,11 @@
 
 namespace sqlited {
 
-/// Marks a forwarded request, which must not be forwarded again.
+/// The HTTP header that marks a forwarded request, which must not be forwarded again.
 inline constexpr const char* forwarded_header = "Sqlited-Forwarded-By";
 
-/// Forwards or redirects a request. Requires that this node has certainly not executed it.
+/// Forwards the request to `leader`, or redirects the client there. The caller must be certain that
+/// this node has not executed the request.
 void leave_to_leader(session& from, const request& asked, raftkit::node_id leader);
 
 }  // namespace sqlited

@@ -12,8 +12,9 @@ struct write_setting {
     std::string_view value;
 };
 
-/// Changing a value changes how stored entries execute. `synchronous` is the exception: NORMAL
-/// suffices because entries that a power failure takes back are replayed from the Raft log.
+/// The pragmas under which log entries execute. Changing a value changes the effect of the entries
+/// that are already in the log, except for `synchronous`. For that pragma, 1 (NORMAL) suffices,
+/// because transactions that are lost in a power failure are replayed from the Raft log.
 inline constexpr write_setting write_settings[] = {{"synchronous", "1"},
                                                    {"foreign_keys", "1"},
                                                    {"recursive_triggers", "1"},

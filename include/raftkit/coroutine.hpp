@@ -4,9 +4,9 @@
 //
 // The coroutine resumes on the node's event loop, or continues on its current thread if the result
 // arrived before it suspended. It therefore must not block, call a blocking function or destroy the
-// handle. To resume it elsewhere, pass `&scheduler` as the third argument. The event loop then
-// calls `scheduler(std::coroutine_handle<>)`. A suspended coroutine must not be destroyed. stop()
-// completes all commands, and so resumes all coroutines.
+// node's handle. To resume the coroutine elsewhere, pass `&scheduler` as the third argument. The
+// event loop then calls `scheduler(std::coroutine_handle<>)`. A suspended coroutine must not be
+// destroyed. stop() completes all commands, and so resumes all coroutines.
 //
 // g++ 12 destroys a temporary aggregate or capturing lambda twice if it appears in a `co_await`
 // expression. That is why the awaiter has constructors, and the scheduler is passed by address.
@@ -49,9 +49,9 @@ public:
     result<Reply> await_resume() { return std::move(*reply_); }
 
 private:
-    // await_suspend() and complete() both call this, and the one that arrives second continues the
-    // coroutine. A stopped node completes the command inside submit(), and resuming the coroutine
-    // there would deepen the stack with every command.
+    // Returns true for the first of its two callers, await_suspend() and complete(). The second
+    // caller continues the coroutine. This matters because a stopped node completes the command
+    // inside submit(), and resuming the coroutine there would deepen the stack with every command.
     bool arrives_first() noexcept { return !arrived_.exchange(true, std::memory_order_acq_rel); }
 
     static void complete(operation& self, error failure, byte_span bytes) noexcept {

@@ -9,8 +9,9 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-// Only this header declares these names in `raftkit`, because they could conflict with the names of
-// an application that has `using namespace raftkit`.
+// The names `once` and `exactly_once` appear in namespace `raftkit` only if this header is
+// included. They could otherwise conflict with the names of an application that has `using
+// namespace raftkit`.
 namespace once = any_member::once;
 using any_member::exactly_once;
 

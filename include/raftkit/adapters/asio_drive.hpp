@@ -3,9 +3,9 @@
 // threads may run the context. See docs/guides/threading.md. Define RAFTKIT_BOOST_ASIO to use
 // Boost.Asio.
 //
-// The drive follows the rules of node/drive/manual.hpp. It polls the node at startup, when the
-// descriptor is readable, and at the returned deadline, and never concurrently. The application
-// must follow these rules:
+// asio_drive follows the rules of node/drive/manual.hpp. It polls the node at startup, when the
+// node's file descriptor is readable, and at the deadline that the previous poll returned. Two
+// polls never run concurrently. The application must follow these rules:
 //
 // - Never call the node's open() or poll(). Every request wakes the drive automatically.
 // - Thread-safe functions of node.hpp may be called anywhere. Functions that must run on the thread
@@ -68,7 +68,8 @@ namespace asio_names = ::asio;
 namespace asio_errors = ::asio;
 #endif
 
-/// Runs the event loop of a node on an Asio strand. The top of this file lists the rules.
+/// Runs the event loop of a node on an Asio strand. The comment at the top of asio_drive.hpp lists
+/// the threading and shutdown rules that the application must follow.
 template <class Node>
 class asio_drive {
 public:
@@ -99,8 +100,9 @@ public:
     }
     /// Returns whether the node has closed and is no longer polled. Thread-safe.
     bool ended() const noexcept { return state_->ended; }
-    /// Fails the operations that were submitted after the node closed with errc::stopped, on the
-    /// strand. Call it if ended() is true after submitting an operation. Thread-safe.
+    /// Schedules one more poll on the strand, in which the operations that were submitted after the
+    /// node closed fail with errc::stopped. Call it if ended() is true after submitting an
+    /// operation. Thread-safe.
     void refuse_late() { state_->post_turn(); }
 
 private:
@@ -192,7 +194,8 @@ private:
                 self->posted_ = false;
                 self->turn();
             });
-            // an early poll is cheaper than resetting the timer each time
+            // The timer is only ever moved to an earlier time. If the deadline has moved later, one
+            // needless poll is cheaper than resetting the timer after every poll.
         } else if (next < timer_at_) {
             timer_at_ = next;
             timer_->expires_after(std::chrono::nanoseconds((next - now).ns));
@@ -211,7 +214,8 @@ private:
         turn(monotonic_now());
     }
     void stop_waiting() noexcept {
-        if (descriptor_) descriptor_->release();  // the manual drive closes it
+        // Release the file descriptor without closing it, because `manual_` owns it.
+        if (descriptor_) descriptor_->release();
         descriptor_.reset();
         timer_.reset();
     }

@@ -41,9 +41,9 @@ public:
     /// that only its owner can read (io/detail/private_file.hpp).
     static result<sodium_cipher> from_file(const std::string& path);
     /// Reads the key file again, and blocks while reading. Snapshots that start afterwards use the
-    /// key on the last line, while a snapshot in progress keeps its key. Fails with
-    /// `invalid_option` if the file is a pipe or an existing id has a different key. A failure
-    /// leaves the keys unchanged.
+    /// key on the file's last line, while a snapshot in progress keeps its key. Fails with
+    /// `invalid_option` if the file is a pipe, or if it assigns a different key to an id that is
+    /// already loaded. A failure leaves the keys unchanged.
     result<void> reload();
 
     /// Returns the id of the key for new snapshots.
@@ -111,8 +111,8 @@ static_assert(explaining_cipher<sodium_cipher>);
 
 inline result<sodium_cipher> sodium_cipher::from_file(const std::string& path) {
     if (sodium_init() < 0) return error{errc::io, 0, detail::key_file_errors.sodium_init};
-    // Reject a key that was passed instead of a path, because the error for a missing file would
-    // reveal it.
+    // The caller may have passed the key itself instead of a path. Reject that here, because the
+    // error for a missing file would quote the path, and so reveal the key.
     if (key_file::parse(path, ""))
         return error{errc::invalid_option, 0, detail::key_file_errors.key_as_path};
     result<shared_ring> found = read_keys(path);
@@ -154,7 +154,8 @@ inline result<void> sodium_cipher::reload() {
                                       path);
     result<shared_ring> now = read_keys(path);
     if (!now) return now.why();
-    // If one id were used for two keys, no key file could decrypt all snapshots any more.
+    // Reject a file that assigns a new key to an id that is already loaded. Snapshots would
+    // otherwise use one id for two keys, and no key file could decrypt all of them.
     for (const u64 each : before->ids) {
         const unsigned char* const secret = (*now)->find(each);
         if (secret == nullptr || sodium_memcmp(secret, before->find(each), key_bytes) == 0)

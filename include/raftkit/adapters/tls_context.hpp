@@ -43,7 +43,8 @@ inline i64 expiry_of(const X509* certificate) noexcept {
 }
 
 // Returns the certificate in `candidates` that expires last among the issuers of `subject`, or
-// among all if `subject` is null. A renewed CA takes over from its predecessor in the same file.
+// among all candidates if `subject` is null. If a file holds both an old CA certificate and its
+// renewal, this selects the renewal.
 inline X509* longest_lived_issuer(STACK_OF(X509) * candidates, X509* subject) noexcept {
     X509* best = nullptr;
     for (int at = 0; at < sk_X509_num(candidates); ++at) {
@@ -60,8 +61,8 @@ inline X509* longest_lived_issuer(STACK_OF(X509) * candidates, X509* subject) no
 struct ending {
     std::string file;
     i64 not_after = 0;  // seconds since 1970
-    /// The subject of the intermediate CA in `file` that expires at `not_after`, before the
-    /// certificate that it issued; empty if there is none.
+    /// If an intermediate CA in `file` expires before the certificate that it issued, this is that
+    /// CA's subject name, and `not_after` is its expiry. Otherwise it is empty.
     std::string intermediate{};
 };
 
@@ -77,7 +78,8 @@ public:
     X509_STORE* trusted() const noexcept { return SSL_CTX_get_cert_store(native_.get()); }
     const std::vector<shared_secret>& secrets() const noexcept { return secrets_; }
     X509* leaf() const noexcept { return own_ == nullptr ? nullptr : sk_X509_value(own_.get(), 0); }
-    /// Returns a `question` with the file and option names that error messages should use.
+    /// Returns certificate requirements (a `question`) in which only the file name and the option
+    /// name for error messages are filled in.
     question asking() const {
         return {.ca_file = from_.ca_file, .name_option = from_.names.peer_name};
     }
@@ -85,11 +87,12 @@ public:
     /// Returns whether every CA of `earlier` is also a CA of this context.
     bool trusts_all_of(const context& earlier) const noexcept;
     /// Returns the reason why a peer would reject this side's certificate at `now`, if any. On a
-    /// client port, only the dates and key usage are checked, because its CA file is for the
-    /// clients' certificates.
+    /// client port, only the dates and key usage are checked. The chain cannot be verified there,
+    /// because the port's CA file lists the issuers of the clients' certificates.
     verdict own_fault(const std::string& own_name, i64 now) const;
-    /// Returns the earliest expiry along the chain in use, for the certificate file and then for
-    /// the CA file. Certificates that are not part of that chain do not count.
+    /// Returns when this side's certificate chain expires: first the earliest expiry in the
+    /// certificate file, and then the one in the CA file. Certificates that are not part of the
+    /// chain do not count.
     std::vector<ending> endings() const;
 
 private:
@@ -169,7 +172,8 @@ inline std::string context::take_certificates(const inner::texts& read) {
     inner::held<EVP_PKEY, EVP_PKEY_free> key;
     why = inner::read_key(read.key.text().reveal(), from_, key);
     if (!why.empty()) return key_file + ": " + why;
-    // Find the leaf by its key, because some CAs put their own certificate first in the file.
+    // The leaf is the certificate that matches the private key. It need not be the first in the
+    // file, because some CAs put their own certificate first.
     int fits = 0;
     const int count = sk_X509_num(own_.get());
     while (fits < count && X509_check_private_key(sk_X509_value(own_.get(), fits), key.get()) != 1)
@@ -198,9 +202,9 @@ inline std::string context::take_certificates(const inner::texts& read) {
 }
 
 // Avoids P-384 if a TLS 1.3 client also supports a faster group. OpenSSL prefers the group for
-// which the client sent a key share, but P-384 takes 4 ms, twenty times as long as the others, so
-// an extra round trip is cheaper. TLS 1.2 is left alone, because there the list also restricts
-// certificates.
+// which the client sent a key share. But P-384 takes 4 ms, twenty times as long as the others, so
+// an extra round trip to request another key share is cheaper. TLS 1.2 handshakes are not changed,
+// because in that version the list of groups also restricts the curves of certificates.
 inline int context::prefer_quick_groups(SSL* ssl, int*, void*) noexcept {
     const unsigned char* list = nullptr;
     std::size_t bytes = 0;
@@ -286,7 +290,9 @@ inline bool context::trusts_all_of(const context& earlier) const noexcept {
     const int count = sk_X509_num(authorities_.get());
     for (int at = 0; at < sk_X509_num(earlier.authorities_.get()); ++at) {
         const X509* const wanted = sk_X509_value(earlier.authorities_.get(), at);
-        int passed = 0;  // the search starts at the CA's old position, as a file may have hundreds
+        // A file may hold hundreds of CAs, so the search starts at the position that the wanted CA
+        // had in the earlier file.
+        int passed = 0;
         while (passed < count &&
                X509_cmp(wanted, sk_X509_value(authorities_.get(), (at + passed) % count)) != 0)
             ++passed;
@@ -308,8 +314,9 @@ inline verdict context::own_fault(const std::string& own_name, i64 now) const {
     return dates ? dates : judge_usage(leaf(), asked);
 }
 
-// Walks from the leaf towards the root. For peers the chain ends at the first CA of the CA file,
-// as in judge(). Clients have their own CA files, so they may need every intermediate that is sent.
+// Follows this side's certificate chain from the leaf towards the root. Between nodes, the chain
+// ends at the first issuer that is in the CA file, as it does when judge() verifies it. Clients
+// have their own CA files, so they may need every intermediate that this side sends.
 inline std::vector<ending> context::endings() const {
     if (leaf() == nullptr) return {};
     ending own{from_.cert_file, inner::expiry_of(leaf())};
@@ -319,7 +326,8 @@ inline std::vector<ending> context::endings() const {
         if (anchor == nullptr) anchor = inner::longest_lived_issuer(authorities_.get(), link);
         if (anchor != nullptr && !from_.for_clients) break;
         link = inner::longest_lived_issuer(own_.get(), link);
-        // A verifier uses its own copy of a root, not the one that it is sent.
+        // The expiry of a self-signed root is ignored, because a peer verifies against its own copy
+        // of the root, not against the copy that this side sends.
         if (link == nullptr || X509_check_issued(link, link) == X509_V_OK) break;
         if (inner::expiry_of(link) >= own.not_after) continue;
         own.not_after = inner::expiry_of(link);

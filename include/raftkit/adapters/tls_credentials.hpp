@@ -34,8 +34,8 @@ public:
     /// string on success.
     ///
     /// The first call accepts a certificate that only peers would reject, such as an expired one,
-    /// because its renewal may be under way. warnings() reports the problem. Such a certificate
-    /// never replaces a valid one.
+    /// because its renewal may be under way. warnings() reports the problem. A later call never
+    /// replaces a valid certificate with one that peers would reject.
     [[nodiscard]] std::string load(i64 now = seconds_now());
     /// Returns one message for each problem that needs an operator: a certificate that peers will
     /// reject, an expiry within 30 days, or a key that makes handshakes slow.
@@ -51,7 +51,7 @@ public:
     /// Returns the number of connections that have failed for the reason `why`.
     u64 refused(fault why) const noexcept { return all_->refused[static_cast<u8>(why)]; }
 
-    /// Counts a failed connection. Sessions call this.
+    /// Counts a connection that failed for the reason `why`. tls::session calls this.
     void count(fault why) const noexcept { ++all_->refused[static_cast<u8>(why)]; }
     /// Sets the DNS name that this node's certificate must have. The transport calls this.
     void set_own_name(std::string name) const {

@@ -19,7 +19,8 @@ namespace tls {
 
 using secret = detail::secret;
 
-/// The option names that error messages use. An application can substitute its own flags.
+/// The names by which error messages refer to the TLS options. An application can substitute the
+/// names of its own command-line flags.
 struct option_names {
     const char* cert_file = "cert_file";
     const char* key_file = "key_file";
@@ -41,8 +42,8 @@ struct files {
     std::string key_file{};
     /// One or more trusted CAs.
     std::string ca_file{};
-    /// Shared secrets, one NAME:HEX per line. Between nodes, they can replace the three files
-    /// above.
+    /// A file of shared secrets, one NAME:HEX per line. Between nodes, it can replace `cert_file`,
+    /// `key_file` and `ca_file`.
     std::string secret_file{};
     /// The passphrase of the private key, if the key is encrypted.
     secret passphrase{};

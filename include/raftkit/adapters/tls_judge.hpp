@@ -1,6 +1,7 @@
 #pragma once
 // Certificate validation, with a message and a remedy for each failure. The result depends only on
-// the certificates and the `question`, which includes the time. OpenSSL 3 builds the chain.
+// the certificates and on the requirements in a `question`, which include the current time. OpenSSL
+// 3 builds the chain.
 
 #include <openssl/x509v3.h>
 
@@ -53,7 +54,8 @@ struct question {
     std::string host{};
     /// The time in seconds since 1970. With 0, validity dates are not checked.
     i64 now = 0;
-    /// The names that error messages use.
+    /// The words by which error messages refer to the certificate, to the CA file, and to the
+    /// option that sets the expected name.
     std::string whose = "its certificate", ca_file = "the CA file", name_option = "peer_name";
 };
 
@@ -127,9 +129,9 @@ inline bool covers(X509* leaf, const std::string& host) noexcept {
            X509_check_host(leaf, host.data(), host.size(), 0, nullptr) == 1;
 }
 
-/// Checks the host and the member name of `asked`. A member name must not match a wildcard, because
-/// a certificate for *.orders could impersonate every member. It must not match the common name
-/// either (RFC 9525).
+/// Checks that `leaf` is valid for `asked.host` and for the member name `asked.name`. Wildcards are
+/// ignored for a member name, because a certificate for *.orders could otherwise impersonate every
+/// member. The certificate's common name is ignored for a member name too (RFC 9525).
 inline verdict judge_name(X509* leaf, const question& asked) {
     if (!asked.host.empty() && !covers(leaf, asked.host)) {
         return {fault::other_name,
@@ -194,7 +196,8 @@ inline verdict verdict_of(X509_STORE_CTX* search, const question& asked) {
         case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
         case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
         case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-        case X509_V_ERR_CERT_SIGNATURE_FAILURE:  // a different CA has the same name
+        // The signature fails if a trusted CA has the same name as the issuer, but another key.
+        case X509_V_ERR_CERT_SIGNATURE_FAILURE:
             return {fault::unknown_ca,
                     "no CA in " + asked.ca_file + " signed " + asked.whose + " (issuer " +
                         text_of(X509_get_issuer_name(leaf)) +
@@ -236,8 +239,8 @@ inline verdict judge(X509_STORE* trusted, X509* leaf, STACK_OF(X509) * others,
     if (asked.now != 0) X509_VERIFY_PARAM_set_time(how, static_cast<std::time_t>(asked.now));
     X509_VERIFY_PARAM_set_auth_level(how, 2);  // 112 bits: RSA-2048, no SHA-1
     const verdict usage = judge_usage(leaf, asked);
-    // Have OpenSSL check the key usage of the CAs, unless the leaf's usage is already wrong.
-    // judge_usage() has the better message for that case.
+    // Have OpenSSL check the key usage of the CAs, unless the leaf's usage is already wrong. In
+    // that case judge_usage() has a better message than OpenSSL.
     if (!usage) {
         X509_STORE_CTX_set_purpose(
             search.get(), asked.as_server ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT);

@@ -1,7 +1,7 @@
 #pragma once
-// TLS over one non-blocking socket. OpenSSL uses a custom BIO instead of the descriptor, for two
-// reasons. Its own write() could raise SIGPIPE. Also, the BIO accepts all output, so SSL_write
-// never requests a retry or a read.
+// TLS over one non-blocking socket. OpenSSL is given a custom BIO instead of the descriptor, for
+// two reasons. First, OpenSSL's own write() could raise SIGPIPE. Second, the custom BIO buffers all
+// output, so SSL_write never requests a retry or a read.
 //
 //   write ─▶ join small buffers ─▶ SSL_write ─▶ ciphertext ─▶ send_some, once per 256 KiB
 //   receive_some ─▶ thread-local block ─▶ SSL_read ─▶ caller's buffer; unread() reports any excess
@@ -27,8 +27,9 @@ public:
     static constexpr std::size_t record_bytes = 16u << 10, record_wire_bytes = record_bytes + 261;
     static constexpr std::size_t first_bytes = 16;
 
-    /// `dialled` is true on the side that opened the connection. The peer's certificate must match
-    /// `name` and `host`, as in `question`. `keys` must have been loaded.
+    /// `dialled` is true on the side that opened the connection. The peer's certificate must have
+    /// the DNS name `name`, without wildcards, and must be valid for the host name or IP address
+    /// `host`. An empty `name` or `host` is not checked. `keys` must have been loaded.
     session(const credentials& keys, bool dialled, std::string name, std::string host = {});
     session(session&&) = delete;  // OpenSSL holds pointers to the session
 
@@ -50,12 +51,14 @@ public:
     result<u64> read(const tcp_socket& from, mutable_byte_span into) noexcept {
         return read(from, into, std::max(into.size(), record_wire_bytes));
     }
-    /// Returns whether read() has buffered input or an error that the socket will not signal.
+    /// Returns whether read() has input or an error to deliver that is already buffered in this
+    /// session. The socket does not become readable for it, so the caller must call read() again.
     bool unread() const noexcept {
         return shaken_ && (!early_.empty() || SSL_pending(ssl_.get()) > 0 || ended_);
     }
-    /// Reads without leaving data for unread(), so that the caller can pause reading. `into` must
-    /// be larger than `record_wire_bytes`.
+    /// Like read(), but takes from the socket only as much as can be decrypted into `into`. No data
+    /// is left for unread(), so the caller can pause reading. `into` must be larger than
+    /// `record_wire_bytes`.
     result<u64> read_whole_records(const tcp_socket& from, mutable_byte_span into) noexcept {
         RAFTKIT_ASSERT(into.size() > record_wire_bytes);
         return read(from, into, into.size() - record_wire_bytes);
@@ -266,8 +269,9 @@ inline error session::broken() noexcept {
 
 // ---- Records
 
-// Limits the rate of the peer's key updates. A KeyUpdate costs the sender 27 bytes but this side 10
-// us, and it produces no plaintext that the server's own rate limits could count.
+// Limits the rate of the peer's key updates. A KeyUpdate message costs the sender only 27 bytes,
+// but costs this side 10 microseconds of CPU time. It also produces no plaintext, so the server's
+// own rate limits cannot count it.
 inline void session::count_new_key() noexcept {
     const instant now = monotonic_now();
     if (now - new_keys_since_ >= seconds(1)) {
@@ -372,7 +376,8 @@ inline result<u64> session::write(const tcp_socket& to,
                                   std::span<const byte_span> pieces) noexcept {
     u64 taken = 0;
     result<void> sent = send_out(to);
-    // Borrow the thread's output buffer. The connection keeps it only if the socket is full.
+    // Borrow the thread-local output buffer. The connection keeps that buffer only if the socket
+    // does not accept all of the ciphertext.
     for (std::size_t skip = 0; sent && out_.empty() && !pieces.empty();) {
         out_.swap(of_thread().output);
         ERR_clear_error();
@@ -381,10 +386,11 @@ inline result<u64> session::write(const tcp_socket& to,
         if (out_.empty()) out_.swap(of_thread().output);
     }
     if (sent) return taken;
-    // A peer that rejected the certificate sent an alert before closing. Read it to get the reason.
+    // The send failed. If the peer rejected this side's certificate, it sent an alert before
+    // closing, so read from the socket to learn the reason.
     std::array<std::byte, 64> unwanted{};
     (void)read(to, unwanted);
-    // Fail all later reads, because the read above may have discarded part of the stream.
+    // Fail all later reads, because the search for an alert may have discarded application data.
     if (!ended_) ended_ = sent.why();
     return sent.why();
 }
@@ -419,7 +425,8 @@ inline void session::say_goodbye(const tcp_socket& to) noexcept {
 
 inline bool session::has_name(const std::string& name) {
     X509* const leaf = SSL_get0_peer_certificate(ssl_.get());
-    if (leaf == nullptr) return !going_.used.name.empty();  // a secret authenticates any member
+    // A peer without a certificate used a shared secret, which is valid for every member name.
+    if (leaf == nullptr) return !going_.used.name.empty();
     going_.asked.name = name;
     fail(judge_name(leaf, going_.asked));
     return !failure();
@@ -430,7 +437,8 @@ inline bool session::still_trusted() {
     // During the handshake there is nothing to check yet: secure() calls this when it completes.
     if (now == context_ || !shaken_) return true;
     if (X509* const leaf = SSL_get0_peer_certificate(ssl_.get())) {
-        // This shortcut is required, because a resumed session has no chain left to verify.
+        // If no CA was removed, skip the verification. This is required for a resumed session,
+        // which no longer has the peer's chain and would fail it.
         if (now->trusts_all_of(*context_)) return true;
         going_.asked.now = 0;
         fail(judge(now->trusted(), leaf, SSL_get_peer_cert_chain(ssl_.get()), going_.asked));

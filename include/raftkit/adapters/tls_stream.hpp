@@ -1,7 +1,7 @@
 #pragma once
-// TLS 1.3 between nodes, as a stream for the TCP transport. It uses OpenSSL 3: link with -lssl
-// -lcrypto. A certificate authenticates one node id of one cluster, regardless of the node's
-// address. The encrypted frames are the same as those of the plain transport. See
+// TLS 1.3 between nodes, as a stream for the TCP transport. It uses OpenSSL 3: link with `-lssl
+// -lcrypto`. A certificate authenticates one node id of one cluster, regardless of the node's
+// address. Inside TLS, messages have the same wire format as over plain TCP. See
 // docs/operations/tls.md.
 //
 //   tls::credentials keys({.cert_file = "1.pem", .key_file = "1.key", .ca_file = "ca.pem"});
@@ -62,12 +62,13 @@ public:
     peers(credentials keys, std::string peer_name, tls::mode how = mode::secure)
         : keys_(std::move(keys)), peer_name_(std::move(peer_name)), mode_(how) {}
 
-    /// In mode::both, the interval at which TLS is tried again for a peer connected by plain TCP.
+    /// In mode::both, which allows both TLS and plain TCP, the interval at which TLS is tried again
+    /// for a peer that is connected by plain TCP.
     duration try_again = minutes(1);
     /// The number of TLS records after which a connection updates its key.
     u64 records_a_key = session::usual_records_a_key;
 
-    // The remaining members are called by the transport.
+    // The transport calls mode(), secure_again(), validate() and changed().
     tls::mode mode() const noexcept { return mode_; }
     duration secure_again() const noexcept { return try_again; }
     result<void> validate(const identity& who) noexcept {
@@ -113,7 +114,9 @@ public:
     result<void> secure(const tcp_socket& over) noexcept {
         const result<void> done = tls_->secure(over);
         const std::string_view first = done ? "" : tls_->not_tls();
-        constexpr std::size_t kind_at = 9;  // a frame's kind; a ClientHello has its version here
+        // In a plain TCP connection, this byte is the message kind, which is 1 for the initial
+        // hello. A TLS ClientHello has the first byte of its version here.
+        constexpr std::size_t kind_at = 9;
         if (first.size() < session::first_bytes || first[kind_at] != char{1}) return done;
         if (all_->mode() == mode::both) {
             first_ = first;

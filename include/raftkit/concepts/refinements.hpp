@@ -49,7 +49,8 @@ constexpr bool needs_time(const Machine& machine) noexcept {
         return timed_machine<Machine>;
     }
 }
-// The newest command version that apply() supports. The members agree on the lowest such version.
+// The newest command version that the state machine's apply() supports, or 0 if it declares none.
+// The cluster agrees on the lowest of its members' values.
 template <class Machine>
 inline constexpr u32 commands_of = 0;
 template <class Machine>
@@ -65,8 +66,8 @@ constexpr u32 commands_known_to(const Machine& machine) noexcept {
         return commands_of<Machine>;
     }
 }
-// A state machine, such as exactly_once, that accepts commands with request ids and can report log
-// time on any thread.
+// A state machine, such as exactly_once, that accepts commands with request ids. Any thread can
+// also ask it for the log time, the clock that the timestamps of log entries define.
 template <class Machine>
 concept keyed_machine = requires { requires Machine::takes_request_keys; };
 template <class Machine>
@@ -80,7 +81,8 @@ constexpr bool takes_keys(const Machine& machine) noexcept {
     }
 }
 struct reply_codec;
-/// Returns the codec for the replies of a keyed state machine, or null if they need no conversion.
+/// Returns the codec that converts replies to and from a form that other processes can read, for a
+/// state machine that accepts request ids. Returns null if the replies need no conversion.
 template <class Machine>
 constexpr const reply_codec* reply_codec_of([[maybe_unused]] const Machine& machine) noexcept {
     if constexpr (maybe_keyed<Machine>) {
@@ -128,7 +130,8 @@ constexpr bool cuts_log(const Machine& machine) noexcept {
         return log_cutting_machine<Machine>;
     }
 }
-// Returns the last entry that the state machine has made durable itself. Requires is_durable().
+// Returns the last log entry whose effects the state machine has persisted in its own storage.
+// Requires is_durable(machine).
 template <class Machine>
 log_id durable_index_of(const Machine& machine) noexcept {
     if constexpr (stands_for_another<Machine> || durable_machine<Machine>)
@@ -213,7 +216,8 @@ constexpr bool is_heard(const Observer& observer) noexcept {
     }
 }
 
-// The default quota: a slot is always available, and it needs no state.
+// The quota that is used if the policies have none. A quota limits how many Raft groups of a
+// process take or install snapshots at once. This one imposes no limit, and needs no state.
 struct no_quota {
     struct slot {
         constexpr slot(const no_quota&, bulk_use, completion_port) noexcept {}

@@ -1,10 +1,11 @@
 #pragma once
-// The answers to `introduce`, the message with which a node asks how a peer regards its data
-// directory (node/README.md, "Rules of member identity").
+// The answers to `introduce`, the message with which a node asks whether a peer accepts its data
+// directory for its node id (node/README.md, "Rules of member identity").
 //
-// The verdict is encoded in `introduce::asker`, as the asker's incarnation with some high bits
-// flipped. Every release ignores an answer that carries another incarnation than its own, so 0.1
-// and 0.2 never mistake a rejection for a registration. The one exception is `repaired_learner`.
+// The verdict is encoded in `introduce::asker`, as the asker's incarnation (the id of its data
+// directory) with some high bits flipped. Every release ignores an answer that carries an
+// incarnation other than its own, so versions 0.1 and 0.2 never mistake a rejection for a
+// registration. The one exception is `repaired_learner`, which flips no bits.
 
 #include <optional>
 
@@ -16,24 +17,24 @@ namespace core {
 
 /// The result of an introduction: how the answering node regards the asker's data directory.
 enum class verdict : u64 {
-    /// The sender has durably bound the id to this directory.
+    /// The answering node has durably bound the asker's id to the asker's data directory.
     registered = 0,
-    /// The cluster exists, so this directory must not found it.
+    /// The cluster already exists, so the asker must not bootstrap it.
     already_founded = u64{1} << 61,
-    /// The sender is a voter, and knows the id by another directory.
+    /// The answering node is a voter, and has the asker's id bound to another data directory.
     other_directory = u64{2} << 61,
-    /// The sender is not a voter, and knows the id by another directory.
+    /// The answering node is not a voter, and has the asker's id bound to another data directory.
     unexpected_directory = u64{3} << 61,
-    /// The reply to `other_directory` or `unexpected_directory`: a leader has added the sender's
-    /// directory to the cluster.
+    /// A node's reply after it received `other_directory` or `unexpected_directory`. It claims that
+    /// a leader has added the node's new data directory to the cluster.
     sender_was_added = u64{4} << 61,
-    /// The asker is a repaired learner, and may not found a cluster. Versions 0.1 and 0.2 read this
-    /// as `registered`, which they need to complete a repair: the verdict is encoded in
-    /// `introduce::lacks`, a field that they ignore in an answer.
+    /// The asker is a learner whose data directory was repaired, and must not bootstrap a cluster.
+    /// This verdict is encoded in `introduce::lacks`, a field that versions 0.1 and 0.2 ignore in
+    /// an answer. They therefore read it as `registered`, which they need to complete a repair.
     repaired_learner = 1
 };
 
-/// Returns the answer that gives `outcome` to the directory `asker`.
+/// Builds the `introduce` answer that reports `outcome` to the node whose incarnation is `asker`.
 inline introduce answer_introduction(u64 asker, verdict outcome, term_t term) noexcept {
     introduce answer;
     answer.term = term;
@@ -47,10 +48,12 @@ inline introduce answer_introduction(u64 asker, verdict outcome, term_t term) no
     return answer;
 }
 
-/// Returns the verdict of an answer, or nothing if it was meant for another incarnation than `own`.
+/// Decodes the verdict of an `introduce` answer. Returns nullopt if the answer was meant for an
+/// incarnation other than `own`, such as an earlier data directory of this node.
 inline std::optional<verdict> verdict_of(const introduce& answer, u64 own) noexcept {
     if (!answer.answer) return std::nullopt;
-    if (answer.asker == 0) return verdict::registered;  // The host has no incarnations.
+    // Incarnation 0 means that data directories are not identified, so none is ever rejected.
+    if (answer.asker == 0) return verdict::registered;
     const u64 flipped = answer.asker ^ own;
     if (flipped == 0 && answer.lacks) return verdict::repaired_learner;
     const bool known = flipped << 3 == 0 && flipped <= static_cast<u64>(verdict::sender_was_added);

@@ -40,19 +40,24 @@ struct append_reply {
     term_t term;
     index_t match;     ///< The follower's log is durable and matches the leader's up to here.
     index_t rejected;  ///< The `previous` index of a rejected request, or 0.
-    log_id conflict;   ///< After a rejection, the last entry that may still match; or index 0.
+    /// After a rejection, the follower's last entry that may still match the leader's log. Its
+    /// index is 0 if there is no such hint.
+    log_id conflict;
     u64 read_round = 0;
 };
 /// TimeoutNow: the leader transfers leadership by telling a follower to campaign immediately.
 struct timeout_now {
     term_t term;
 };
-/// A request to register the sender's data directory, or the answer (core/introduction.hpp). The
-/// answer is sent once the registration and the term that it carries are durable.
+/// A request that the receiver record which data directory belongs to the sender's node id, or the
+/// answer to that request (core/introduction.hpp). The answer is sent once that record and the term
+/// in the answer are durable.
 struct introduce {
     term_t term;
     bool answer = false;
-    u64 asker = 0;       ///< In an answer: the incarnation that asked. Any other one ignores it.
+    /// In an answer: the incarnation (data directory id) of the node that asked. A node with
+    /// another incarnation ignores the answer.
+    u64 asker = 0;
     index_t last = {};   ///< In the answer of a leader: its last index.
     index_t lacks = {};  ///< In a request: the sender needs a snapshot at or above this index.
 };
@@ -73,8 +78,8 @@ struct snapshot_done {
     snapshot_id id;
     install_status status = install_status::installed;
     index_t match;
-    /// Counts the install steps that the sender has completed. Two `installing` replies with the
-    /// same count show that the install has stalled.
+    /// Counts the installation steps that the follower has completed. Two `installing` replies with
+    /// the same count show that the installation has stalled.
     u32 steps = 0;
 };
 
@@ -82,10 +87,11 @@ struct snapshot_done {
 using message = std::variant<vote_request, vote_reply, append_request, append_reply, timeout_now,
                              introduce, snapshot_offer, snapshot_done>;
 
-/// A message and its address.
+/// A message together with the peer that it is sent to or was received from.
 struct envelope {
     node_id peer;  ///< The receiver of an outgoing message, or the sender of an incoming one.
-    u64 incarnation = 0;  ///< The sender's incarnation.
+    /// Identifies the sender's data directory, so that a wiped or repaired node can be recognized.
+    u64 incarnation = 0;
     message body;
 };
 
@@ -110,7 +116,8 @@ struct snapshot_piece {
 /// A message of a snapshot transfer.
 using bulk_message = std::variant<snapshot_want, snapshot_piece>;
 
-/// A bulk message and its address, which has the same meaning as in `envelope`.
+/// A snapshot transfer message together with its peer and the sender's incarnation. `envelope`
+/// documents both fields.
 struct bulk_envelope {
     node_id peer;
     u64 incarnation = 0;
@@ -122,7 +129,8 @@ static_assert(std::is_trivially_copyable_v<envelope> &&
 
 namespace detail {
 
-/// Identifies the content of a frame (transport/wire.hpp). Extension messages use 13 to 17.
+/// The message type in the header of a frame, which is one encoded message on a connection
+/// (transport/wire.hpp). The extension messages of core/note.hpp use the numbers 13 to 17.
 enum class frame_kind : u8 {
     hello = 1,
     refusal,

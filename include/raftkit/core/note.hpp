@@ -23,16 +23,20 @@ inline constexpr u8 wire_newest = 2;
 /// version 1, and therefore never sends this message.
 struct about {
     u8 speaks_max = 1, speaks_min = 1;  ///< The range of supported protocol versions.
-    /// The highest supported feature level, the level that the cluster has agreed on, and the
-    /// `trait_*` bits of the state machine.
+    /// `level_max` is the highest supported feature level, and `level_min` is the level that the
+    /// cluster has agreed on. `traits` has a `trait_*` bit for each optional feature that the state
+    /// machine uses, such as request ids.
     u16 level_max = 1, level_min = 1, traits = 0;
-    /// The state machine's command version, and the version that the cluster has agreed on.
+    /// `commands_max` is the newest command version that the state machine supports, and
+    /// `commands_min` is the version that the cluster has agreed on.
     u32 commands_max = 0, commands_min = 0;
     u64 process = 0;              ///< A random number that changes at each start.
     bool takes_no_lease = false;  ///< This process will never serve a read from a lease.
     u8 priority = 100;            ///< The node's priority for leadership.
     bool wants_vote = false;      ///< The node is a standby learner that may replace a voter.
-    bool wants_traits = false;    ///< The node has a request that needs its traits to be agreed.
+    /// The node has a request that needs a feature in `traits`, such as request ids, and asks the
+    /// cluster to enable that feature.
+    bool wants_traits = false;
     friend bool operator==(const about&, const about&) = default;
 };
 
@@ -71,13 +75,15 @@ struct passed_bytes : bytes_view {
 struct pass_ask {
     u64 number = 0;       ///< Identifies the request. A retry has the same number.
     u32 patience_ms = 0;  ///< The timeout, or 0 if there is none.
-    passed_bytes entry;   ///< The command, preceded by its frame (port/request_key.hpp).
+    /// The command, preceded by the header that encodes its request id (port/request_key.hpp).
+    passed_bytes entry;
     friend bool operator==(const pass_ask&, const pass_ask&) = default;
 };
 /// The reply to a forwarded request.
 struct pass_tell {
     u64 number = 0;
-    index_t index;   ///< The entry that decided the outcome, or 0 if there is none.
+    /// The log entry that decided the request's outcome, or 0 if there is none.
+    index_t index;
     node_id leader;  ///< With `not_leader`: the current leader, or 0 if it is unknown.
     errc status = errc::ok;
     passed_bytes reply;
@@ -87,7 +93,8 @@ struct pass_tell {
 /// An extension message.
 using note = std::variant<about, read_ask, read_tell, pass_ask, pass_tell>;
 
-/// An extension message and its address, which has the same meaning as in `envelope`.
+/// An extension message together with its peer and the sender's incarnation. `envelope` documents
+/// both fields.
 struct note_envelope {
     node_id peer;
     u64 incarnation = 0;
@@ -95,8 +102,9 @@ struct note_envelope {
 };
 static_assert(std::is_trivially_copyable_v<note_envelope>);
 
-/// A sink for a transport's drain() that accepts extension messages. The members have their own
-/// names, so that a sink with a generic call operator does not qualify by accident.
+/// A receiver of incoming messages, as passed to a transport's drain(), that also accepts extension
+/// messages. It uses named functions instead of operator(), so that a sink with a generic call
+/// operator does not satisfy this concept by accident.
 template <class Sink>
 concept note_sink = requires(Sink& sink, const note_envelope& mail) {
     sink.take_note(mail);
@@ -107,7 +115,7 @@ concept note_sink = requires(Sink& sink, const note_envelope& mail) {
 
 namespace detail {
 
-/// The frame kinds of extension messages. They continue the numbers of `frame_kind`.
+/// The numbers that identify extension messages on the wire. They follow those of `frame_kind`.
 enum class note_kind : u8 { about = 13, read_ask, read_tell, pass_ask, pass_tell };
 
 template <>
@@ -153,9 +161,10 @@ inline bytes_view* borrowed_bytes(core::note& body) noexcept {
 
 namespace core {
 
-/// Lets an extension message outlive the call that passed it: afterwards `body` points into the
-/// returned buffer. If memory is exhausted, the bytes are dropped and a reply gets the status
-/// `reply_lost`, so that it is not mistaken for an empty reply. May be called from any thread.
+/// Retains the bytes that an extension message borrows, so that the message can outlive the call
+/// that passed it. Afterwards `body` points into the returned buffer. If memory is exhausted, the
+/// bytes are dropped. The reply to a forwarded request then gets the status `reply_lost`, so that
+/// it is not mistaken for an empty reply. May be called from any thread.
 inline buffer keep_bytes(note& body) noexcept {
     bytes_view* borrowed = detail::borrowed_bytes(body);
     if (borrowed == nullptr || borrowed->size == 0) return {};

@@ -9,8 +9,9 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace core {
 
-/// A bounded table of the latest `about` message from each peer. The node owns and updates the
-/// table, even before the core exists, and the core borrows it. Not thread-safe.
+/// A bounded table of the capabilities that each peer last announced in an `about` message. The
+/// node owns and updates the table, even before the consensus core exists, and the core borrows it.
+/// Not thread-safe.
 class peer_programs {
 public:
     /// The latest announcement of one peer.
@@ -22,8 +23,9 @@ public:
         instant since;
     };
 
-    /// Records an announcement. Any sender that knows the cluster id can claim any node id, so a
-    /// full table evicts its oldest entry that is not in `members`. `members` may be null.
+    /// Records the capabilities that `peer` announced. The table is bounded, because any sender
+    /// that knows the cluster id can claim any node id. A full table drops its oldest entry for a
+    /// node that is not in `members`. `members` may be null.
     void heard(node_id peer, const about& program, instant now, const configuration* members) {
         const entry* before = find(peer);
         const bool same = before != nullptr && before->program.process == program.process;

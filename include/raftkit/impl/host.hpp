@@ -37,8 +37,8 @@ inline tcp_options tcp_options_of(const open_options& options) {
 template <class Node, class Loop = drive::loop<Node>>
 class host : public host_base {
 public:
-    // Moves from `options.node` and from the other arguments. `setup` is the setup of the
-    // transport's stream layer, if it has one.
+    // Moves from `options.node` and from the other arguments. `setup` holds the settings of the
+    // transport's stream layer, such as TLS credentials, if that layer needs any.
     template <class Machine, class Policies, class... Setup>
     host(open_options& options, Machine& state, Policies& policies, Setup&... setup)
         : host_base{&table},
@@ -53,8 +53,9 @@ public:
 
     Node& node() noexcept { return node_; }
 
-    // Opens the node and starts the thread of its event loop. The progress of a first start is
-    // written to `log`, unless that is null.
+    // Opens the node and starts the thread of its event loop. If the node starts for the first
+    // time, its progress in bootstrapping or joining a cluster is written to `log`, unless `log` is
+    // null.
     result<void> start(const open_options& options, presets::log_lines* log) {
         if (!options.begin_with.empty()) {
             auto open_snapshot = [&] { return open_published(posix_files{}, options.begin_with); };
@@ -77,7 +78,8 @@ public:
 private:
     static host& of(host_base& base) noexcept { return static_cast<host&>(base); }
 
-    // Runs after each event-loop iteration until the first start is complete.
+    // Logs why a new node is still waiting to bootstrap or join a cluster. It runs after each
+    // event-loop iteration, and unregisters itself when the wait is over.
     static void log_first_start(void* context) noexcept {
         host& self = *static_cast<host*>(context);
         if (!self.first_start_.look(self.node_.status())) self.loop_.on_turn_end(nullptr, nullptr);

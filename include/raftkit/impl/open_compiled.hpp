@@ -24,7 +24,8 @@ struct erased_machine {
 struct erased_policies {
     erased_ptr object;
     const policy_calls* calls;
-    presets::log_lines* log;  // The log in the observer, or null if there is none.
+    // The logger inside the policies' observer, or null if there is none.
+    presets::log_lines* log;
 };
 
 template <class Policies>

@@ -3,8 +3,9 @@
 //
 //   https://s3.amazonaws.com/backups/a  ─▶  https://backups.s3-eu-west-1.amazonaws.com/a?rk=e2c6
 //
-// S3 never redirects outside its own domain. Such a redirect comes from an intermediary and is not
-// followed, so the intermediary's target receives neither the data nor the session token.
+// S3 never redirects outside its own domain. A redirect to another domain comes from an
+// intermediary, such as a proxy, and is not followed. Its target therefore receives neither the
+// data nor the session token.
 
 #include <curl/curl.h>
 
@@ -53,8 +54,8 @@ inline std::string with_query_in_order(const std::string& url) {
     return ordered;
 }
 
-// Returns the URL to follow, or nullopt unless `location` is in the domain of `url`, has the same
-// scheme, and contains no credentials.
+// Returns the URL to follow when a request for `url` was redirected to `location`. Returns nullopt
+// unless `location` is in the domain of `url`, has the same scheme, and contains no credentials.
 inline std::optional<std::string> s3_redirected(const std::string& url,
                                                 const std::string& location) {
     const url_parts from(url), to(location);

@@ -66,7 +66,8 @@ inline constexpr s3_reason s3_reasons[] = {
     {"PermanentRedirect", errc::invalid_option, s3_errors.wrong_region},
 };
 
-// Returns the error code of a response. The result is empty unless the code has 1 to 64 letters.
+// Returns the <Code> of an S3 error response. The result is empty unless the code consists of 1 to
+// 64 letters.
 inline std::string_view s3_code_of(std::string_view text) {
     const std::size_t begins = text.find("<Error");
     if (begins == text.npos) return {};
@@ -77,9 +78,9 @@ inline std::string_view s3_code_of(std::string_view text) {
     return word && code.size() <= 64 ? code : std::string_view();
 }
 
-// Classifies a response, and returns an empty `why` for a success. S3 can send an error body after
-// a 200 status. A 404 or 416 without an S3 error code says nothing about the object, because it may
-// come from a proxy.
+// Classifies an S3 response. The result's `why` holds no error if the request succeeded. S3 can
+// send an error body after a 200 status. A 404 or 416 without an S3 error code says nothing about
+// the object, because it may come from a proxy.
 inline s3_refusal s3_refusal_of(long status, std::string_view text) {
     const bool fine = status >= 200 && status < 300;
     if (fine && text.find("<Error") == text.npos) return {};
@@ -94,7 +95,8 @@ inline s3_refusal s3_refusal_of(long status, std::string_view text) {
     if (status == 401 || status == 403) return because(errc::unauthentic, s3_refused);
     if (status == 413) return because(errc::too_large, s3_refused);
     if (status == 507) return because(errc::no_space, s3_refused);
-    // 307 is a temporary redirect, and 409 is a conflict with a concurrent request.
+    // These statuses can indicate a temporary failure. Among them, 307 is a temporary redirect, and
+    // 409 is a conflict with a concurrent request.
     const bool passes = status < 300 || status == 307 || status == 408 || status == 409 ||
                         status == 429 || status >= 500;
     if (!passes) return because(errc::invalid_option, s3_refused);

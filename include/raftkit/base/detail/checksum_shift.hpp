@@ -1,7 +1,8 @@
 #pragma once
 // A table that gives the change of a CRC32C when 1,024 zero bytes are appended to its input.
-// crc32c() uses it to combine the three streams of a large input. The table is precomputed to save
-// compile time, and tests/base/checksum_tables_test.cpp verifies it.
+// crc32c() computes the CRCs of three parts of a large input in parallel, and combines them with
+// this table. The table is precomputed to save compile time, and
+// tests/base/checksum_tables_test.cpp verifies it.
 
 #include <raftkit/base/ordinal.hpp>
 

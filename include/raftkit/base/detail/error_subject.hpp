@@ -12,7 +12,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// The upper half of a `detail` that holds the id of a subject. No file offset is this large.
+// If the upper 32 bits of `error::detail` have this value, the field holds the id of a subject (the
+// text that names the error's file, address or options). No file offset is this large.
 inline constexpr u64 subject_mark = u64{0xfa11'ed00} << 32;
 constexpr bool is_subject(u64 number) noexcept { return number >> 32 == subject_mark >> 32; }
 // Returns the offset, index or node id in `why.detail`, or 0 if that field refers to a subject.
@@ -23,11 +24,14 @@ constexpr u64 number_in(const error& why) noexcept {
 inline constexpr std::size_t subjects_kept = 64;
 inline constexpr std::size_t subject_bytes_max = 240;  // a longer subject loses its beginning
 
-// Stores `subject`, and returns `why` with the subject's id in `detail`.
+// Stores `subject`, such as a file name, in the process-wide table of subjects. Returns `why` with
+// the id of the table entry in `detail`.
 error about(error why, std::string_view subject) noexcept;
-// Stores `subject` for an error whose `detail` already holds a number, and returns `why` unchanged.
+// Stores `subject`, such as a file name, for an error whose `detail` already holds a number.
+// Returns `why` unchanged; subject_of() finds the subject by that number, `where` and errno.
 error about_numbered(error why, std::string_view subject) noexcept;
-// Returns the subject of `why`, or "" if it has none, or if it was evicted or is ambiguous.
+// Returns the subject that was stored for `why`, such as a file name. Returns "" if there is none,
+// if newer subjects have overwritten it, or if several different subjects match the error.
 std::string subject_of(const error& why);
 
 }  // namespace detail

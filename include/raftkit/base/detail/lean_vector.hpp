@@ -1,9 +1,9 @@
 #pragma once
-// A substitute for std::vector that public types never expose. Each std::vector<T>
-// emits about a hundred functions; this class emits only the ones that are called, and grow().
-// Iterators are pointers. Sanitizers do not detect an access between size() and capacity(), but
-// assertion level 2 does. The code uses casts instead of std::move, which would add one function
-// for each type to an unoptimized build.
+// A substitute for std::vector that compiles faster. Public types never expose it. Each
+// std::vector<T> emits about a hundred functions; this class emits only the ones that are called,
+// and grow(). Iterators are pointers. Sanitizers do not detect an access between size() and
+// capacity(), but the library's assertions at level 2 do. The code uses casts instead of std::move,
+// which would add one function for each type to an unoptimized build.
 
 #include <cstddef>
 #include <cstring>

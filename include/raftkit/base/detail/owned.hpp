@@ -1,7 +1,8 @@
 #pragma once
 // A substitute for std::unique_ptr, for private members. It avoids <memory>, which adds 0.2 s to
-// the compilation of every translation unit, and about forty functions for each type. As with
-// std::unique_ptr, the owning class must define its destructor and moves where `T` is complete.
+// the compilation of every translation unit, and the roughly forty functions that std::unique_ptr
+// emits for each type. As with std::unique_ptr, the owning class must define its destructor and its
+// move operations where `T` is a complete type.
 
 #include <raftkit/base/detail/exchange.hpp>
 #include <raftkit/config.hpp>

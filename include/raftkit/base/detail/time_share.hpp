@@ -10,14 +10,15 @@ namespace detail {
 
 class time_share {
 public:
-    // Allows 1/`parts` of the thread's time, and up to `burst` at once after an idle period.
+    // Allows the work to use 1/`parts` of the thread's time on average. After an idle period, the
+    // work may run for up to `burst` without a pause.
     constexpr time_share(i64 parts, duration burst) noexcept : parts_(parts), burst_(burst) {}
 
     bool has_some(instant now) const noexcept { return again() <= now; }
     // Returns the time from which has_some() is true.
     instant again() const noexcept { return paid_at_ - burst_ * parts_; }
-    // Charges work that began at `from`. `took` is CPU time, so that the time during which the
-    // thread was descheduled is not charged.
+    // Deducts work that began at `from` from the budget. `took` is the work's CPU time, so that the
+    // time during which the thread was descheduled does not count.
     void spend(instant from, duration took) noexcept {
         paid_at_ = (paid_at_ < from ? from : paid_at_) + took * parts_;
     }

@@ -20,8 +20,9 @@ inline std::string_view take_line(std::string_view& text) noexcept {
 }
 
 inline std::string_view trimmed(std::string_view text) noexcept {
-    // Concatenated files contain byte order marks, text from web pages contains no-break and
-    // zero-width spaces, and the Windows `copy` command appends Ctrl-Z to a file.
+    // These invisible characters are trimmed. Concatenated files contain byte order marks, text
+    // from web pages contains no-break and zero-width spaces, and the Windows `copy` command
+    // appends Ctrl-Z to a file.
     constexpr std::string_view invisible[] = {" ",        "\t",           "\xef\xbb\xbf",
                                               "\xc2\xa0", "\xe2\x80\x8b", "\x1a"};
     for (std::size_t before = text.npos; text.size() != before;) {

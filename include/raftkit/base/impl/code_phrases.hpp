@@ -111,8 +111,9 @@ inline const char* remedy_of(int os, bool is_socket) noexcept {
     }
 }
 
-// Returns whether the text of a library `where` without a definition adds anything to the general
-// message of `code`.
+// Returns whether the message of an error with `code` should include the text of its `where`
+// string. This applies only to a `where` of the library that has no definition in detail/errors/.
+// The result is false if the general message of `code` already says enough.
 constexpr bool shows_cause(errc code) noexcept {
     switch (code) {
         case errc::reply_lost:

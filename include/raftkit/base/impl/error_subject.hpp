@@ -1,5 +1,6 @@
 #pragma once
-// The process-wide table that holds the subjects of recent errors and the strings of kept_text().
+// The process-wide table that holds the subjects of recent errors (their file names, addresses or
+// option values), and the strings that kept_text() has copied.
 
 #include <atomic>
 #include <cstring>
@@ -22,7 +23,8 @@ public:
                 numbered ? each.why.detail == why.detail : is_subject(each.why.detail);
             if (same_number && same_call(each.why, why) && each.name() == subject) found = &each;
         }
-        if (found == nullptr) {  // A repeated failure reuses its entry.
+        // Take a new entry only for a new failure. A repeated failure reuses its entry.
+        if (found == nullptr) {
             found = &entries_[next_++ % subjects_kept];
             if (!numbered) why.detail = subject_mark + ++last_id_;
             found->why = why;
@@ -38,7 +40,8 @@ public:
         if (!try_lock()) return {};
         entry found;
         for (const entry& each : entries_) {
-            // An offset does not identify an error, so `where` and errno must match as well.
+            // Unrelated errors can have the same number, such as a file offset, in `detail`. Unless
+            // `detail` is the id of a subject, `where` and errno must therefore match too.
             const bool same = each.size != 0 && each.why.detail == why.detail &&
                               (is_subject(why.detail) || same_call(each.why, why));
             if (!same) continue;
@@ -53,7 +56,8 @@ public:
         return std::string(found.name());
     }
 
-    // Never evicts a string, because an error may still point to it.
+    // Returns a permanent copy of `text`, or "" if the table is full or locked. A copy is never
+    // overwritten, because an error may still point to it.
     const char* keep(std::string_view text) noexcept {
         if (!try_lock()) return "";
         const char* found = "";
@@ -82,8 +86,8 @@ private:
     static bool same_call(const error& a, const error& b) noexcept {
         return a.where == b.where && a.os == b.os;
     }
-    // Spins only briefly. In a child that was forked while another thread held the lock, the lock
-    // is never released.
+    // Returns whether the lock was acquired. It gives up after a brief spin, because the lock is
+    // never released in a child process that was forked while another thread held it.
     bool try_lock() noexcept {
         for (int attempt = 0; attempt < 10'000; ++attempt) {
             if (!locked_.test_and_set(std::memory_order_acquire)) return true;

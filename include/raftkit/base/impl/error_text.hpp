@@ -1,5 +1,6 @@
 #pragma once
-// Finds the definition of an error and builds its message. base/README.md lists the rules.
+// Finds the definition of an error and builds its message. The section "Error messages" of
+// base/README.md has the rules for messages.
 
 #include <algorithm>
 #include <cstring>
@@ -24,7 +25,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// The definitions that apply to an error. `message.text` and `cause` are null if there is none.
+// Looks up the message and the cause that are defined for an error's `where` string. `message.text`
+// is null if no message is defined, and `cause` is null if no cause is defined.
 class error_lookup {
 public:
     [[gnu::cold]] explicit error_lookup(const error& why) noexcept {
@@ -35,7 +37,8 @@ public:
 
     phrase message;
     const char* cause = nullptr;
-    std::string_view details;  // the end of `where` if it was added at run time: " (index 7)"
+    // The suffix that was appended to `where` at run time, if any, such as " (index 7)".
+    std::string_view details;
 
 private:
     template <class... Group>
@@ -61,8 +64,9 @@ private:
     }
 };
 
-// A `where` without a definition is shown as it is, unless it begins with one of these names of
-// the library's components. In that case only the text after its colon is shown.
+// The prefixes of the `where` strings of the library's components. If a `where` has no definition
+// and begins with such a prefix, a message shows only the text after its colon. Other `where`
+// strings without a definition are shown unchanged.
 inline constexpr std::string_view component_prefixes[] = {
     "archive",  "bootstrap_from", "capture",         "chained",         "change_members",
     "chunk_p",  "code",           "configuration: ", "coordinator",     "copy_",
@@ -140,7 +144,8 @@ private:
             text_ += found.details;
             return;
         }
-        // The `where` of an invalid option is shown in full, because it begins with the option.
+        // The `where` of an invalid option is shown in full, because it begins with the option's
+        // name.
         if (why_.code != errc::invalid_option && begins_with_component(where))
             where = shows_cause(why_.code) ? without_component(where) : "";
         if (!where.empty()) text_.append(": ").append(where);

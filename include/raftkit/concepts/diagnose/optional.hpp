@@ -1,7 +1,8 @@
 #pragma once
-// Warns about optional members that a node would ignore, because the signature is wrong or the name
-// is a likely misspelling. The function might be an unrelated helper of a working component, so
-// this remains a warning even under -Werror. The conformance suites use the same lists of members.
+// Warns about an optional member function of a component that a node would ignore, because its
+// signature is wrong or its name is a likely misspelling. The function might be an unrelated helper
+// of a working component, so this remains a warning even under -Werror. The conformance test suites
+// use the same lists of optional members.
 
 #include <type_traits>
 
@@ -40,8 +41,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Whether a member pointer refers to a function of the component's author. raftkit's own base
-// classes specialize this to false, so that inherited functions cause no warning.
+// Whether a member pointer refers to a function that the component's author wrote. raftkit's own
+// base classes specialize this to false, so that inherited functions cause no warning.
 template <class Pointer>
 inline constexpr bool is_authors_function = std::is_member_function_pointer_v<Pointer>;
 

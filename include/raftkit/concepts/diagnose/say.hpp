@@ -1,7 +1,8 @@
 #pragma once
-// The macros that report a component's mistakes at compile time (concepts/diagnose.hpp). A concept
-// in `lax` is the one in `need` without noexcept and const, so that a missing member and a missing
-// qualifier get different messages. Only the diagnostics use the `lax` concepts.
+// The macros that report a component's mistakes at compile time (concepts/diagnose.hpp). Namespace
+// `need` has a concept for each required member, and namespace `lax` repeats it without requiring
+// noexcept and const. A missing member and a missing qualifier can thus get different messages.
+// Only the diagnostics use the `lax` concepts.
 
 #include <concepts>
 

@@ -11,11 +11,12 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace core {
 
-// Marks a term in which this node must not vote although it has not voted: an earlier directory of
-// its id may have.
+// The value of `voted_for` for a term in which this node has not voted, but must not vote. An
+// earlier data directory with the same node id may already have voted in that term.
 inline constexpr node_id vote_blocked{~u64{0}};
 
-// Whether `members` binds the id to a directory other than `incarnation`.
+// Returns whether `members` binds `id` to another data directory than the one that `incarnation`
+// identifies.
 inline bool names_other_directory(const configuration& members, node_id id,
                                   u64 incarnation) noexcept {
     const member* listed = members.find(id);
@@ -32,8 +33,10 @@ inline bool basic_consensus<Unused>::named_in(const configuration& members) cons
            same_directory(self->incarnation, who_.incarnation);
 }
 
-// M1. Version 0.2 set `joined` on wiped nodes that were replaying old configurations, so the flag
-// alone does not prove that this directory is a founder.
+// Returns whether this node may vote: it is a founder of the cluster, or the configuration names
+// its data directory (rule M1 in node/README.md). The `joined` flag alone does not prove that the
+// node is a founder, because version 0.2 also set it on wiped nodes that were replaying old
+// configurations.
 template <class Unused>
 inline bool basic_consensus<Unused>::may_vote() const noexcept {
     const configuration& now = members_.latest();
@@ -45,8 +48,10 @@ inline bool basic_consensus<Unused>::may_vote() const noexcept {
     return before != nullptr && named_in(*before);
 }
 
-// M2. Returns whether this node is a would-be founder. A node that started without a bootstrap
-// configuration never is: a configuration in its log that lists its id predates its directory.
+// Returns whether this node is a would-be founder: it has a bootstrap configuration, but has not
+// completed the cluster's first start (rule M2 in node/README.md). A node that started without a
+// bootstrap configuration is never one. If a configuration in its log lists its id, that
+// configuration refers to an earlier data directory.
 template <class Unused>
 inline bool basic_consensus<Unused>::waits_to_found() const noexcept {
     const configuration& now = members_.latest();
@@ -54,7 +59,8 @@ inline bool basic_consensus<Unused>::waits_to_found() const noexcept {
            now.find(who_.self)->incarnation == 0 && !is_superseded();
 }
 
-// A founder that has not joined may be a wiped voter, whose acknowledgements must not count.
+// Returns whether this node may acknowledge log entries. A node that is still waiting to bootstrap
+// the cluster may in fact be a wiped voter, whose acknowledgements must not count.
 template <class Unused>
 inline bool basic_consensus<Unused>::may_acknowledge() const noexcept {
     return !waits_to_found();
@@ -72,8 +78,9 @@ inline std::vector<node_id> basic_consensus<Unused>::waits_for() const {
     return missing;
 }
 
-// M2. Makes this node a founder once all other voters have registered it. Waiting for only a
-// majority would allow two leaders in one term.
+// Makes this node a founder of the cluster once all other voters have durably recorded its data
+// directory (rule M2 in node/README.md). Waiting for only a majority would allow two leaders in one
+// term.
 template <class Unused>
 inline void basic_consensus<Unused>::try_join() noexcept {
     if (!waits_to_found() || !(options_.founds_cluster || founding_seen_)) return;
@@ -90,8 +97,9 @@ inline void basic_consensus<Unused>::try_join() noexcept {
     if (started_ && is_only_voter(members_.latest(), who_.self)) timer_.run_out(now_);
 }
 
-// Records that `by` is campaigning or leading. A voter does that only if it was told to found the
-// cluster or has seen another voter do so, which allows this node to join as a founder too.
+// Records that the node `by` is campaigning or leading. A voter campaigns only if it was told to
+// bootstrap the cluster, or has seen another voter campaign. The campaign therefore proves that the
+// cluster is being bootstrapped, and allows this node to become a founder too.
 template <class Unused>
 inline void basic_consensus<Unused>::note_campaign(node_id by) noexcept {
     if (options_.founds_cluster || !members_.latest().votes(by)) return;
@@ -99,10 +107,12 @@ inline void basic_consensus<Unused>::note_campaign(node_id by) noexcept {
     try_join();
 }
 
-// Gives up founding the cluster and makes this node a newcomer. A log that holds entries, or begins
-// with a backup, is a prefix of the cluster's log and is kept. An empty log loses its bootstrap
-// configuration, in an earlier batch than the peer book, so that 0.2 cannot use it after a
-// downgrade.
+// Gives up bootstrapping the cluster, so that this node waits to be added by a leader. Returns
+// false, and changes nothing, if the node cannot give up, for example because it may already vote.
+//
+// A log that holds entries, or begins with a backup, is a prefix of the cluster's log and is kept.
+// An empty log loses its bootstrap configuration. That change is persisted before the `newcomer`
+// flag, so that version 0.2 cannot use the configuration after a downgrade.
 template <class Unused>
 inline bool basic_consensus<Unused>::forget_first_list() noexcept {
     if (!running() || may_vote() || fence_.up() || is_superseded()) return false;
@@ -116,8 +126,9 @@ inline bool basic_consensus<Unused>::forget_first_list() noexcept {
     return true;
 }
 
-// M8. Durably marks this directory as superseded. The mark is an entry for the node's own id in the
-// peer book, which otherwise has no such entry.
+// Durably marks this data directory as superseded: the real cluster knows this node's id by another
+// directory (rule M8 in node/README.md). The mark is stored in the peer book, the table of the
+// peers' directories, as an entry for the node's own id. The book has no such entry otherwise.
 template <class Unused>
 inline void basic_consensus<Unused>::mark_superseded(node_id reported_by) noexcept {
     if (!running() || is_superseded()) return;
@@ -129,8 +140,9 @@ inline void basic_consensus<Unused>::mark_superseded(node_id reported_by) noexce
 
 // ---- whose messages count ----
 
-// M4. Returns whether this node's configuration is known to be current. That holds for a leader
-// that is in contact with a quorum, and for a follower that has caught up with a live leader.
+// Returns whether this node's configuration is known to be current (rule M4 in node/README.md).
+// That holds for a leader that is in contact with a quorum, and for a follower that has caught up
+// with a live leader.
 template <class Unused>
 inline bool basic_consensus<Unused>::membership_is_current() const noexcept {
     const instant since = now_ - options_.election_timeout_min;
@@ -142,11 +154,14 @@ inline bool basic_consensus<Unused>::membership_is_current() const noexcept {
            log_.term_at(commit_) == hard_.term && may_vote();
 }
 
-// M3. An id is bound to the directory that the configuration names, or else to the first one that
-// was seen. forget_removed() keeps the peer book in line with the configuration.
+// Returns whether to accept a message, given the sender's data directory (rule M3 in
+// node/README.md). A node id is bound to the directory that the configuration names, or else to the
+// first one that this node saw. `book_` stores these bindings, and forget_removed() keeps them
+// consistent with the configuration.
 template <class Unused>
 inline bool basic_consensus<Unused>::accepts_sender(const envelope& mail) noexcept {
-    if (mail.incarnation == 0) return true;  // The host has no incarnations.
+    // Incarnation 0 means that data directories are not identified, so there is nothing to check.
+    if (mail.incarnation == 0) return true;
     return book_.find(mail.peer) == mail.incarnation || accepts_new_incarnation(mail);
 }
 
@@ -158,12 +173,14 @@ template <class Unused>
                            ? !same_directory(known, mail.incarnation)
                            : names_other_directory(members_.latest(), mail.peer, mail.incarnation);
     if (other) return accepts_other_directory(mail);
-    // A higher count in the same directory means that the peer was repaired or asks to return.
+    // The low bits of an incarnation increase when the peer's data directory is repaired, or when
+    // it asks to rejoin after a wipe. A lower incarnation of the same directory is therefore stale.
     if (mail.incarnation < known) return false;
     const bool full = known == 0 && book_.incarnations.size() >= book_entries_max;
     if (full && !forget_stranger()) return false;
     register_directory(mail.peer, mail.incarnation);
-    // The acknowledgements of an earlier incarnation do not hold for this one.
+    // Forget the peer's replication progress, because its new incarnation may lack entries that the
+    // earlier one acknowledged.
     progress* each = peer(mail.peer);
     if (each != nullptr && (known != 0 || each->match())) reset_progress(*each);
     return true;
@@ -183,10 +200,11 @@ inline void basic_consensus<Unused>::register_directory(node_id id, u64 incarnat
     book_changed();
 }
 
-// M4. Returns whether the sender's directory may have replaced a member's. A directory that founded
-// a cluster is never a replacement: its log belongs to another history, whose indexes and terms may
-// coincide with ours. A node that may not vote cannot tell and has nothing to lose, so it accepts
-// any sender as a possible replacement.
+// Returns whether the sender's data directory may have replaced a member's directory (rule M4 in
+// node/README.md). A directory that bootstrapped a cluster is never a replacement: its log belongs
+// to another history, whose indexes and terms may coincide with this node's. A node without the
+// right to vote cannot tell the difference and has nothing to lose, so it treats every sender as a
+// possible replacement.
 template <class Unused>
 inline bool basic_consensus<Unused>::may_be_replacement(const envelope& mail) const noexcept {
     const auto declared = [&](const auto& each) {
@@ -196,8 +214,10 @@ inline bool basic_consensus<Unused>::may_be_replacement(const envelope& mail) co
            asks_to_return(mail.incarnation) || detail::some_of(replacements_, declared);
 }
 
-// M3 and M4. Votes and acknowledgements of another directory never count. But this node may have
-// missed a replacement, so it listens to a candidate or leader whose log is ahead of its own.
+// Returns whether to accept a message from another data directory than the one that the sender's id
+// is bound to (rules M3 and M4 in node/README.md). Votes and acknowledgements from such a directory
+// never count. But this node may have missed the replacement of a member, so it can accept a
+// candidate or leader whose log is ahead of its own.
 template <class Unused>
 inline bool basic_consensus<Unused>::accepts_other_directory(const envelope& mail) noexcept {
     if (mail.peer == leader() && same_directory(mail.incarnation, unlisted_leader_)) return true;
@@ -212,7 +232,9 @@ inline bool basic_consensus<Unused>::accepts_other_directory(const envelope& mai
     if (!may_vote()) return false;
     const auto* introduction = std::get_if<introduce>(&mail.body);
     if (now.find(mail.peer) == nullptr) {
-        // M5. A late message of a removed member can put its old directory back into the peer book.
+        // The sender is not a member, but its id can still be bound to an old directory, because a
+        // late message of a removed member restores that binding. Answer its introduction by saying
+        // that the cluster already exists (rule M5 in node/README.md).
         if (!now.index || introduction == nullptr || introduction->answer) return false;
         send_now<introduce>(mail.peer,
                             answer_introduction(mail.incarnation, verdict::already_founded, {}));
@@ -231,8 +253,10 @@ inline bool basic_consensus<Unused>::accepts_other_directory(const envelope& mai
     return false;
 }
 
-// M4. A leader that is not a member either joined while this node was away, or leads another
-// cluster with the same id. The introduction lets it report that this directory is superseded.
+// Returns whether to accept an AppendEntries from the leader `from` (rule M4 in node/README.md). A
+// leader that is not a member either joined while this node was offline, or leads another cluster
+// with the same cluster id. A rejected leader is sent an `introduce` message, so that it can answer
+// if it knows this node's id by another data directory.
 template <class Unused>
 [[gnu::noinline]] inline bool basic_consensus<Unused>::accepts_leader(
     node_id from, const append_request& request) noexcept {
@@ -246,9 +270,11 @@ template <class Unused>
 
 // ---- introductions ----
 
-// Sends the introductions that are due, once per heartbeat interval. A would-be founder asks the
-// other voters to register it, and asks its leader whether the cluster already exists. A fenced
-// node makes itself known to its leader, and a node that has lost its state requests a snapshot.
+// Sends the `introduce` messages that are due, once per heartbeat interval. A node that is waiting
+// to bootstrap the cluster asks the other voters to record its data directory, and asks its leader
+// whether the cluster already exists. A fenced node, which may have lost acknowledged entries in a
+// repair, announces itself to its leader. A node that has lost the contents of its state machine
+// requests a snapshot.
 template <class Unused>
 inline void basic_consensus<Unused>::introduce_self() noexcept {
     if (now_ < introduce_at_) return;
@@ -272,7 +298,8 @@ inline void basic_consensus<Unused>::introduce_self() noexcept {
     if (recovers || !may_vote()) touch();
 }
 
-// Handles an introduction or its answer.
+// Handles an `introduce` message: a peer's request to record its data directory, or the answer to
+// this node's request.
 template <class Unused>
 inline void basic_consensus<Unused>::handle_introduction(node_id from,
                                                          const introduce& who) noexcept {
@@ -285,8 +312,9 @@ inline void basic_consensus<Unused>::handle_introduction(node_id from,
                             answer_introduction(book_.find(from), verdict::sender_was_added, {}));
         touch();
     }
-    // Ignore an answer that this node does not need. Peers of protocol version 1 send one in reply
-    // to the version marker, and the term in a removed node's answer must not depose a leader.
+    // Ignore an answer that this node does not need. A peer of protocol version 1 sends such an
+    // answer because it mistakes this node's version announcement for an introduction. Also, the
+    // term in the answer of a removed node must not depose a leader.
     if (!waits_to_found() && !fence_.up() && !flow_.machine_lost) return;
     if (!outcome) return reject();
     if (who.term > hard_.term) become_follower(who.term, {});
@@ -306,14 +334,16 @@ inline void basic_consensus<Unused>::handle_introduction(node_id from,
     try_join();
 }
 
-// M5. A registration helps the asker to found a cluster, so only a voter gets one, and only from a
-// node that is a founder or a named member itself.
+// Answers a peer's request to record its data directory (rule M5 in node/README.md). The answer
+// `registered` helps the peer to bootstrap a cluster, so only a voter receives it. This node
+// answers only if it may vote, or is itself waiting to bootstrap the cluster.
 template <class Unused>
 inline void basic_consensus<Unused>::answer_introduction_of(node_id from,
                                                             const introduce& question) noexcept {
     if (progress* each = peer(from)) {
         each->present = true;
-        // `lacks` is where the asker's log begins, which is committed, so it cannot exceed ours.
+        // `lacks` is the index at which the sender's log begins. That index is committed, so a
+        // valid value cannot exceed this node's last index.
         if (question.lacks && question.lacks <= log_.last_index()) each->lack(question.lacks);
     }
     touch();
@@ -331,16 +361,18 @@ inline void basic_consensus<Unused>::answer_introduction_of(node_id from,
     const bool repaired = leads() && listed != nullptr && (asker & repair_count_mask) != 0;
     if (repaired && !now.votes(from)) answer(verdict::repaired_learner);
     if (now.votes(from)) answer(verdict::registered);
-    // The leader also releases a named founder, which may be waiting for a founder that is gone.
+    // The leader also sends `already_founded` to a voter whose data directory the configuration
+    // names. That voter may still be waiting for the answer of a founder that is gone.
     const bool named = listed != nullptr && listed->incarnation != 0;
     if (now.index && (!now.votes(from) || (named && leads()))) answer(verdict::already_founded);
 }
 
 // ---- the peer book ----
 
-// Evicts the oldest non-member from the peer book, and returns false if there is none. The book is
-// bounded because any sender that knows the cluster id can claim any node id. Members, leaving
-// members, the leader and the recipient of this node's vote are never evicted.
+// Removes the oldest non-member from the peer book, the table of the peers' data directories.
+// Returns false if there is none. The book is bounded because any sender that knows the cluster id
+// can claim any node id. Members, leaving members, the leader and the recipient of this node's vote
+// are never removed.
 template <class Unused>
 inline bool basic_consensus<Unused>::forget_stranger() noexcept {
     const configuration& now = members_.latest();
@@ -357,14 +389,18 @@ inline bool basic_consensus<Unused>::forget_stranger() noexcept {
     return false;
 }
 
-// An id that has left a committed configuration may return with another directory. A directory that
-// the newest configuration names wins over the book even before it is committed: truncation cannot
-// bring the old one back, because an id is added again only after its removal is committed.
+// Updates the peer book, the table of the peers' data directories, to match the configuration. An
+// id whose removal is committed loses its entry, because it may return with another directory.
+//
+// An entry is also dropped if the newest configuration names another directory, even before that
+// configuration is committed. Truncating the log cannot bring the old directory back, because an id
+// is added again only after its removal is committed.
 template <class Unused>
 inline void basic_consensus<Unused>::forget_removed() noexcept {
     const configuration& now = members_.latest();
     if (now.members.empty() || is_superseded()) return;
-    // A founder that loses its vote can regain it only as an added member (M4, M8).
+    // A founder that stops being a voter can become one again only like any added member (rules M4
+    // and M8 in node/README.md).
     if (now.index && !now.votes(who_.self) && !std::exchange(book_.newcomer, true)) book_changed();
     const bool agreed = !now.joint && now.index <= commit_;
     const std::size_t gone = detail::drop_few(book_.incarnations, [&](const auto& known) {

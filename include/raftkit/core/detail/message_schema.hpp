@@ -23,17 +23,19 @@ namespace detail {
 
 /// Encodes an integer in a single byte.
 struct as_byte {};
-/// Encodes a number that must have the same value in every frame.
+/// Encodes a constant, such as a magic number. Decoding fails if the message has another value.
 struct as_constant {};
-/// Encodes a byte string with its size, so that a second one can follow it in the frame's tail.
+/// Encodes a byte string with its size, so that a second byte string can follow it in the
+/// variable-length tail of the message.
 struct with_size {};
-/// Encodes a one-byte value as a tagged record in the tail of an extension message.
+/// Encodes a one-byte value as an optional, tagged record in the variable-length tail of an
+/// extension message (core/note.hpp).
 struct as_record {
     u16 tag = 0;
     u8 default_value = 0;  // The record is omitted for this value.
 };
 
-/// A field together with one of the encodings above.
+/// A field together with its encoding: `as_byte`, `as_constant`, `with_size` or `as_record`.
 template <class Field, class Encoding>
 struct encoded {
     Field& field;
@@ -42,7 +44,7 @@ struct encoded {
 template <class Field, class Encoding>
 encoded(Field&, Encoding) -> encoded<Field, Encoding>;
 
-/// Gives a schema the number that identifies its message type in a frame header.
+/// Gives a schema its kind: the number that identifies the message type on the wire.
 template <auto Kind>
 struct with_kind {
     static constexpr u8 kind = static_cast<u8>(Kind);
@@ -77,7 +79,7 @@ template <class Body, class Visitor>
     }
 }
 
-/// Whether an alternative of `Variant` has the given frame kind.
+/// Returns whether `kind` is the wire number of one of the message types in `Variant`.
 template <class Variant, std::size_t Index = 0>
 constexpr bool has_kind(u8 kind) noexcept {
     if constexpr (Index + 1 < std::variant_size_v<Variant>) {
@@ -86,8 +88,8 @@ constexpr bool has_kind(u8 kind) noexcept {
     return kind == kind_of<std::variant_alternative_t<Index, Variant>>;
 }
 
-/// Calls `visitor` with a default message of the alternative that has the given frame kind, and
-/// returns the visitor's result. Requires has_kind<Variant>(kind).
+/// Calls `visitor` with a default-constructed message of the type in `Variant` whose wire number is
+/// `kind`, and returns the visitor's result. Requires has_kind<Variant>(kind).
 template <class Variant, std::size_t Index = 0, class Visitor>
 auto dispatch_on_kind(u8 kind, const Visitor& visitor) noexcept {
     using body = std::variant_alternative_t<Index, Variant>;

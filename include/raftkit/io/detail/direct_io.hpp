@@ -13,8 +13,8 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 // A page-aligned buffer that fork() does not make copy-on-write. open(2) warns against direct I/O
-// from copy-on-write memory while another thread forks, as fork_image does. Pages that are never
-// touched use no memory.
+// from copy-on-write memory while another thread forks, and fork_image forks to write a snapshot.
+// Pages that are never touched use no memory.
 class direct_buffer {
 public:
     static constexpr std::size_t huge_page_bytes = 2u << 20;
@@ -55,8 +55,9 @@ private:
     mutable_byte_span mapped_, bytes_;
 };
 
-// Copies data that only the device will read. Large copies use non-temporal stores, which halves
-// the time, because cache lines that the device has read need not be fetched to be overwritten.
+// Copies data that only the storage device will read. Large copies use non-temporal stores, which
+// halves the time: an ordinary store would first have to fetch each cache line that the device has
+// read since the previous copy.
 inline void copy_for_device(std::byte* to, byte_span from) noexcept {
 #if defined(__x86_64__)
     using lane = long long __attribute__((vector_size(16)));

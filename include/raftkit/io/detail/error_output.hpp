@@ -16,9 +16,9 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Returns false if the line was dropped. It uses a single write(), so that lines from several
-// processes do not interleave. The poll also detects a pipe without a reader, which would raise
-// SIGPIPE.
+// Writes `line` to stderr, and returns false if it was dropped. A single write() is used, so that
+// lines from several processes do not interleave. The preceding poll() also detects a pipe without
+// a reader, for which write() would raise SIGPIPE.
 inline bool write_error_output(std::string_view line) noexcept {
     pollfd log{STDERR_FILENO, POLLOUT, 0};
     if (::poll(&log, 1, 0) <= 0 || (log.revents & (POLLERR | POLLHUP | POLLNVAL)) != 0)

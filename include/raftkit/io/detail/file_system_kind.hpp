@@ -31,15 +31,16 @@ inline file_system_kind file_system_at(const char* path) noexcept {
     return file_system_kind::other;
 }
 
-// Returns whether overwriting a file allocates new blocks, as on btrfs, OpenZFS and NILFS. Filling
-// a file in advance reserves no space there, and according to their documentation neither does
-// fallocate.
+// Returns whether overwriting a file at `path` allocates new blocks, as on btrfs, OpenZFS and
+// NILFS. On those file systems, filling a file in advance reserves no space for later writes.
+// According to their documentation, fallocate does not reserve it either.
 inline bool copies_on_write(const char* path) noexcept {
     return file_system_at(path) == file_system_kind::copies_on_write;
 }
 
-// Returns true for ext4 and XFS, which overwrite blocks in place directly from the caller's memory.
-// Other file systems copy on write, cache the file anyway, or leave the decision to a server.
+// Returns whether `path` is on a file system that benefits from O_DIRECT. ext4 and XFS do, because
+// they overwrite blocks in place directly from the caller's memory. Other file systems copy on
+// write, cache the file anyway, or leave the caching to a file server.
 inline bool suits_direct_writes(const char* path) noexcept {
     return file_system_at(path) == file_system_kind::overwrites_in_place;
 }

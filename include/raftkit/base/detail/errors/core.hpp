@@ -8,7 +8,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Callers compare this `where` by address. Unlike a literal, an array has only one address.
+// Callers recognize this error by comparing the address in `error::where`. The string is a named
+// array because equal string literals may have different addresses.
 inline constexpr char no_quorum_where[] =
     "core.change_members: the members that answer would be no majority";
 

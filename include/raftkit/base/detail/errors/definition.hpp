@@ -51,14 +51,16 @@ struct option_value {
 // Separates the values of options in an error's subject.
 inline constexpr char value_separator = '\x1f';
 
-// If `Complete` is true, `text` and `remedy` are the whole message. Otherwise `text` is a cause,
-// which follows the general text of the error code.
+// Associates an error's `where` string with the text that people see. If `Complete` is true, `text`
+// and `remedy` are the entire message. Otherwise `text` states only a cause, which is appended to
+// the general message of the error code.
 template <bool Complete>
 struct error_definition {
     const char* where = "";
     const char* text = "";
     const char* remedy = "";
-    bool (*only_if)(const error&) noexcept = nullptr;  // limits the message to some errors
+    // If this is set, the message applies only to the errors for which it returns true.
+    bool (*only_if)(const error&) noexcept = nullptr;
     bool complete = Complete;
 
     constexpr operator const char*() const noexcept { return where; }
@@ -73,9 +75,10 @@ struct error_definition {
     }
 };
 
-// The base of a group of definitions. to_string() reads a group as an array, so a group must have
-// no other data members. A definition can take the `where` of an earlier one, to give that `where`
-// both a cause and a message, or several messages. The last message that applies is used.
+// The base class of a group of error definitions. to_string() reads a group as an array, so a group
+// must have no other data members. Several definitions can share one `where` string, to give it
+// both a cause and a message, or several messages. If several messages apply to an error, the last
+// one is used.
 struct error_group {
     using cause = error_definition<false>;
     using message = error_definition<true>;

@@ -1,5 +1,6 @@
 #pragma once
-// The errors about invalid options. Each `%` shows one of the values that are passed to with().
+// The errors about invalid options. Each `%` in a text is a placeholder for one of the option
+// values that are passed to error_definition::with().
 
 #include <raftkit/base/detail/errors/definition.hpp>
 

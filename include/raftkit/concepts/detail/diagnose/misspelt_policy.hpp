@@ -1,11 +1,12 @@
 #pragma once
 // Detects misspelled members in a Policies struct. A policy is overridden by redeclaring its
 // member, so a misspelled name would compile and be ignored. C++20 cannot list member names, but
-// aggregate initialization reveals member types. A struct that contains a trigger without declaring
-// `trigger` has misspelled the name.
+// aggregate initialization reveals member types. For example, if a struct has a member whose type
+// is a snapshot trigger, but declares no member named `trigger`, the name is misspelled.
 //
-// The type proves nothing for executors, because an application may keep one there for its own
-// jobs. An executor whose name is a likely misspelling of `apply_on` or `work_on` causes a warning.
+// Executors cannot be checked by type, because an application may keep an executor for its own jobs
+// in the struct. Instead, an executor causes a warning if its name is a likely misspelling of
+// `apply_on` or `work_on`.
 
 #include <type_traits>
 #include <utility>
@@ -80,7 +81,8 @@ struct used_element {
     }
 
 private:
-    // This is private, not deleted. Otherwise clang would initialize the element's own members.
+    // The conversion to a misspelled policy is private instead of deleted. If it were deleted,
+    // clang would fall back on initializing the element's own members (brace elision).
     template <class Element>
         requires(is_misspelt<Policies, Level, std::remove_cv_t<Element>>())
     operator Element() const;
@@ -115,7 +117,8 @@ constexpr bool has_misspelt_policy() noexcept {
     }
 }
 
-// Has the same interface as a RAFTKIT_OPTIONAL description, so that warn_of_near_miss() accepts it.
+// Describes likely misspellings of `apply_on` and `work_on`. It has the same interface as the
+// structs that RAFTKIT_OPTIONAL defines, so that warn_of_near_miss() accepts it.
 struct misspelt_executor {
     template <class Policies>
     static constexpr bool found = false;

@@ -129,7 +129,8 @@ struct diagnose_snapshot_store {
     static_assert(said_of_near_misses<S>(optional_in_store::all{}));
     static constexpr bool said = true;
 };
-// This check is separate, because a borrowed store need not be movable.
+// Checks that a store that the node owns is movable. This is separate from the other checks of a
+// store, because a store that is only borrowed need not be movable.
 template <class S>
 struct diagnose_owned_store {
     RAFTKIT_SAY(std::is_move_constructible_v<S>,

@@ -70,7 +70,8 @@ constexpr bool said_of_restore_writer() noexcept {
     }
     return true;
 }
-// Checks the optional members that simple state machines may have as well.
+// Checks the optional members, such as digest(), that both a full StateMachine and a simple state
+// machine may have.
 template <class M>
 struct diagnose_machine_extras {
     RAFTKIT_SAY(

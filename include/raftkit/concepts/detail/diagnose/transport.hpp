@@ -68,8 +68,9 @@ struct diagnose_drain {
                          "result<void> attach(poller&)");
     static constexpr bool said = true;
 };
-// Checks drain() if the transport appears to be pollable. A node that cannot call drain() would
-// wait for posted messages, and never receive any.
+// Checks the declaration of drain() if the transport has attach() or drain(), and so appears to be
+// pollable. If drain() were declared wrongly, the node would not call it. The node would instead
+// wait for the transport to post messages to it, and would never receive any.
 template <class T>
 constexpr bool said_of_drain() noexcept {
     if constexpr (need::transport_attach<T> || lax::drain<T>) return diagnose_drain<T>::said;
