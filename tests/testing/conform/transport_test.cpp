@@ -4,6 +4,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <thread>
 
 #include <raftkit/testing/conform/transport.hpp>
@@ -418,4 +419,17 @@ TEST_CASE("what is wrong about a transport's notes is caught by name") {
         noting_places places(how);
         conform::detail::transport_notes(places, report).run();
     });
+}
+
+TEST_CASE("the transport conformance suite sends a message of every type") {
+    std::set<std::size_t> control, bulk;
+    for (const auto& sample : conform::every_kind_of_mail(10)) {
+        if (sample.bulk()) {
+            bulk.insert(std::get<bulk_message>(sample.body).index());
+        } else {
+            control.insert(std::get<message>(sample.body).index());
+        }
+    }
+    CHECK(control.size() == std::variant_size_v<message>);
+    CHECK(bulk.size() == std::variant_size_v<bulk_message>);
 }
