@@ -8,10 +8,12 @@ struct new_message {
 };
 
 #ifdef FIXED
+namespace raftkit::detail {
 template <>
-struct raftkit::detail::message_schema<new_message> : with_kind<18> {
+struct message_schema<new_message> : with_kind<18> {
     static void fields(auto& m, auto list) { list(m.term); }
 };
+}  // namespace raftkit::detail
 #endif
 
 void write(const std::variant<timeout_now, new_message>& body, encoded_frame& into) {

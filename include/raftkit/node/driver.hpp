@@ -1,6 +1,7 @@
 #pragma once
 // The node's event loop. The driver passes events to the consensus core and the core's effects to
-// the components. It decides only the order of this work; the objects in detail/ own the state.
+// the components. It decides the order of this work, and stops the node after a fatal error. The
+// objects in detail/ own the state.
 //
 //   poll():  events, messages, requests ─▶ core ─▶ effects: send, apply, write ─▶ completions
 //                       ▲                                                             │
@@ -68,7 +69,7 @@ public:
         }
 
         requests_.complete_expired();
-        peers_.flush();
+        flush_transport();
         if (log_.tick()) flush_disk();
         if (parts_.closing) advance_close();
         if constexpr (types::peers::has_extensions) {
@@ -273,14 +274,14 @@ private:
         if (todo.has & effects::sending) {
             for (const envelope& each : todo.send) parts_.transport.send(each);
         }
-        peers_.flush();
+        flush_transport();
         if (todo.has & effects::applying) {
             for (const run_view& entries : todo.apply)
                 requests_.proposals.pass_to_applier(entries, parts_.queue);
         }
         if (todo.has & effects::reading) {
             for (const read_ready& ready : todo.reads) requests_.reads.on_read_ready(ready);
-            peers_.flush();  // The ReadIndex replies must not wait for the disk.
+            flush_transport();  // The ReadIndex replies must not wait for the disk.
         }
         if (todo.has & effects::persisting) write_log(todo.persist);
         log_.load_and_compact(todo);
@@ -288,6 +289,10 @@ private:
         if (uses_disk && !log_.try_defer_flush()) flush_disk();
         if (rare) run_rare_effects(todo);
         return true;
+    }
+
+    void flush_transport() noexcept {
+        if (parts_.transport_open) detail::transport_adapter::flush(parts_.transport);
     }
 
     void write_log(persist_batch batch) noexcept {

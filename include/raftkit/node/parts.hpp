@@ -21,14 +21,14 @@ struct node_parts : detail::node_state {
     using policies_type = Policies;
 
     /// Stores only a reference to `node_policies`, which need not be constructed yet.
-    node_parts(node_options initial, Storage log, Transport network, StateMachine state_machine,
-               SnapshotStore store, Policies& node_policies)
+    node_parts(const node_options& initial, Storage log, Transport network,
+               StateMachine state_machine, SnapshotStore store, Policies& node_policies)
         : storage(std::move(log)),
           transport(std::move(network)),
           machine(std::move(state_machine)),
           snapshots(std::move(store)),
           policies(node_policies) {
-        options = std::move(initial);
+        options = initial;
         is_witness = detail::keeps_no_state(machine);
         machine_needs_time = detail::needs_time(machine);
         reply_converter = detail::reply_codec_of(machine);

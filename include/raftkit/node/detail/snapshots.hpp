@@ -10,6 +10,8 @@
 //
 // These objects share a snapshot_context and never call the manager. Only the event loop may call
 // any of them.
+//
+// Invariant: when advance() returns, no order is left to execute.
 
 #include <optional>
 #include <type_traits>
@@ -277,6 +279,7 @@ private:
             for (; at < actions.orders.size(); ++at) execute_order(std::move(actions.orders[at]));
         } while (make_deferred_calls());
         shipper_.send_messages();
+        RAFTKIT_ASSERT(at == actions.orders.size());
         actions.clear();
     }
 

@@ -85,6 +85,7 @@ public:
                 transport_.send_note({to, state_.self.incarnation, body});
         }
     }
+    /// Sends the extension messages that the transport has gathered, without waiting for more.
     void flush() noexcept {
         if (state_.transport_open) transport_adapter::flush(transport_);
     }
