@@ -1,0 +1,25 @@
+#include <serving/client_memory.hpp>
+
+#include <doctest/doctest.h>
+
+TEST_CASE("a shortage of client memory is timed from its start, and anew after it has ended") {
+    using raftkit::seconds;
+    const raftkit::instant start{};
+    serving::client_memory memory(1000);
+    raftkit::u64 client = 0;
+
+    memory.change(client, 1000);
+    CHECK_FALSE(memory.is_stuck(start, seconds(0)));
+
+    memory.change(client, 1001);
+    CHECK_FALSE(memory.is_stuck(start + seconds(1), seconds(5)));
+    CHECK(memory.is_stuck(start + seconds(6), seconds(5)));
+    CHECK_FALSE(memory.is_stuck(start + seconds(6), seconds(15)));
+    CHECK(memory.is_stuck(start + seconds(16), seconds(15)));
+
+    memory.change(client, 0);
+    CHECK_FALSE(memory.is_stuck(start + seconds(17), seconds(5)));
+    memory.change(client, 2000);
+    CHECK_FALSE(memory.is_stuck(start + seconds(18), seconds(5)));
+    CHECK(memory.is_stuck(start + seconds(23), seconds(5)));
+}
