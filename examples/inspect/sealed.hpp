@@ -19,7 +19,8 @@ std::optional<u64> key_of(const snapshot_manifest& stored);
 /// encrypting store keeps such data among its complete snapshots.
 bool is_unfinished(const snapshot_manifest& stored);
 
-/// Decrypts a manifest or a reader. Fails with `unauthentic` if the key is missing or wrong.
+/// Decrypts a manifest or a reader, or returns it unchanged if it is not encrypted. Fails with
+/// `unauthentic` if the key is missing or wrong.
 result<snapshot_manifest> unsealed(const snapshot_manifest& stored);
 result<snapshot_reader_t> unsealed(result<snapshot_reader_t> stored);
 

@@ -32,7 +32,7 @@ public:
     /// write() with an empty span when the socket is writable.
     bool unsent() const;
 
-    /// Returns the size of the buffer for unsent output.
+    /// Returns the bytes allocated for the TLS send and receive buffers, or 0 without TLS.
     std::size_t memory() const;
     /// Returns whether the client's certificate is still valid under the current CA certificates.
     bool still_trusted();

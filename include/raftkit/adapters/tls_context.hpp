@@ -314,9 +314,9 @@ inline verdict context::own_fault(const std::string& own_name, i64 now) const {
     return dates ? dates : judge_usage(leaf(), asked);
 }
 
-// Follows this side's certificate chain from the leaf towards the root. Between nodes, the chain
-// ends at the first issuer that is in the CA file, as it does when judge() verifies it. Clients
-// have their own CA files, so they may need every intermediate that this side sends.
+// Finds the earliest expiry in this side's certificate chain, walking from the leaf to the root.
+// Between nodes, the walk stops at the first issuer that is in the CA file, as verification does.
+// For clients it covers every intermediate, because their CA files may differ from this side's.
 inline std::vector<ending> context::endings() const {
     if (leaf() == nullptr) return {};
     ending own{from_.cert_file, inner::expiry_of(leaf())};

@@ -48,8 +48,9 @@ inline introduce answer_introduction(u64 asker, verdict outcome, term_t term) no
     return answer;
 }
 
-/// Decodes the verdict of an `introduce` answer. Returns nullopt if the answer was meant for an
-/// incarnation other than `own`, such as an earlier data directory of this node.
+/// Decodes the verdict of an `introduce` answer. Returns nullopt if the message is not an answer,
+/// or was meant for an incarnation other than `own`, such as an earlier data directory of this
+/// node.
 inline std::optional<verdict> verdict_of(const introduce& answer, u64 own) noexcept {
     if (!answer.answer) return std::nullopt;
     // Incarnation 0 means that data directories are not identified, so none is ever rejected.

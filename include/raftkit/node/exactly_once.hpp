@@ -187,7 +187,7 @@ private:
     inner inner_;
     once::table table_{Bounds};
     // True once the cluster has enabled core::trait_keyed. Every command then starts with a header
-    // that carries its request id.
+    // that carries its request id, if it has one.
     bool framed_ = false;
     // True once the cluster has enabled core::trait_portable_replies. The table then stores replies
     // without padding or pointers.

@@ -114,7 +114,7 @@ public:
                                 snapshot_actions& out) {
         RAFTKIT_ASSERT(phase_ == save_phase::capturing);
         // Only the requests that are waiting now can share this capture. A later request may have
-        // seen writes that the image lacks.
+        // seen writes that the image lacks. With on_busy::queue, only the first request gets it.
         if (options_.snapshot_on_busy == on_busy::queue && !waiting_.empty()) {
             sharing_.clear();
             sharing_.push_back(waiting_.front());

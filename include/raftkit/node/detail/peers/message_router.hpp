@@ -100,8 +100,9 @@ public:
     void on_extension_message(const core::note_envelope& message) noexcept {
         const node_id from = message.peer;
         if (!from || from == state_.self.self) return;
-        // A node that uses a member's id with a different data directory is not that member. It
-        // receives no entries, so its reads and forwarded requests are rejected.
+        // A node that uses a member's id with a different data directory is not that member.
+        // Reject its reads and forwarded requests, because it would wait for log entries that it
+        // never receives.
         const u64 recorded = state_.core ? state_.core->peers().find(from) : 0;
         const bool known = recorded == 0 || message.incarnation == 0 ||
                            same_directory(recorded, message.incarnation);

@@ -1,7 +1,7 @@
 #pragma once
-// Checks for conform/snapshot_store.hpp that cover leftover(), which offers the chunks of an
-// interrupted snapshot install for reuse. Like a real install, the checks call leftover() before
-// they create the writer, whether or not an earlier install is suspended.
+// The conformance checks of leftover(), which conform/snapshot_store.hpp runs. leftover() offers
+// the chunks of a suspended snapshot install for reuse. Like a real install, the checks call it
+// before they create the writer, even if no install is suspended.
 
 #include <raftkit/testing/conform/report.hpp>
 #include <raftkit/testing/conform/snapshot_store.hpp>
