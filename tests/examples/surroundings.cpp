@@ -248,10 +248,6 @@ void secures(tcp_options options) {
 }
 #endif
 
-error raises_error(u32 priority) {
-#include <example/include/raftkit/base/detail/errors/definition.hpp>
-}
-
 void takes_chrono(drive::loop<kv_node>& loop, testing::sim_seat& seat, testing::scheduler& time,
                   testing::core_member& core, std::chrono::seconds span) {
     loop.stop(span);
@@ -264,4 +260,8 @@ void takes_chrono(drive::loop<kv_node>& loop, testing::sim_seat& seat, testing::
     seat.slow_disk(span, span);
     core.pause(span);
     time.after(span, 0, [] {});
+}
+
+error raises_error(u32 priority) {
+#include <example/include/raftkit/base/detail/errors/definition.hpp>
 }
