@@ -70,6 +70,24 @@ TEST_CASE("a full follower removes the entries of an AppendEntries but keeps the
     CHECK(trimmed->term == request.term);
 }
 
+TEST_CASE("after a rejection for space, a follower accepts only entries that continue its log") {
+    with_log node;
+    block_pool pool;
+    const run stored = entries_of(pool, 1, 3, 1), next = entries_of(pool, 4, 4, 2);
+    node.receive(2, append_of(1, {}, stored.view(), 0));
+    REQUIRE(node.core->status().last == index_t{3});
+    node.storage.free_bytes = 0;
+    REQUIRE(node.admission.trim_if_full(append_of(2, {{3}, {1}}, next.view(), 0)));
+
+    // The follower has an entry at index 3, but not the one of term 2 that this request follows.
+    node.storage.free_bytes = 1'000'000;
+    const auto trimmed = node.admission.trim_if_full(append_of(2, {{3}, {2}}, next.view(), 0));
+    REQUIRE(trimmed);
+    CHECK(trimmed->entries.empty());
+    CHECK(trimmed->previous == log_id{});
+    CHECK_FALSE(node.admission.trim_if_full(append_of(2, {{3}, {1}}, next.view(), 0)));
+}
+
 TEST_CASE("a batch of proposals asks the storage for space only a few times") {
     with_log node;
     node.become_leader();
