@@ -154,8 +154,7 @@ std::map<std::string, std::string> shipped_headers() {
         for (const auto& each :
              fs::recursive_directory_iterator(root / "include/raftkit" / folder)) {
             // Those stand for parts, and have no behaviour of their own.
-            const bool stands_in =
-                each.path().string().find("/compiled/") != std::string::npos;
+            const bool stands_in = each.path().string().find("/compiled/") != std::string::npos;
             if (each.path().extension() == ".hpp" && !stands_in)
                 all[each.path().string()] = tidy::code_of(read(each.path()));
         }
