@@ -12,7 +12,7 @@ bench_packages=(libbenchmark-dev libraft-dev libuv1-dev)
 # Prints the Debian packages that one step needs.
 packages_of() { # step
     case $1 in
-        main | layer) say "${main_packages[@]}" ;;
+        main | layer | portable) say "${main_packages[@]}" ;;
         extended) say "${extended_packages[@]}" ;;
         gcc) say "${build_packages[@]}" g++ ;;
         lint) say "${build_packages[@]}" git clang-format-16 clang-tidy-16 flake8 mypy ;;
@@ -20,6 +20,7 @@ packages_of() { # step
         fuzz | asan | tsan) say "${build_packages[@]}" libclang-rt-16-dev ;;
         asan_all) say "${extended_packages[@]}" libclang-rt-16-dev ;;
         release | benches | seeds) say "${extended_packages[@]}" "${bench_packages[@]}" ;;
+        platforms) say clang-16 qemu-user ;;
         browser) say "${main_packages[@]}" chromium chromium-driver ;;
         mutants) say "${main_packages[@]}" ;;
     esac
@@ -47,6 +48,10 @@ needs_conan() {
     ! command -v conan >/dev/null && [[ ! -x build/tools/bin/conan ]] && command -v micromamba >/dev/null
 }
 
+needs_platform_tools() { # steps...
+    [[ " $* " == *" platforms "* && ! -x build/platform-tools/bin/zig ]] && command -v micromamba >/dev/null
+}
+
 announce_installs() { # steps...
     local missing
     mapfile -t missing < <(missing_packages "$@")
@@ -54,6 +59,9 @@ announce_installs() { # steps...
         say "These Debian packages will be installed with apt-get: ${missing[*]}"
     else
         say "All Debian packages that these steps need are installed."
+    fi
+    if needs_platform_tools "$@"; then
+        say "micromamba will install zig, g++ and clang from conda-forge into build/platform-tools."
     fi
     runs_extended_tests "$@" || return 0
     say "npm will install the libraries of tests/e2e/clients/package-lock.json into that directory."
@@ -109,6 +117,10 @@ install_for() { # steps...
     announce_installs "$@"
     mapfile -t missing < <(missing_packages "$@")
     ((${#missing[@]} == 0)) || install_packages "${missing[@]}" || return
+    if needs_platform_tools "$@"; then
+        micromamba create -y -q -p build/platform-tools -c conda-forge zig gxx_linux-64 \
+            clangxx=22 libcxx-devel=22 >>"$logs/install.log" 2>&1 || { tail -n 20 "$logs/install.log" && return 1; }
+    fi
     runs_extended_tests "$@" || return 0
     if needs_conan; then
         micromamba create -y -q -p build/tools -c conda-forge conan >>"$logs/install.log" 2>&1

@@ -17,8 +17,8 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
 
 main_steps=(main)
-ci_steps=("${main_steps[@]}" extended gcc lint headers fuzz asan tsan)
-long_steps=("${ci_steps[@]}" release seeds benches asan_all browser mutants)
+ci_steps=("${main_steps[@]}" extended gcc portable lint headers fuzz asan tsan)
+long_steps=("${ci_steps[@]}" release platforms seeds benches asan_all browser mutants)
 layers=(base core io port concepts policy storage snapshot transport session node testing paper compiled
         adapters compat kvd sqlited inspect backup fuzz models project)
 
@@ -128,6 +128,20 @@ step_layer() {
 
 # The other steps use clang, but users build the example servers with g++.
 step_gcc() { build gcc kvd kvload sqlited inspect && ((passed += 1)); }
+
+# Runs the code that macOS and FreeBSD use instead of epoll, eventfd and timerfd.
+step_portable() {
+    build portable raftkit_layer_io raftkit_layer_transport ${long:+raftkit_layer_node kvd kvload inspect kvd_faults} &&
+        run_ctest portable -R "^(io/|transport/${long:+|node/(drive/|open)|e2e/failover\$})"
+}
+
+step_platforms() {
+    if [[ -x build/platform-tools/bin/zig ]]; then
+        run_counted tests/portability/run.sh
+    else
+        not_run+=("platforms: micromamba is needed to install zig and the newest compilers")
+    fi
+}
 
 step_lint() { run_counted tests/lint/run.py ${long:+--thorough}; }
 

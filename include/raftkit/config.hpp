@@ -1,11 +1,23 @@
 #pragma once
-// Version, ABI namespace, assertion level and compiled part: the only configuration macros of the
-// kit. No macro changes the layout of a type; those that change behaviour are part of the inline
-// namespace, so that two translation units that disagree fail to link instead of violating the
-// one-definition rule.
+// The version and the configuration macros of the library. Every macro that changes behaviour is
+// part of the name of the inline namespace, so that two translation units that disagree fail to
+// link instead of violating the one-definition rule.
 
 #if __cplusplus < 202002L
 #error "raftkit needs C++20: compile with -std=c++20"
+#endif
+#if __SIZEOF_POINTER__ < 8
+// Unlike #error, a missing header stops the compiler, so no misleading errors follow.
+#include "raftkit needs a 64-bit target"
+#endif
+
+// RAFTKIT_PORTABLE makes a build on Linux use the code that other systems use, to test that code.
+#if defined(__linux__) && !defined(RAFTKIT_PORTABLE)
+#define RAFTKIT_DETAIL_LINUX 1
+#define RAFTKIT_DETAIL_ABI(name) name
+#else
+#define RAFTKIT_DETAIL_LINUX 0
+#define RAFTKIT_DETAIL_ABI(name) name##_portable
 #endif
 
 #define RAFTKIT_VERSION_MAJOR 0
@@ -41,13 +53,13 @@
 #endif
 
 #if defined(RAFTKIT_COMPILED) && RAFTKIT_ASSERT_LEVEL == 2
-#define RAFTKIT_ABI_NAMESPACE v0_scanned_with_RAFTKIT_COMPILED
+#define RAFTKIT_ABI_NAMESPACE RAFTKIT_DETAIL_ABI(v0_scanned_with_RAFTKIT_COMPILED)
 #elif defined(RAFTKIT_COMPILED)
-#define RAFTKIT_ABI_NAMESPACE v0_checked_with_RAFTKIT_COMPILED
+#define RAFTKIT_ABI_NAMESPACE RAFTKIT_DETAIL_ABI(v0_checked_with_RAFTKIT_COMPILED)
 #elif RAFTKIT_ASSERT_LEVEL == 2
-#define RAFTKIT_ABI_NAMESPACE v0_scanned
+#define RAFTKIT_ABI_NAMESPACE RAFTKIT_DETAIL_ABI(v0_scanned)
 #else
-#define RAFTKIT_ABI_NAMESPACE v0_checked
+#define RAFTKIT_ABI_NAMESPACE RAFTKIT_DETAIL_ABI(v0_checked)
 #endif
 
 #define RAFTKIT_NAMESPACE_BEGIN \

@@ -262,6 +262,7 @@ struct said {
 
 }  // namespace
 
+#if RAFTKIT_DETAIL_LINUX
 extern "C" int sync_file_range(int fd, off64_t offset, off64_t bytes, unsigned how) {
     if (range_says.fails()) return -1;
     return static_cast<int>(::syscall(SYS_sync_file_range, fd, offset, bytes, how));
@@ -297,6 +298,12 @@ TEST_CASE("a system without write_behind syncs instead; every other errno is a l
         }
     }
 }
+
+#else
+extern "C" int fsync(int fd) {
+    return sync_says.fails() ? -1 : static_cast<int>(::syscall(SYS_fsync, fd));
+}
+#endif
 
 TEST_CASE("a file whose sync failed is never said to be on the disk") {
     scratch directory;

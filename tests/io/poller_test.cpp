@@ -185,7 +185,20 @@ TEST_CASE("a waker ends the sleep of a poller from another thread") {
     loop.remove(woken);
 }
 
-#if defined(__linux__)
+TEST_CASE("wake_by() shortens only the next wait, and the earliest request applies") {
+    poll_poller loop;
+    const instant begun = monotonic_now(), late = soon();
+    loop.wake_by(begun + milliseconds(5));
+    loop.wake_by(late);
+    REQUIRE(loop.wait(begun, late));
+    const instant woken = monotonic_now();
+    CHECK(woken >= begun + milliseconds(5));
+    CHECK(woken < late);
+    REQUIRE(loop.wait(woken, woken + milliseconds(20)));
+    CHECK(monotonic_now() >= woken + milliseconds(20));
+}
+
+#if RAFTKIT_DETAIL_LINUX
 TEST_CASE("a poller can be watched by another one") {
     poller inner, outer;
     REQUIRE(inner.open());

@@ -56,6 +56,7 @@ TEST_CASE("a thread that cannot start says so and can be started later") {
     CHECK(runs == 1);
 }
 
+#if RAFTKIT_DETAIL_LINUX
 TEST_CASE("batch scheduling is asked for once and inherited by the threads that are begun later") {
     int policies[2] = {-1, -1};
     thread outer;
@@ -78,3 +79,25 @@ TEST_CASE("batch scheduling is asked for once and inherited by the threads that 
     CHECK(policies[1] == SCHED_BATCH);
     CHECK(::sched_getscheduler(0) == SCHED_OTHER);  // this one was not asked
 }
+#else
+TEST_CASE("a thread gets a stack of 8 MiB even if the system's default is smaller") {
+    pthread_attr_t usual, small;
+    REQUIRE(::pthread_getattr_default_np(&usual) == 0);
+    ::pthread_attr_init(&small);
+    ::pthread_attr_setstacksize(&small, 512 << 10);
+    REQUIRE(::pthread_setattr_default_np(&small) == 0);
+    std::size_t stack_bytes = 0;
+    thread measuring;
+    CHECK(measuring.start(
+        [](void* into) noexcept {
+            pthread_attr_t own;
+            ::pthread_getattr_np(::pthread_self(), &own);
+            ::pthread_attr_getstacksize(&own, static_cast<std::size_t*>(into));
+            ::pthread_attr_destroy(&own);
+        },
+        &stack_bytes));
+    measuring.join();
+    ::pthread_setattr_default_np(&usual);
+    CHECK(stack_bytes >= 8 << 20);
+}
+#endif

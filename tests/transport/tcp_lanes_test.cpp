@@ -300,7 +300,10 @@ TEST_CASE(
     rlimit old{};
     ::getrlimit(RLIMIT_NOFILE, &old);
     rlimit none = old;
-    none.rlim_cur = 0;
+    // The limit is the lowest free descriptor. poll(2) would reject a limit of 0.
+    const int lowest_free = ::dup(STDERR_FILENO);
+    ::close(lowest_free);
+    none.rlim_cur = static_cast<rlim_t>(lowest_free);
     ::setrlimit(RLIMIT_NOFILE, &none);
     const u64 calls = net.calls;
     const instant begun = monotonic_now();
@@ -315,6 +318,18 @@ TEST_CASE(
     CHECK(net.calls - calls < 30);
     waiting.say_hello(3, 1);
     REQUIRE(net.until([&] { return net.a.states == "2+3+"; }));
+}
+
+TEST_CASE("a transport ends the poller's wait when it is time to reconnect") {
+    network net;
+    tcp_options options;
+    options.addresses = {{{2}, net.reserve_address()}};  // Nothing listens there.
+    tcp_node& dialling = net.add(who(1), options);
+    // Each wait would last until `late` if the transport did not end it.
+    const instant late = monotonic_now() + testing_support::hang_timeout;
+    while (dialling.transport.counters().dials < 3 && monotonic_now() < late)
+        net.turn(late - monotonic_now());
+    CHECK(monotonic_now() < late);
 }
 
 // Scenario H114.

@@ -54,7 +54,7 @@ constexpr u32 crc32c_table(byte_span bytes, u32 seed = 0) noexcept {
 }
 
 #if defined(__x86_64__)
-#define RAFTKIT_CRC_TARGET [[gnu::target("sse4.2")]]
+#define RAFTKIT_CRC_TARGET [[gnu::target("sse4.2,crc32")]]
 #elif defined(__ARM_FEATURE_CRC32)
 #define RAFTKIT_CRC_TARGET
 #endif

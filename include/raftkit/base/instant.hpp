@@ -30,8 +30,9 @@ struct duration {
         constexpr i64 most = std::numeric_limits<i64>::max();
         constexpr long double tick = 1e9L * Chrono::period::num / Chrono::period::den;
         const long double exact = static_cast<long double>(time.count()) * tick;
-        if (exact > 0) return {exact < most ? static_cast<i64>(exact + 0.5L) : most};
-        if (exact < 0) return {exact > -most ? static_cast<i64>(exact - 0.5L) : -most};
+        constexpr auto limit = static_cast<long double>(most);
+        if (exact > 0) return {exact < limit ? static_cast<i64>(exact + 0.5L) : most};
+        if (exact < 0) return {exact > -limit ? static_cast<i64>(exact - 0.5L) : -most};
         return {};
     }
     // An aggregate can have no converting constructor, but `options.close_timeout = 5s` works.

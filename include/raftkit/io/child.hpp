@@ -21,7 +21,7 @@
 #include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/base/result.hpp>
 
-#if defined(__linux__)
+#if RAFTKIT_DETAIL_LINUX
 #include <sys/prctl.h>
 #endif
 
@@ -95,11 +95,12 @@ namespace detail {
 [[noreturn]] inline void end_child(bool well) noexcept { ::_exit(well ? 0 : 1); }
 
 inline void close_all_but(int kept) noexcept {
-    const long most = ::sysconf(_SC_OPEN_MAX);
-#if defined(__GLIBC__) && __GLIBC_PREREQ(2, 34)
+#if defined(__FreeBSD__) || (RAFTKIT_DETAIL_LINUX && __GLIBC__ * 100 + __GLIBC_MINOR__ >= 234)
     const auto fd = static_cast<unsigned>(kept);
     if ((fd <= 3 || ::close_range(3, fd - 1, 0) == 0) && ::close_range(fd + 1, ~0u, 0) == 0) return;
 #endif
+    // sysconf(_SC_OPEN_MAX) is not used, because it can be practically unlimited on macOS.
+    const int most = ::getdtablesize();
     for (int each = 3; each < most; ++each) {
         if (each != kept) ::close(each);
     }
@@ -116,7 +117,7 @@ result<child_output> run_in_child(Write&& write) noexcept {
     (void)::fcntl(ends[1], F_SETFD, FD_CLOEXEC);
     const pid_t child = ::fork();
     if (child == 0) {
-#if defined(__linux__)
+#if RAFTKIT_DETAIL_LINUX
         ::prctl(PR_SET_PDEATHSIG, SIGKILL);
 #endif
         detail::close_all_but(ends[1]);

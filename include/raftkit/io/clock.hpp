@@ -37,12 +37,12 @@ struct reading {
 using clock = reading (*)() noexcept;
 
 inline reading so_far() noexcept {
-#if defined(__linux__)
+#if RAFTKIT_DETAIL_LINUX
     const instant before = monotonic_now();
     const instant all{detail::clock_ns(CLOCK_BOOTTIME)};
     return {all - monotonic_now(), all - before};
 #else
-    return {};  // on macOS monotonic_now() goes on
+    return {};  // The manuals of macOS and FreeBSD say that CLOCK_MONOTONIC keeps running.
 #endif
 }
 

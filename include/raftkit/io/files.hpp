@@ -199,6 +199,18 @@ inline bool says_no_such_call(int os) noexcept {
     return os == ENOSYS || os == EPERM || os == EINVAL || os == EOPNOTSUPP || os == ESPIPE;
 }
 
+// Makes the data and the metadata of a file or a directory durable. Returns 0 on success.
+//
+// On macOS, fsync leaves the data in the drive's volatile cache. A file system that lacks
+// F_FULLFSYNC therefore fails here, because falling back to fsync could lose acknowledged entries.
+inline int full_sync(int fd) noexcept {
+#if defined(__APPLE__)
+    return ::fcntl(fd, F_FULLFSYNC) == -1 ? -1 : 0;
+#else
+    return ::fsync(fd);
+#endif
+}
+
 inline int open_file(const char* path, int flags, u32 permissions = 0) noexcept {
     return detail::descriptors_for_files.open_with(
         [&] { return ::open(path, flags, static_cast<mode_t>(permissions)); });
@@ -242,7 +254,7 @@ inline result<u64> posix_files::read_at(handle& file, u64 offset, mutable_byte_s
 
 inline result<void> posix_files::write_at(handle& file, u64 offset,
                                           std::span<const byte_span> pieces) noexcept {
-    constexpr std::size_t vectors_max = 1024;  // IOV_MAX of Linux; less elsewhere only costs calls
+    constexpr std::size_t vectors_max = 1024;  // IOV_MAX on Linux, macOS and FreeBSD
     std::array<iovec, vectors_max> vectors;
     detail::piece_cursor cursor(pieces);
     while (!cursor.at_end()) {
@@ -265,10 +277,11 @@ inline result<void> posix_files::write_at(handle& file, u64 offset,
 inline result<void> posix_files::sync_data(handle& file) noexcept {
     if (file.lost_ != 0)
         return detail::handle_error(detail::io_errors.earlier_write_lost, file.lost_, file.fd());
-#if defined(__APPLE__)
-    const int failed = ::fcntl(file.fd(), F_FULLFSYNC);
-#else
+#if RAFTKIT_DETAIL_LINUX
     const int failed = ::fdatasync(file.fd());
+#else
+    // On FreeBSD, fdatasync does not store the metadata that is needed to read the data back.
+    const int failed = detail::full_sync(file.fd());
 #endif
     return failed != 0 ? lost(file, detail::io_errors.sync) : error{};
 }
@@ -280,7 +293,7 @@ inline result<void> posix_files::sync_data(handle& file) noexcept {
 }
 
 inline result<void> posix_files::write_behind(handle& file, u64 upto, u64 behind) noexcept {
-#if defined(SYNC_FILE_RANGE_WRITE)
+#if RAFTKIT_DETAIL_LINUX && defined(SYNC_FILE_RANGE_WRITE)
     const auto settled = static_cast<off_t>(upto - std::min(upto, behind));
     const auto fresh = static_cast<off_t>(upto) - settled;
     // Nothing is waited for here, so no error is taken away from sync_data().
@@ -380,7 +393,7 @@ inline result<void> posix_files::sync_directory(const std::string& path) noexcep
     const posix_file directory(detail::open_file(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (!directory.is_open())
         return detail::path_error(detail::io_errors.sync_directory, errno, path);
-    if (::fsync(directory.fd()) != 0)
+    if (detail::full_sync(directory.fd()) != 0)
         return detail::path_error(detail::io_errors.sync_directory, errno, path);
     return {};
 }

@@ -18,7 +18,7 @@
 #include <raftkit/base/result.hpp>
 #include <raftkit/io/watcher.hpp>
 
-#if defined(__linux__)
+#if RAFTKIT_DETAIL_LINUX
 #include <sys/epoll.h>
 #endif
 
@@ -67,6 +67,7 @@ public:
     // Sleeps until something is ready or the deadline is reached, then calls every ready watcher
     // once. Returns how many were called; a signal ends the sleep with 0.
     result<u32> wait(instant now, instant deadline) noexcept {
+        deadline = earliest(deadline, std::exchange(wake_by_, never));
         fds_.clear();
         turn_.clear();
         for (const interest& each : watched_) {
@@ -94,6 +95,8 @@ public:
         turn_.clear();
         return called;
     }
+    /// Makes the next call of wait() return by `at`, even if its own deadline is later.
+    void wake_by(instant at) noexcept { wake_by_ = earliest(wake_by_, at); }
     int fd() const noexcept { return -1; }  // poll(2) has none: cannot be nested
 
 private:
@@ -111,9 +114,10 @@ private:
     detail::lean_vector<interest> watched_;
     detail::lean_vector<pollfd> fds_;
     detail::lean_vector<watcher*> turn_;  // same order as fds_
+    instant wake_by_ = never;
 };
 
-#if defined(__linux__)
+#if RAFTKIT_DETAIL_LINUX
 class poller {
 public:
     poller() noexcept = default;

@@ -72,7 +72,7 @@ namespace detail {
 
 // A new socket, or one from accept, must neither block nor leak into child processes.
 inline result<tcp_socket> open_tcp(int family) noexcept {
-#if defined(SOCK_NONBLOCK)
+#if defined(SOCK_NONBLOCK) && !defined(RAFTKIT_PORTABLE)
     tcp_socket made(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (!made.is_open()) return socket_error(io_errors.socket_open, errno);
 #else
@@ -85,7 +85,7 @@ inline result<tcp_socket> open_tcp(int family) noexcept {
 }
 
 inline int accept_nonblocking(int listener) noexcept {
-#if defined(__linux__)
+#if defined(SOCK_NONBLOCK) && !defined(RAFTKIT_PORTABLE)
     return ::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
 #else
     const int fd = ::accept(listener, nullptr, nullptr);
@@ -182,7 +182,7 @@ inline result<u64> send_some(const tcp_socket& to, std::span<const byte_span> pi
     }
     msghdr gathered{};
     gathered.msg_iov = vectors.data();
-    gathered.msg_iovlen = count;
+    gathered.msg_iovlen = static_cast<decltype(gathered.msg_iovlen)>(count);
     for (;;) {
         // One piece is what a server mostly has to say: the plain call reads no headers.
         const auto taken =
@@ -212,16 +212,26 @@ inline result<void> set_nodelay(const tcp_socket& on) noexcept {
 }
 
 inline result<void> set_silence_limit(const tcp_socket& on, u32 seconds_max) noexcept {
-    bool set = detail::set_number(on.fd(), SOL_SOCKET, SO_KEEPALIVE, 1);
-#if defined(__linux__)
-    const int third = static_cast<int>(seconds_max / 3 > 0 ? seconds_max / 3 : 1);
-    set = set && detail::set_number(on.fd(), IPPROTO_TCP, TCP_KEEPIDLE, third) &&
-          detail::set_number(on.fd(), IPPROTO_TCP, TCP_KEEPINTVL, third) &&
-          detail::set_number(on.fd(), IPPROTO_TCP, TCP_KEEPCNT, 2) &&
-          detail::set_number(on.fd(), IPPROTO_TCP, TCP_USER_TIMEOUT,
-                             static_cast<int>(seconds_max * 1000));
+#if defined(__APPLE__)
+    constexpr int idle_option = TCP_KEEPALIVE;
 #else
-    (void)seconds_max;
+    constexpr int idle_option = TCP_KEEPIDLE;
+#endif
+    const auto set_tcp = [&](int name, u32 value) {
+        return detail::set_number(on.fd(), IPPROTO_TCP, name, static_cast<int>(value));
+    };
+    const u32 third = seconds_max / 3 > 0 ? seconds_max / 3 : 1;
+    bool set = detail::set_number(on.fd(), SOL_SOCKET, SO_KEEPALIVE, 1) &&
+               set_tcp(idle_option, third) && set_tcp(TCP_KEEPINTVL, third) &&
+               set_tcp(TCP_KEEPCNT, 2);
+    // Keepalive probes are sent only on an idle connection. These options limit the time for which
+    // sent data may stay unacknowledged.
+#if defined(TCP_USER_TIMEOUT)
+    set = set && set_tcp(TCP_USER_TIMEOUT, seconds_max * 1000);
+#elif defined(TCP_RXT_CONNDROPTIME)
+    set = set && set_tcp(TCP_RXT_CONNDROPTIME, seconds_max);
+#elif defined(TCP_MAXUNACKTIME)
+    (void)set_tcp(TCP_MAXUNACKTIME, seconds_max);  // FreeBSD 13 rejects this option.
 #endif
     if (set) return {};
     return detail::socket_error(detail::io_errors.silence_limit, errno);

@@ -14,11 +14,13 @@ RAFTKIT_NAMESPACE_BEGIN
 // From here on the calling thread, and every thread that it starts, waits for its turn once woken
 // instead of taking the processor from who woke it (Linux: SCHED_BATCH; needs no privilege). For a
 // loop whose clients share its processors: a client that writes many requests ends its round first,
-// so that they arrive as one group, not as one and the rest.
+// so that they arrive as one group, not as one and the rest. Does nothing on other systems.
 inline result<void> use_batch_scheduling() noexcept {
+#if RAFTKIT_DETAIL_LINUX
     const sched_param unused{};
     const int failure = ::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &unused);
     if (failure != 0) return error{errc::io, failure, detail::io_errors.thread_scheduling};
+#endif
     return {};
 }
 
@@ -52,11 +54,22 @@ inline result<void> thread::start(void (*body)(void* with) noexcept, void* with)
     RAFTKIT_ASSERT(!running_);
     body_ = body;
     with_ = with;
+    pthread_attr_t attributes;
+    ::pthread_attr_init(&attributes);
+#if !RAFTKIT_DETAIL_LINUX || !defined(__GLIBC__)
+    // The thread runs the application's state machine. Use the 8 MiB that are usual with glibc,
+    // because other defaults are much smaller: 512 KiB on macOS.
+    constexpr std::size_t stack_bytes_min = 8 << 20;
+    std::size_t stack_bytes = 0;
+    ::pthread_attr_getstacksize(&attributes, &stack_bytes);
+    if (stack_bytes < stack_bytes_min) ::pthread_attr_setstacksize(&attributes, stack_bytes_min);
+#endif
     sigset_t all, before;
-    ::sigfillset(&all);
+    sigfillset(&all);                               // Unqualified, because it is a macro on macOS.
     ::pthread_sigmask(SIG_SETMASK, &all, &before);  // a thread inherits the mask of its maker
-    const int failure = ::pthread_create(&id_, nullptr, &thread::run, this);
+    const int failure = ::pthread_create(&id_, &attributes, &thread::run, this);
     ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+    ::pthread_attr_destroy(&attributes);
     if (failure != 0) return error{errc::io, failure, detail::io_errors.thread_start};
     running_ = true;
     return {};

@@ -1,7 +1,7 @@
 #pragma once
 // An alarm as a descriptor, so that a part of the loop can be woken at its own time without a say
 // in the loop's deadline. timerfd on Linux; elsewhere there is none, fd() stays -1, and the owner
-// looks at the clock when it is called.
+// calls poller::wake_by() instead.
 
 #include <errno.h>
 #include <unistd.h>
@@ -12,7 +12,7 @@
 #include <raftkit/base/instant.hpp>
 #include <raftkit/base/result.hpp>
 
-#if defined(__linux__)
+#if RAFTKIT_DETAIL_LINUX
 #include <sys/timerfd.h>
 #endif
 
@@ -29,7 +29,7 @@ public:
     }
 
     result<void> open() noexcept {
-#if defined(__linux__)
+#if RAFTKIT_DETAIL_LINUX
         if (fd_ >= 0) return {};
         fd_ = ::timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
         if (fd_ < 0) return error{errc::io, errno, detail::io_errors.timer_open};
@@ -41,7 +41,7 @@ public:
     void arm(instant at) noexcept {
         if (at == armed_for_) return;
         armed_for_ = at;
-#if defined(__linux__)
+#if RAFTKIT_DETAIL_LINUX
         itimerspec wanted{};
         if (at != never) {
             const i64 ns = at.ns > 0 ? at.ns : 1;  // zero would disarm

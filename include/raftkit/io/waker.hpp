@@ -10,7 +10,7 @@
 #include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/base/result.hpp>
 
-#if defined(__linux__)
+#if RAFTKIT_DETAIL_LINUX
 #include <sys/eventfd.h>
 #else
 #include <fcntl.h>
@@ -33,7 +33,7 @@ public:
     // Opening twice is fine.
     result<void> open() noexcept {
         if (fd_ >= 0) return {};
-#if defined(__linux__)
+#if RAFTKIT_DETAIL_LINUX
         fd_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
         if (fd_ < 0) return error{errc::io, errno, detail::io_errors.waker_open};
         write_fd_ = fd_;

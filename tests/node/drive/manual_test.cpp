@@ -11,6 +11,25 @@
 
 using namespace node_tests;
 
+#if !RAFTKIT_DETAIL_LINUX
+TEST_CASE("without epoll, a node does not open with a descriptor that would never be readable") {
+    test_hub hub;
+    plain_disk disk;
+    recorder heard;
+    test_policies rules;
+    rules.observer.to = &heard;
+    node_options options;
+    options.who.self = {1};
+    options.bootstrap = voters({1});
+    test_node alone(options, plain_storage(disk), heard_transport(hub, heard),
+                    testing::register_map{}, memory_snapshots(), std::move(rules));
+    drive::manual<test_node> drive(alone);
+    const error why = drive.open_with_descriptor().why();
+    CHECK(why.code == errc::invalid_option);
+    CHECK(to_string(why).find("Use drive::loop") != std::string::npos);
+    CHECK(drive.open());
+}
+#else
 TEST_CASE("the descriptor becomes readable when another thread submits") {
     test_hub hub;
     plain_disk disk;
@@ -129,3 +148,4 @@ TEST_CASE(
     }
     CHECK(polls <= 101);
 }
+#endif

@@ -2,12 +2,12 @@
 // Detects the file system properties that matter for the write-ahead log. Network file systems, and
 // all file systems on operating systems other than Linux, are classified as `other`.
 
-#if defined(__linux__)
+#include <raftkit/config.hpp>
+
+#if RAFTKIT_DETAIL_LINUX
 #include <linux/magic.h>
 #include <sys/vfs.h>
 #endif
-
-#include <raftkit/config.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -16,7 +16,7 @@ namespace detail {
 enum class file_system_kind : unsigned char { other, overwrites_in_place, copies_on_write };
 
 inline file_system_kind file_system_at(const char* path) noexcept {
-#if defined(__linux__)
+#if RAFTKIT_DETAIL_LINUX
     constexpr unsigned zfs_magic = 0x2fc12fc1;  // OpenZFS is not in the kernel's headers
     struct statfs seen {};
     if (::statfs(path, &seen) != 0) return file_system_kind::other;

@@ -89,7 +89,7 @@ inline result<void> resolver::ask(u64 key, const std::string& address) noexcept 
     ::pthread_attr_init(&alone);
     ::pthread_attr_setdetachstate(&alone, PTHREAD_CREATE_DETACHED);
     sigset_t all, before;
-    ::sigfillset(&all);
+    sigfillset(&all);  // Unqualified, because it is a macro on macOS.
     // Block all signals in the new thread, so that they reach the application's own threads.
     ::pthread_sigmask(SIG_SETMASK, &all, &before);
     pthread_t id{};

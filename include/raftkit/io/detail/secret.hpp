@@ -17,7 +17,10 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 inline void wipe(void* bytes, std::size_t size) noexcept {
-    if (size != 0) ::explicit_bzero(bytes, size);
+    if (size == 0) return;
+    ::memset(bytes, 0, size);
+    // macOS has no explicit_bzero. This barrier keeps the compiler from removing the memset.
+    asm volatile("" : : "r"(bytes) : "memory");
 }
 
 // Compares in constant time, so that the duration does not reveal where the strings differ.

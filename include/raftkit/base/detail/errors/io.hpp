@@ -36,6 +36,9 @@ inline constexpr struct io_error_group : error_group {
     message poller_add{"io/poller.add", "can't wait for network events"};
     message poller_change{"io/poller.change", poller_add.text};
     message poller_open{"io/poller.open", poller_add.text};
+    message poller_without_descriptor{"io/poller.fd",
+        "the node can't provide a file descriptor for another event loop, because that needs epoll",
+        "Use drive::loop or open() on this system"};
     message poller_wait{"io/poller.wait", poller_add.text};
     message is_directory{"io/private_file: a directory", "[@|the path] is a directory",
         "Give the path of a file"};

@@ -34,6 +34,8 @@ public:
     // clock for slices and stamps.
     result<void> open_with_descriptor() {
         if (result<void> done = poller_.open(); !done) return done.why();
+        if (poller_.fd() < 0)
+            return error{errc::invalid_option, 0, detail::io_errors.poller_without_descriptor};
         if (result<void> done = node_.inbox().open(); !done) return done.why();
         wakes_.fd = node_.inbox().wake_fd();
         wakes_.ready = [](watcher&, u32) noexcept {};

@@ -85,7 +85,7 @@ inline std::string sim_seat::log_surplus(index_t first) const {
         if (path.find("/wal-") == std::string::npos || ++segments == 1) continue;
         const std::vector<std::byte> bytes = disk_.content(path);
         const auto header = wal_disk::load_segment_header(
-            byte_span(bytes).first(std::min(bytes.size(), wal_disk::segment_header_bytes)));
+            byte_span(bytes).first(std::min<u64>(bytes.size(), wal_disk::segment_header_bytes)));
         if (header && header->is_placeholder()) continue;
         if (!witness_->compacted || !header || header->last.index >= first) continue;
         const bool begins_later = header->base.index.next() < first;  // the record is not before it

@@ -112,7 +112,14 @@ private:
     // ---- connect.hpp
     bool to_be_dialled(node_id id, const tcp_peer& peer) const noexcept;
     void tick(instant now) noexcept;
-    void rearm() noexcept { timer_.arm(next_due()); }
+    void rearm() noexcept {
+#if RAFTKIT_DETAIL_LINUX
+        timer_.arm(next_due());
+#else
+        // There is no timer descriptor. The node calls drain() after every wait of the poller.
+        if (open_) loop_->wake_by(next_due());
+#endif
+    }
     instant next_due() const noexcept;
     [[gnu::cold]] void dial(node_id id, tcp_peer& peer, wire_lane lane, instant now) noexcept;
     [[gnu::cold]] void dial_next(node_id id, tcp_peer& peer, wire_lane lane) noexcept;
