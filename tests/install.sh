@@ -118,7 +118,7 @@ install_for() { # steps...
     mapfile -t missing < <(missing_packages "$@")
     ((${#missing[@]} == 0)) || install_packages "${missing[@]}" || return
     if needs_platform_tools "$@"; then
-        micromamba create -y -q -p build/platform-tools -c conda-forge zig gxx_linux-64 \
+        micromamba create -y -q -p build/platform-tools -c conda-forge zig=0.15 gxx_linux-64=16.2 \
             clangxx=22 libcxx-devel=22 >>"$logs/install.log" 2>&1 || { tail -n 20 "$logs/install.log" && return 1; }
     fi
     runs_extended_tests "$@" || return 0

@@ -131,15 +131,16 @@ step_gcc() { build gcc kvd kvload sqlited inspect && ((passed += 1)); }
 
 # Runs the code that macOS and FreeBSD use instead of epoll, eventfd and timerfd.
 step_portable() {
-    build portable raftkit_layer_io raftkit_layer_transport ${long:+raftkit_layer_node kvd kvload inspect kvd_faults} &&
-        run_ctest portable -R "^(io/|transport/${long:+|node/(drive/|open)|e2e/failover\$})"
+    build portable raftkit_layer_io raftkit_layer_transport \
+        ${long:+raftkit_layer_storage raftkit_layer_node kvd kvload inspect kvd_faults} &&
+        run_ctest portable -R "^(io/|transport/${long:+|storage/|node/(drive/|open)|e2e/failover\$})"
 }
 
 step_platforms() {
     if [[ -x build/platform-tools/bin/zig ]]; then
         run_counted tests/portability/run.sh
     else
-        not_run+=("platforms: micromamba is needed to install zig and the newest compilers")
+        not_run+=("platforms: micromamba is needed to install zig and newer compilers")
     fi
 }
 

@@ -303,6 +303,18 @@ TEST_CASE("a system without write_behind syncs instead; every other errno is a l
 extern "C" int fsync(int fd) {
     return sync_says.fails() ? -1 : static_cast<int>(::syscall(SYS_fsync, fd));
 }
+
+TEST_CASE("after write_behind has failed, no later call reports success") {
+    scratch directory;
+    posix_files files;
+    auto file = files.open(directory / "a", fresh);
+    REQUIRE(file);
+    CHECK(files.write_behind(*file, 100, 10));
+    sync_says.next = {EIO};
+    CHECK(files.write_behind(*file, 200, 10).why().os == EIO);
+    CHECK(files.write_behind(*file, 300, 10).why().os == EIO);
+    CHECK(files.sync_data(*file).why().os == EIO);
+}
 #endif
 
 TEST_CASE("a file whose sync failed is never said to be on the disk") {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds examples/hello.cpp and the simulator for other platforms and with the newest compilers, and runs
+# Builds examples/hello.cpp and the simulator for other platforms and with newer compilers, and runs
 # them where that is possible. Every run of the simulator must give the same fingerprints.
 #
 #   tests/portability/run.sh [CHECK...]     checks: macos freebsd narrow aarch64 gcc clang (default: all)
@@ -33,8 +33,18 @@ run() { # name, emulator...
     "$@" "$place/simulate" >"$place/fingerprints" && diff "$out/fingerprints" "$place/fingerprints"
 }
 
-check_macos() { build macos "${zig[@]}" -target aarch64-macos.11.0; }
-check_freebsd() { build freebsd "${zig[@]}" -target x86_64-freebsd; }
+# For a system that cannot be run here, also compiles impl.cpp and all public headers except the adapters.
+cross_compile() { # name, target
+    local compiler=("${zig[@]}" -target "$2") place=$out/$1
+    build "$1" "${compiler[@]}" || return
+    grep -o '<raftkit/[a-z0-9_/]*\.hpp>' include/raftkit/docs/reference/headers.md |
+        grep -v adapters/ | sed 's/^/#include /' >"$place/headers.cpp"
+    "${compiler[@]}" "${flags[@]}" -c "$place/headers.cpp" -o "$place/headers.o" &&
+        "${compiler[@]}" "${flags[@]}" -DRAFTKIT_COMPILED -c include/raftkit/impl.cpp -o "$place/impl.o"
+}
+
+check_macos() { cross_compile macos aarch64-macos.11.0; }
+check_freebsd() { cross_compile freebsd x86_64-freebsd; }
 check_aarch64() { build aarch64 "${zig[@]}" -target aarch64-linux-musl && run aarch64 qemu-aarch64; }
 check_gcc() { build gcc "$tools/bin/x86_64-conda-linux-gnu-g++" "-Wl,-rpath,$tools/lib" && run gcc; }
 check_clang() {

@@ -42,7 +42,7 @@ inline reading so_far() noexcept {
     const instant all{detail::clock_ns(CLOCK_BOOTTIME)};
     return {all - monotonic_now(), all - before};
 #else
-    return {};  // The manuals of macOS and FreeBSD say that CLOCK_MONOTONIC keeps running.
+    return {};  // Other systems are not checked for a suspension.
 #endif
 }
 

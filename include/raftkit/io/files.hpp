@@ -31,6 +31,10 @@
 #include <raftkit/io/detail/kept_descriptors.hpp>
 #include <raftkit/io/detail/piece_cursor.hpp>
 
+#if defined(__APPLE__)
+#include <sys/mount.h>
+#endif
+
 RAFTKIT_NAMESPACE_BEGIN
 
 struct file_mode {
@@ -199,7 +203,7 @@ inline bool says_no_such_call(int os) noexcept {
     return os == ENOSYS || os == EPERM || os == EINVAL || os == EOPNOTSUPP || os == ESPIPE;
 }
 
-// Makes the data and the metadata of a file or a directory durable. Returns 0 on success.
+// Syncs the data and the metadata of a file or a directory. Returns 0 on success.
 //
 // On macOS, fsync leaves the data in the drive's volatile cache. A file system that lacks
 // F_FULLFSYNC therefore fails here, because falling back to fsync could lose acknowledged entries.
@@ -280,7 +284,7 @@ inline result<void> posix_files::sync_data(handle& file) noexcept {
 #if RAFTKIT_DETAIL_LINUX
     const int failed = ::fdatasync(file.fd());
 #else
-    // On FreeBSD, fdatasync does not store the metadata that is needed to read the data back.
+    // On FreeBSD, fdatasync need not store the metadata that is needed to read the data back.
     const int failed = detail::full_sync(file.fd());
 #endif
     return failed != 0 ? lost(file, detail::io_errors.sync) : error{};
@@ -306,8 +310,11 @@ inline result<void> posix_files::write_behind(handle& file, u64 upto, u64 behind
     if (settled == 0 || ::sync_file_range(file.fd(), 0, settled, wait) == 0) return {};
     return lost(file, detail::io_errors.write_behind, upto);
 #else
-    (void)upto, (void)behind;
-    return sync_data(file);
+    // This call promises no durability, so it avoids F_FULLFSYNC, which would stall the whole
+    // drive.
+    (void)behind;
+    if (file.lost_ != 0) return sync_data(file);
+    return ::fsync(file.fd()) != 0 ? lost(file, detail::io_errors.write_behind, upto) : error{};
 #endif
 }
 
@@ -408,10 +415,15 @@ inline result<posix_file> posix_files::lock(const std::string& path) noexcept {
 }
 
 inline result<u64> posix_files::free_bytes(const std::string& directory) noexcept {
-    struct statvfs seen {};
-    if (::statvfs(directory.c_str(), &seen) != 0)
-        return detail::path_error(detail::io_errors.free_bytes, errno, directory);
-    return static_cast<u64>(seen.f_bavail) * static_cast<u64>(seen.f_frsize);
+#if defined(__APPLE__)
+    // statvfs counts blocks in 32 bits on macOS, which overflows at 16 TiB.
+    if (struct statfs seen{}; ::statfs(directory.c_str(), &seen) == 0)
+        return u64{seen.f_bavail} * seen.f_bsize;
+#else
+    if (struct statvfs seen{}; ::statvfs(directory.c_str(), &seen) == 0)
+        return static_cast<u64>(seen.f_bavail) * static_cast<u64>(seen.f_frsize);
+#endif
+    return detail::path_error(detail::io_errors.free_bytes, errno, directory);
 }
 
 RAFTKIT_NAMESPACE_END

@@ -180,6 +180,7 @@ inline result<u64> send_some(const tcp_socket& to, std::span<const byte_span> pi
         if (piece.empty()) continue;
         vectors[count++] = {const_cast<std::byte*>(piece.data()), piece.size()};  // only read
     }
+    if (count == 0) return u64{0};  // macOS rejects a message without pieces.
     msghdr gathered{};
     gathered.msg_iov = vectors.data();
     gathered.msg_iovlen = static_cast<decltype(gathered.msg_iovlen)>(count);

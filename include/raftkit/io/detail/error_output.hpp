@@ -21,7 +21,8 @@ namespace detail {
 // a reader, for which write() would raise SIGPIPE.
 inline bool write_error_output(std::string_view line) noexcept {
     pollfd log{STDERR_FILENO, POLLOUT, 0};
-    // POLLNVAL is ignored, because macOS reports it for devices that write() accepts.
+    // POLLNVAL is ignored, because macOS reports it for devices that it cannot poll. A write to
+    // such a device can block.
     if (::poll(&log, 1, 0) <= 0 || (log.revents & (POLLERR | POLLHUP)) != 0) return false;
     return ::write(STDERR_FILENO, line.data(), line.size()) >= 0;
 }
