@@ -34,8 +34,8 @@ run() { # name, emulator...
 }
 
 # For a system that cannot be run here, also compiles impl.cpp and all public headers except the adapters.
-cross_compile() { # name, target
-    local compiler=("${zig[@]}" -target "$2") place=$out/$1
+cross_compile() { # name, target, more options...
+    local compiler=("${zig[@]}" -target "${@:2}") place=$out/$1
     build "$1" "${compiler[@]}" || return
     grep -o '<raftkit/[a-z0-9_/]*\.hpp>' include/raftkit/docs/reference/headers.md |
         grep -v adapters/ | sed 's/^/#include /' >"$place/headers.cpp"
@@ -44,7 +44,8 @@ cross_compile() { # name, target
 }
 
 check_macos() { cross_compile macos aarch64-macos.11.0; }
-check_freebsd() { cross_compile freebsd x86_64-freebsd; }
+# Nothing is linked, because zig's runtime libraries for FreeBSD lack __cpu_model and std::atomic::wait.
+check_freebsd() { cross_compile freebsd x86_64-freebsd -c; }
 check_aarch64() { build aarch64 "${zig[@]}" -target aarch64-linux-musl && run aarch64 qemu-aarch64; }
 check_gcc() { build gcc "$tools/bin/x86_64-conda-linux-gnu-g++" "-Wl,-rpath,$tools/lib" && run gcc; }
 check_clang() {
