@@ -8,7 +8,7 @@
 #endif
 #if __SIZEOF_POINTER__ < 8
 // Unlike #error, a missing header stops the compiler, so no misleading errors follow.
-#include "raftkit needs a 64-bit target"
+#include <raftkit needs a 64-bit target>
 #endif
 
 // RAFTKIT_PORTABLE makes a build on Linux use the code that other systems use, to test that code.
