@@ -102,6 +102,23 @@ TEST_CASE("unauthenticated handshakes use a bounded share of time, and all of th
     CHECK(net.calls < 10 * count);  // waiting handshakes do not wake the event loop
 }
 
+TEST_CASE("the steps of a single unauthenticated handshake are limited to a share of time") {
+    basic_network<odd_transport> net;
+    tcp_options patient;
+    patient.greeting_max = minutes(1);
+    constexpr duration step = milliseconds(5);
+    constexpr std::size_t steps = 6;
+    auto& node = net.add(who(1), patient, odd_setup{.steps = 1'000'000, .step_takes = step});
+    const instant begun = monotonic_now();
+    raw_peer caller(node);
+    for (std::size_t sent = 1; sent <= steps; ++sent) {
+        caller.put(as_bytes(std::string_view("?")));
+        REQUIRE(net.until([&] { return caller.listen() && caller.received.size() == sent; }));
+    }
+    // The pause after the last step has not elapsed yet, and one more step is left as a margin.
+    CHECK(monotonic_now() - begun >= step * i64{steps - 2} * 10);
+}
+
 TEST_CASE("new connections wait in the listen queue while the handshake budget is used up") {
     basic_network<odd_transport> net;
     tcp_options patient;
