@@ -204,7 +204,13 @@ def test_machine_replaced():
 
 
 def test_member_that_missed_a_replacement():
-    """a replaced member that leads is not told to give up its data when a straggler rejects it; the straggler recovers"""
+    """a replaced member that leads is not told to give up its data when a straggler rejects it; it gets advice"""
+    # The straggler rejects the leader only once. If that connection is reset, the leader never reads the reason.
+    assert any(straggler_rejects_leader() for _ in range(5)), "the leader saw no rejection in five attempts"
+
+
+def straggler_rejects_leader():
+    """Runs the scenario once. Returns False if the straggler caught up but its rejection did not reach the leader."""
     with Cluster(4, ["--segment-bytes", 16384], TIMED) as cluster:
         leader, (away, replaced, _) = cluster.leader(), cluster.followers()
         away.kill()
@@ -215,10 +221,13 @@ def test_member_that_missed_a_replacement():
         away.start()
         wait_until(lambda: "rejected peer=%d" % replaced.id in away.log_text(), what="the rejection")
         cluster.caught_up(away)
-        # The straggler rejects the leader only once. If that connection is reset, the leader never reads the reason.
-        if "rejected peer=%d" % away.id in replaced.log_text():
-            wait_until(lambda: "Transfer leadership to a third member" in replaced.log_text(), what="advice")
         assert "RAFT REMOVE" not in replaced.log_text()
+        if "rejected peer=%d" % away.id not in replaced.log_text():
+            return False
+        wait_until(lambda: "Transfer leadership to a third member" in replaced.log_text(), what="advice")
+        assert replaced.ask("RAFT", "TRANSFER", leader.id) == "OK"
+        cluster.caught_up(away)
+        return True
 
 
 def test_removed_member():
