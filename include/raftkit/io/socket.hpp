@@ -232,7 +232,7 @@ inline result<void> set_silence_limit(const tcp_socket& on, u32 seconds_max) noe
 #elif defined(TCP_RXT_CONNDROPTIME)
     set = set && set_tcp(TCP_RXT_CONNDROPTIME, seconds_max);
 #elif defined(TCP_MAXUNACKTIME)
-    (void)set_tcp(TCP_MAXUNACKTIME, seconds_max);  // FreeBSD 13 rejects this option.
+    (void)set_tcp(TCP_MAXUNACKTIME, seconds_max);  // An older FreeBSD kernel may reject it.
 #endif
     if (set) return {};
     return detail::socket_error(detail::io_errors.silence_limit, errno);
