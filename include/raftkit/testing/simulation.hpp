@@ -23,7 +23,7 @@ template <class Machine>
 inline std::atomic<bool> waited_for_clock{false};
 
 /// Returns the "Not checked" line for an exactly_once state machine whose retries were not tested.
-inline const char* why_no_retries(bool has_pointer, bool opaque) noexcept {
+inline const char* retries_not_checked_reason(bool has_pointer, bool opaque) noexcept {
     if (has_pointer)
         return "retries, because the reply type contains a pointer, so every retry fails with "
                "reply_lost";
@@ -43,10 +43,12 @@ simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
     // Send retries only if replies can be stored in the session table. A reply with a pointer is
     // dropped, and padding that cannot be zeroed would make the tables of the nodes differ.
     using reply_form = typename reply_comparison<Machine>::form;
-    constexpr bool keyed = raftkit::detail::keyed_machine<Machine>;
-    in.sends_retries = keyed && !reply_form::opaque && !reply_form::dropped;
+    constexpr bool is_exactly_once = raftkit::detail::keyed_machine<Machine>;
+    in.sends_retries = is_exactly_once && !reply_form::opaque && !reply_form::dropped;
 
-    auto next_command = [&](prng& dice) { return command_bytes(workload(dice)); };
+    auto next_command = [&](prng& random_generator) {
+        return command_bytes(workload(random_generator));
+    };
     auto view = [&](const Machine& machine) { return pick<role::view>(all...).function(machine); };
     auto broken_invariant = [&](const Machine& machine) {
         const std::string* name = nullptr;
@@ -54,13 +56,14 @@ simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
         return name;
     };
     using checks = machine_checks<Machine>;
-    const checks checked{decltype(checks::view)(&view),
-                         decltype(checks::broken_invariant)(&broken_invariant)};
-    auto make = [&](member_state& of, const node_options& options) {
-        return make_process(of, options, checked, all...);
+    const checks state_checks{decltype(checks::view)(&view),
+                              decltype(checks::broken_invariant)(&broken_invariant)};
+    auto make_node = [&](member_state& state, const node_options& options) {
+        return make_process(state, options, state_checks, all...);
     };
-    using made = std::invoke_result_t<decltype(make), member_state&, const node_options&>;
-    using node_type = typename decltype(made::node)::element_type;
+    using process_type =
+        std::invoke_result_t<decltype(make_node), member_state&, const node_options&>;
+    using node_type = typename decltype(process_type::node)::element_type;
 
     // Print the seed first, in case the code under test crashes the process.
     const std::string heading = in.log.heading();
@@ -68,11 +71,11 @@ simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
         std::fflush(stdout);
         std::fputs(heading.c_str(), stderr);
     }
-    scenario<node_type>(in, process_maker<node_type>(&make),
+    scenario<node_type>(in, process_maker<node_type>(&make_node),
                         callback<std::string, prng&>(&next_command))
         .play();
-    if (keyed && in.log.counts.retries == 0)
-        in.log.not_checked(why_no_retries(reply_form::dropped, reply_form::opaque));
+    if (is_exactly_once && in.log.counts.retries == 0)
+        in.log.not_checked(retries_not_checked_reason(reply_form::dropped, reply_form::opaque));
     simulation_report report = in.log.report();
     if (report.ok && in.options.wait_for_clock) waited_for_clock<Machine> = true;
     if (in.options.print) std::fputs(report.text.c_str() + heading.size(), stderr);

@@ -59,12 +59,12 @@ public:
     void hears_all() noexcept { hears_all_ = true; }
 
     /// Returns true if no rule has been violated.
-    bool ok() const noexcept { return rule_ == nullptr; }
+    bool ok() const noexcept { return violated_rule_ == nullptr; }
     /// Returns the first violation, such as "I-1 node 3: becomes the leader twice in one term (term
     /// 2)", or an empty string if there is none.
     const std::string& violation() const noexcept { return violation_; }
     /// Returns the `raft_rule` constant of the first violation, or null if there is none.
-    const char* broken_rule() const noexcept { return rule_; }
+    const char* broken_rule() const noexcept { return violated_rule_; }
     /// Returns `violation()` without the leading invariant number.
     std::string_view what() const noexcept {
         return std::string_view(violation_).substr(violation_.find(' ') + 1);
@@ -78,7 +78,7 @@ public:
     const configuration& members_now() const { return committed_members(committed()); }
     /// Returns true if a configuration committed after index `at` lists node `who`.
     bool is_named_after(index_t at, node_id who) const {
-        for (const index_t each : committed_changes_) {
+        for (const index_t each : committed_membership_indexes_) {
             if (each > at && committed_members(each).find(who) != nullptr) return true;
         }
         return false;
@@ -204,9 +204,9 @@ protected:
     template <class At = index_t>
     void broken(const char* rule, node_id who, const std::string& what, At at = {}) {
         if (!ok()) return;
-        rule_ = rule;
+        violated_rule_ = rule;
         violation_ = std::string(rule, std::string_view(rule).find(' ')) + " node " + words(who) +
-                     ": " + what + place_of(at);
+                     ": " + what + position_text(at);
     }
     bool is_committed(log_id at) const noexcept {
         if (!at.index) return !at.term;
@@ -216,7 +216,7 @@ protected:
         const auto leader = leaders_.find(term);
         return leader != leaders_.end() && leader->second == who;
     }
-    void check_term_kept(node_id who, term_t term, const char* says);
+    void check_term_kept(node_id who, term_t term, const char* action);
     const configuration& committed_members(index_t upto) const;
     // Returns the configuration in effect at the end of `log`.
     const configuration& members_of(const ghost_log& log) const;
@@ -245,10 +245,10 @@ protected:
     bool hears_all_ = false;
 
 private:
-    static std::string place_of(index_t at) { return at ? " at index " + words(at) : ""; }
-    static std::string place_of(term_t at) { return " (term " + words(at) + ")"; }
-    static std::string place_of(ticket at) { return " (ticket " + words(at) + ")"; }
-    static std::string place_of(u64 bytes) { return " (" + std::to_string(bytes) + " bytes)"; }
+    static std::string position_text(index_t at) { return at ? " at index " + words(at) : ""; }
+    static std::string position_text(term_t at) { return " (term " + words(at) + ")"; }
+    static std::string position_text(ticket at) { return " (ticket " + words(at) + ")"; }
+    static std::string position_text(u64 bytes) { return " (" + std::to_string(bytes) + " bytes)"; }
 
     static bool same_vote(const hard_state& a, const hard_state& b) noexcept {
         return a.term == b.term && a.voted_for == b.voted_for;
@@ -260,20 +260,20 @@ private:
         if (durable.voted_for) durable_votes_.emplace(durable.term, who, durable.voted_for);
     }
     void check_overwrite(node_id who, const ghost_log& log, log_id at, u64 chain);
-    void check_change(node_id who, const ghost_log& log, log_id change);
+    void check_membership_change(node_id who, const ghost_log& log, log_id change);
     void check_role(node_id who, const core::status& now);
     void check_monotonic(node_id who, const core::status& before, const core::status& now);
-    void check_leader(node_id who, term_t term);
+    void check_new_leader(node_id who, term_t term);
     void advance_commit(node_id who, index_t upto, term_t term);
-    bool voted(node_id who, term_t term, node_id whom) const {
+    bool has_durable_vote(node_id who, term_t term, node_id whom) const {
         return durable_votes_.contains({term, who, whom});
     }
-    bool elected(node_id who, term_t term) const;
+    bool has_vote_quorum(node_id who, term_t term) const;
     void save_leader_log(const ghost_node& node);
     const ghost_log* log_of_leader(term_t term) const;
     void add_snapshot(node_id who, const snapshot_meta& meta);
 
-    const char* rule_ = nullptr;
+    const char* violated_rule_ = nullptr;
     std::string violation_;
     std::map<term_t, node_id> leaders_;  // the leader of every term so far
     // The votes, for checking election safety. grants_ maps (term, voter) to the candidate that
@@ -283,8 +283,8 @@ private:
     std::map<node_id, ghost_node> previous_disks_;
     std::map<term_t, ghost_log> leader_logs_;  // the final log of each former leader
     std::map<place, configuration> configurations_;
-    std::vector<term_t> committed_by_;  // the term in which each entry was committed; ascending
-    std::vector<index_t> committed_changes_;
+    std::vector<term_t> commit_terms_;  // the term in which each entry was committed; ascending
+    std::vector<index_t> committed_membership_indexes_;
 };
 
 template <class Have>
@@ -299,7 +299,8 @@ bool raft_rules::majority(const configuration& of, member_role member::*half, Ha
 }
 
 inline const configuration& raft_rules::committed_members(index_t upto) const {
-    for (auto each = committed_changes_.rbegin(); each != committed_changes_.rend(); ++each) {
+    for (auto each = committed_membership_indexes_.rbegin();
+         each != committed_membership_indexes_.rend(); ++each) {
         if (*each <= upto) return configurations_.at({*each, committed_[each->value - 1].term});
     }
     return configurations_.at({});

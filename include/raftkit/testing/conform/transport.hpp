@@ -38,13 +38,13 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace conform {
 
 template <class Places, class Report>
-class transport_checks : detail::mail_cluster<Places> {
+class transport_checks : detail::transport_cluster<Places> {
 public:
     transport_checks(Places& places, Report& report) : base(places), report_(report) {}
 
     void run_all() {
         detail::report_absent<transport>(report_, raftkit::detail::optional_in_transport::all{});
-        const bool open = gather();
+        const bool open = start_cluster();
         say("open() succeeds", open, "open() failed, so no other check was run");
         if (!open || !a_first_message_arrives()) {
             RAFTKIT_NOT_CHECKED(report_, "everything else", "no message arrives");
@@ -84,10 +84,10 @@ public:
     }
 
 private:
-    using base = detail::mail_cluster<Places>;
-    using base::a, base::b, base::c, base::turns_max, base::places_, base::seats_;
-    using base::arrives, base::at, base::lend, base::turn;
-    using base::clear, base::gather, base::introduce_all, base::sit_down;
+    using base = detail::transport_cluster<Places>;
+    using base::a, base::b, base::c, base::iterations_max, base::places_, base::endpoints_;
+    using base::arrives, base::at, base::keep_alive, base::poll_all;
+    using base::clear, base::start_cluster, base::distribute_addresses, base::start_endpoint;
     using typename base::transport;
     static_assert(raftkit::detail::said_of_near_misses<transport>(
         raftkit::detail::optional_in_transport::all{}));
@@ -108,15 +108,15 @@ private:
         return came;
     }
     void messages_find_their_peer() {
-        bool arrived = gather(), alone = true, named = true, directory = true, sane = true;
+        bool arrived = start_cluster(), alone = true, named = true, directory = true, sane = true;
         at(a).send(mail_of(timeout_now{{999}}), {77});  // nobody
         u64 term = 100;
         for (const auto& [from, to] :
              {std::pair(a, b), {b, a}, {a, c}, {c, a}, {b, c}, {c, b}, {a, b}}) {
             const own_message what = mail_of(timeout_now{{++term}});
             arrived = arrives(what, from, to) && arrived;
-            turn(20);
-            for (const auto& each : seats_) {
+            poll_all(20);
+            for (const auto& each : endpoints_) {
                 const node_id id = each->who().self;
                 alone = alone && (id == to || each->heard(what.words()) == 0);
                 for (const heard_mail& mail : each->mail) {
@@ -126,7 +126,7 @@ private:
                 }
             }
         }
-        for (const auto& each : seats_) {
+        for (const auto& each : endpoints_) {
             alone = alone && each->heard(mail_of(timeout_now{{999}}).words()) == 0;
             for (const node_id who : each->told_of)
                 sane = sane && who != each->who().self && (who == a || who == b || who == c);
@@ -144,10 +144,10 @@ private:
 
     // ---- what arrives ---------------------------------------------------------------------------
     void every_kind_arrives() {
-        bool control = gather(), bulk = control;
+        bool control = start_cluster(), bulk = control;
         for (const u64 n : {u64{50}, u64{1} << 40}) {
             for (own_message& made : every_kind_of_mail(n)) {
-                const own_message& each = lend(std::move(made));
+                const own_message& each = keep_alive(std::move(made));
                 bool& kind = each.bulk() ? bulk : control;
                 kind = kind && arrives(each, a, b);
             }
@@ -159,7 +159,7 @@ private:
     }
 
     void large_messages_arrive() {
-        bool entries = gather(), pieces = entries;
+        bool entries = start_cluster(), pieces = entries;
         u64 number = 1000;
         for (const u32 bytes : {0u, 1u, 4096u, 70'000u, 300'000u}) {
             entries = entries && arrives(mail_with_entries(++number, 3, bytes), a, b);
@@ -192,21 +192,21 @@ private:
         // With its headers this is more than usual, as an entry from a time of other options is.
         if constexpr (need::transport_expect_frames<transport>)
             bytes = std::min(this->frames().usual_bytes_max, record_payload_max);
-        const bool met = gather() && arrives(mail_of(timeout_now{{1}}), a, b);
+        const bool met = start_cluster() && arrives(mail_of(timeout_now{{1}}), a, b);
         say("the largest entry arrives",
-            met && arrives(lend(mail_with_entries(1, 1, bytes)), a, b, 200),
+            met && arrives(keep_alive(mail_with_entries(1, 1, bytes)), a, b, 200),
             "the entry never arrived; an empty lane must accept any frame up to "
             "frame_sizes::bytes_max");
     }
 
     // The core builds messages in place, and lends its log's own bytes for the call.
     void nothing_lent_is_read_later() {
-        bool sound = gather() && arrives(mail_of(timeout_now{{1}}), a, b) &&
+        bool sound = start_cluster() && arrives(mail_of(timeout_now{{1}}), a, b) &&
                      arrives(mail_with_piece(1, 10), a, b);
         at(b).forget();
         std::vector<std::string> sent;
         const auto send_and_spoil = [&](own_message&& made) {
-            own_message& each = lend(std::move(made));
+            own_message& each = keep_alive(std::move(made));
             sent.push_back(each.words());
             at(a).send(each, b);
             each.spoil();
@@ -216,7 +216,7 @@ private:
             send_and_spoil(mail_with_piece(n * 10, 5000));
             send_and_spoil(mail_with_offer(n * 10));
         }
-        for (int i = 0; i < 200; ++i) turn();
+        for (int i = 0; i < 200; ++i) poll_all();
         for (const heard_mail& each : at(b).mail) {
             sound = sound && std::find(sent.begin(), sent.end(), each.words) != sent.end();
         }
@@ -225,7 +225,7 @@ private:
     }
 
     void what_came_may_be_kept() {
-        bool came = gather();
+        bool came = start_cluster();
         at(b).keeps = true;
         u64 number = 1;
         for (const u32 bytes : {20u, 3000u, 100'000u}) {
@@ -235,12 +235,12 @@ private:
         at(b).keeps = false;
         const std::size_t kept = at(b).mail.size();
         for (int i = 0; i < 30; ++i) {
-            at(a).send(lend(mail_with_entries(number += 10, 5, 40'000)), b);
-            at(a).send(lend(mail_with_piece(number += 10, 100'000)), b);
-            turn();
+            at(a).send(keep_alive(mail_with_entries(number += 10, 5, 40'000)), b);
+            at(a).send(keep_alive(mail_with_piece(number += 10, 100'000)), b);
+            poll_all();
         }
         at(a).close();
-        turn(5);
+        poll_all(5);
         bool same = came;
         for (std::size_t i = 0; i < kept; ++i) {
             const heard_mail& each = at(b).mail[i];
@@ -277,9 +277,9 @@ private:
 
     void a_deaf_peer_costs_little() {
         const u64 most = places_.lane_bytes_max();
-        bool met = gather();
-        const own_message& chunk = lend(mail_with_piece(1, flood_bytes));
-        const own_message& batch = lend(mail_with_entries(1, 1, flood_bytes));
+        bool met = start_cluster();
+        const own_message& chunk = keep_alive(mail_with_piece(1, flood_bytes));
+        const own_message& batch = keep_alive(mail_with_entries(1, 1, flood_bytes));
         for (const node_id to : {b, c}) {
             met = met && arrives(mail_of(timeout_now{{5}}), a, to) &&
                   arrives(mail_with_piece(7, 9), a, to);
@@ -295,7 +295,7 @@ private:
         at(c).deaf = false;
         u64 before = ~u64{0};
         for (int still = 0; still < 20; ++still) {
-            turn();
+            poll_all();
             if (before != at(c).mail.size()) still = 0;
             before = at(c).mail.size();
         }
@@ -308,18 +308,19 @@ private:
 
     // A chunk must not stand before a heartbeat.
     void lanes_are_two() {
-        bool met = gather() && arrives(mail_of(timeout_now{{5}}), a, c) &&
+        bool met = start_cluster() && arrives(mail_of(timeout_now{{5}}), a, c) &&
                    arrives(mail_with_piece(7, 9), a, c);
         at(c).forget();
         at(c).deaf = true;
-        const own_message& chunk = lend(mail_with_piece(1, flood_bytes));
+        const own_message& chunk = keep_alive(mail_with_piece(1, flood_bytes));
         (void)flood(a, c, 2 * places_.lane_bytes_max(), chunk);
-        const own_message& crumb = lend(mail_with_piece(2, 1));  // what is left must not fit a beat
+        const own_message& crumb =
+            keep_alive(mail_with_piece(2, 1));  // what is left must not fit a beat
         for (int i = 0; i < 1000; ++i) at(a).send(crumb, c);
         const own_message beat = mail_of(timeout_now{{6}});
         for (int i = 0; i < 5; ++i) at(a).send(beat, c);
         at(c).deaf = false;
-        for (int i = 0; i < turns_max && at(c).heard(beat.words()) == 0; ++i) turn();
+        for (int i = 0; i < iterations_max && at(c).heard(beat.words()) == 0; ++i) poll_all();
         say("a full bulk lane does not block control messages",
             met && at(c).heard(beat.words()) != 0,
             "a control message sent while the bulk lane was full never arrived");
@@ -328,17 +329,18 @@ private:
     // ---- ends -----------------------------------------------------------------------------------
     void close_is_the_end() {
         const own_message last = mail_of(timeout_now{{8}}), late = mail_of(timeout_now{{9}});
-        bool met = gather() && arrives(last, a, b) && arrives(last, b, a) && arrives(last, b, c);
+        bool met =
+            start_cluster() && arrives(last, a, b) && arrives(last, b, a) && arrives(last, b, c);
         at(b).deaf = true;
         for (int i = 0; i < 5; ++i) at(a).send(late, b);
-        for (int i = 0; i < 20; ++i) turn();
+        for (int i = 0; i < 20; ++i) poll_all();
         at(b).close();
         at(b).close();
         at(b).deaf = false;
         for (int i = 0; i < 10; ++i) {
             at(a).send(late, b);
             at(b).send(late, c);
-            turn(2);
+            poll_all(2);
         }
         say("nothing is received after close()", met && at(b).heard(late.words()) == 0,
             "a closed transport delivered a message");
@@ -350,15 +352,15 @@ private:
 
     void a_peer_comes_back() {
         const own_message before = mail_of(timeout_now{{8}}), after = mail_of(timeout_now{{9}});
-        bool met = gather() && arrives(before, a, b) && arrives(before, b, a);
-        seats_[1] = nullptr;
+        bool met = start_cluster() && arrives(before, a, b) && arrives(before, b, a);
+        endpoints_[1] = nullptr;
         for (int i = 0; i < 10; ++i) {
             places_.wait();
             at(a).send(before, b);
             at(a).listen();
         }
-        met = sit_down(b) && met;
-        introduce_all();
+        met = start_endpoint(b) && met;
+        distribute_addresses();
         say("a restarted peer can send and receive again",
             met && arrives(after, a, b) && arrives(after, b, a),
             "a message to or from the restarted peer never arrived");
@@ -367,12 +369,12 @@ private:
     // Clusters and groups may share machines and addresses.
     bool is_heard(u64 cluster, u64 group) {
         const own_message what = mail_of(timeout_now{{12}});
-        if (!gather(cluster, group) || !arrives(what, a, b)) return true;
+        if (!start_cluster(cluster, group) || !arrives(what, a, b)) return true;
         for (int i = 0; i < 30; ++i) {
             at(a).send(what, c);
             at(c).send(what, a);
             at(c).send(what, b);
-            turn(2);
+            poll_all(2);
         }
         return at(c).heard(what.words()) + at(a).heard(what.words()) != 0 ||
                std::any_of(at(b).mail.begin(), at(b).mail.end(),
@@ -390,8 +392,8 @@ private:
     void a_newcomer_answers() {
         clear();
         const own_message what = mail_of(timeout_now{{13}});
-        if (sit_down(a) && sit_down(b)) {
-            introduce_all(b);
+        if (start_endpoint(a) && start_endpoint(b)) {
+            distribute_addresses(b);
             if (arrives(what, a, b) && arrives(what, b, a)) return;
         }
         RAFTKIT_NOT_CHECKED(report_, "adding members",
@@ -401,12 +403,12 @@ private:
     void a_known_peer_is_heard() {
         bool heard = true;
         for (const bool forgotten : {false, true}) {
-            heard = heard && gather();
+            heard = heard && start_cluster();
             if (!heard) break;
             const identity before = at(a).who();
             (void)at(b).wire().know(a, forgotten ? u64{0} : before.incarnation);
-            heard = sit_down(a, before.cluster, before.group, 1);
-            if (heard) introduce_all();
+            heard = start_endpoint(a, before.cluster, before.group, 1);
+            if (heard) distribute_addresses();
             heard = heard && arrives(mail_of(timeout_now{{14}}), a, b);
         }
         say("know() does not block a legitimate peer", heard,
@@ -416,7 +418,7 @@ private:
     // While it is open and connected. What was under way may still come under the old one.
     void a_node_begins_again() {
         const own_message before = mail_of(timeout_now{{15}}), after = mail_of(timeout_now{{16}});
-        const bool met = gather() && arrives(before, a, b) && arrives(before, b, a) &&
+        const bool met = start_cluster() && arrives(before, a, b) && arrives(before, b, a) &&
                          arrives(mail_with_piece(1, 10), a, b);
         const u64 marked = met ? at(a).who().incarnation | core::return_mark : 0;
         if (met) (void)at(a).wire().begin_again(marked);
@@ -427,7 +429,7 @@ private:
                    });
         };
         say("after begin_again(), messages carry the new incarnation",
-            met && comes_marked(after) && comes_marked(lend(mail_with_piece(2, 10))),
+            met && comes_marked(after) && comes_marked(keep_alive(mail_with_piece(2, 10))),
             "no message arrived, or one carried the old incarnation; open connections must repeat "
             "their handshake");
         say("after begin_again(), a node still receives messages", met && arrives(after, b, a),

@@ -108,8 +108,8 @@ private:
     void acknowledged(node_id at, index_t began, byte_span command, byte_span reply);
     void read(prng& dice);
     void raise_level();
-    void note_answered();
-    index_t answered_by(instant then) const;
+    void record_completed_index();
+    index_t index_completed_by(instant then) const;
     void ended(asked_write& mine, error why, byte_span reply);
     void ended(asked_read& mine, error why, byte_span);
     void ended(asked_import& mine, error why, byte_span);
@@ -136,10 +136,10 @@ private:
     run_outcome report();
 
     // --- clients with keys: sim/cluster/keyed.hpp
-    void write_keyed(prng& dice);
-    void try_keyed(keyed_request& what, bool settles);
+    void start_idempotent_request(prng& dice);
+    void send_idempotent_attempt(keyed_request& what, bool settles);
     void ended(asked_keyed& mine, error why, byte_span reply);
-    void check_keyed();
+    void check_idempotent_requests();
 
     // --- the nemesis: sim/cluster/perform.hpp
     void under_faults();
@@ -177,11 +177,11 @@ private:
     template <class Counts>
     bool has_intact_quorum(Counts counts);
     bool quorum_is_up(node_id without = {});
-    bool may_lose(node_id who, bool beyond_model);
+    bool may_wipe_disk(node_id who, bool beyond_model);
     sim_seat* next_to_wipe();
     void renew(sim_seat& node, bool old_options);
     void watch_removal(node_id who, u32 wipes);
-    void bury_some();
+    void stop_nodes_permanently();
     bool can_detect_wipe(sim_seat& survivor);
     void check_loss_is_reported();
     bool first_cluster_contacts(node_id founder);
@@ -359,7 +359,7 @@ inline void cluster::acknowledged(node_id at, index_t began, byte_span command, 
     if (reply.size() != 8) return world_.fail(at, "a write succeeded without the expected reply");
     world_.check.acknowledged_command(at, {load_le<u64>(reply.data())}, command);
     world_.clients.write_ended(began, {load_le<u64>(reply.data())});
-    note_answered();
+    record_completed_index();
 }
 
 inline void cluster::ended(asked_write& mine, error why, byte_span reply) {
@@ -411,7 +411,8 @@ inline void cluster::clients() {
     });
     client(1, world_.plan.read_every, [this](prng& dice) { read(dice); });
     client(u64{1} << 32, world_.plan.raise_every, [this](prng&) { raise_level(); });
-    client(u64{2} << 32, world_.plan.keyed_every, [this](prng& dice) { write_keyed(dice); });
+    client(u64{2} << 32, world_.plan.keyed_every,
+           [this](prng& dice) { start_idempotent_request(dice); });
     if (world_.plan.heals)
         client(u64{3} << 32, world_.plan.change_every,
                [this](prng& dice) { replace_member(dice); });

@@ -170,7 +170,7 @@ private:
 
     old_disk take_disk();
     bool stops_as_superseded(error why);
-    void note_answer_of_wiped_founder(node_id asker);
+    void record_answer_of_wiped_founder(node_id asker);
     void check_joining(const node_status& now);
     node_options make_options();
     u64 group() const noexcept { return id_.value << 32 | life_; }
@@ -466,7 +466,7 @@ inline void sim_seat::deliver() {
             if (renewed()) check_vote(letter->body);
             const auto* introduction = std::get_if<introduce>(&letter->body);
             if (introduction != nullptr && introduction->answer)
-                note_answer_of_wiped_founder(letter->peer);
+                record_answer_of_wiped_founder(letter->peer);
             if (!in_->faults && std::holds_alternative<timeout_now>(letter->body)) count_transfer();
         } else {
             mark_sent(mail.bulk()->body);

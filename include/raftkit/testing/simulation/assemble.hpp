@@ -84,45 +84,50 @@ struct bare_node : raftkit::detail::typed_node<Storage, Transport, State, Store,
 };
 
 template <class Machine, class... Arguments>
-auto make_process(member_state& of, const node_options& options, machine_checks<Machine> checks,
+auto make_process(member_state& member, const node_options& options, machine_checks<Machine> checks,
                   Arguments&... all) {
-    simulated_host for_log = of.host(), for_store = of.host(), for_rest = of.host();
-    auto log = make_part<role::storage>(for_log, all...);
-    auto store = make_part<role::snapshots>(for_store, all...);
-    watched_machine<Machine> machine(make_part<role::machine>(for_rest, all...), checks, *of.in,
-                                     of.host());
-    const auto unreached = [&](const std::string& part) {
-        of.in->log.not_checked(
+    simulated_host storage_host = member.host(), store_host = member.host(),
+                   other_host = member.host();
+    auto log = make_part<role::storage>(storage_host, all...);
+    auto store = make_part<role::snapshots>(store_host, all...);
+    watched_machine<Machine> machine(make_part<role::machine>(other_host, all...), checks,
+                                     *member.in, member.host());
+    const auto report_unchecked_syncs = [&](const std::string& part) {
+        member.in->log.not_checked(
             "whether the " + part +
             " syncs its writes, because it does not use simulated_host::files()");
     };
-    if (!for_log.disk_used()) unreached("Storage");
-    if (!for_store.disk_used() && keeping_store<decltype(store)>) unreached("SnapshotStore");
-    if (!for_rest.disk_used() && durable_machine<Machine>) unreached("state machine");
-    delayed_transport wire(make_part<role::transport>(for_rest, all...), of);
-    watched_policies rules(make_part<role::policies>(for_rest, all...), of);
+    if (!storage_host.disk_used()) report_unchecked_syncs("Storage");
+    if (!store_host.disk_used() && keeping_store<decltype(store)>)
+        report_unchecked_syncs("SnapshotStore");
+    if (!other_host.disk_used() && durable_machine<Machine>)
+        report_unchecked_syncs("state machine");
+    delayed_transport transport(make_part<role::transport>(other_host, all...), member);
+    watched_policies policies(make_part<role::policies>(other_host, all...), member);
     static_assert(raftkit::detail::diagnose_storage<decltype(log)>::said);
     static_assert(raftkit::detail::diagnose_snapshot_store<decltype(store)>::said);
     static_assert(
-        raftkit::detail::diagnose_together<Machine, decltype(store), decltype(rules)>::said);
+        raftkit::detail::diagnose_together<Machine, decltype(store), decltype(policies)>::said);
 
-    const auto with = [&]<class State>(State state, std::shared_ptr<void> referred) {
-        using made =
-            bare_node<decltype(log), decltype(wire), State, decltype(store), decltype(rules)>;
+    const auto make_with_machine = [&]<class State>(State state,
+                                                    std::shared_ptr<void> machine_owner) {
+        using made = bare_node<decltype(log), decltype(transport), State, decltype(store),
+                               decltype(policies)>;
         return process<made>{
-            std::move(referred),
-            std::make_unique<made>(options, std::move(log), std::move(wire), std::move(state),
-                                   std::move(store), std::move(rules))};
+            std::move(machine_owner),
+            std::make_unique<made>(options, std::move(log), std::move(transport), std::move(state),
+                                   std::move(store), std::move(policies))};
     };
     // Passing the state machine through a type-erased proxy lets all state machines share one node
     // type. The proxy does not support incremental snapshots, so a state machine that uses them is
     // passed directly.
     if constexpr (incremental_machine<Machine> && chaining_store<decltype(store)>) {
-        return with(std::move(machine), nullptr);
+        return make_with_machine(std::move(machine), nullptr);
     } else {
-        const auto kept = std::make_shared<watched_machine<Machine>>(std::move(machine));
+        const auto owned_machine = std::make_shared<watched_machine<Machine>>(std::move(machine));
         const auto& calls = raftkit::detail::machine_calls_of<watched_machine<Machine>>;
-        return with(raftkit::detail::machine_proxy(kept.get(), calls), kept);
+        return make_with_machine(raftkit::detail::machine_proxy(owned_machine.get(), calls),
+                                 owned_machine);
     }
 }
 

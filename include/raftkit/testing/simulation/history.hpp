@@ -113,9 +113,9 @@ private:
         std::optional<first_seen<state_sample>> state{};
     };
 
-    static std::string advice(const lineage& one, const lineage& other);
-    static std::string side_by_side(const lineage& one, std::string_view a, const lineage& other,
-                                    std::string_view b) {
+    static std::string divergence_hint(const lineage& one, const lineage& other);
+    static std::string format_difference(const lineage& one, std::string_view a,
+                                         const lineage& other, std::string_view b) {
         const auto differs = std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first;
         const auto at = static_cast<std::size_t>(differs - a.begin());
         return "\n    " + one.in_words() + ": " + excerpt(a, at) + "\n    " + other.in_words() +
@@ -160,8 +160,8 @@ inline void history::reply(const lineage& who, index_t at, std::string_view byte
     }
     if (replies_match(first->value, bytes)) return;
     log_->fail("The replies to " + entry_name(at) +
-                   " differ:" + side_by_side(first->by, first->value, who, bytes),
-               advice(first->by, who));
+                   " differ:" + format_difference(first->by, first->value, who, bytes),
+               divergence_hint(first->by, who));
 }
 
 inline void history::state(const lineage& who, index_t at, state_sample now) {
@@ -181,7 +181,7 @@ inline void history::state(const lineage& who, index_t at, state_sample now) {
             "use::view to compare states exactly");
     }
     std::string by = now.by == state_sample::kind::view ? "use::view" : "digest()";
-    std::string hint = advice(first->by, who);
+    std::string hint = divergence_hint(first->by, who);
     if (now.by == state_sample::kind::snapshot) {
         by = "snapshots of " + std::to_string(first->value.size) + " and " +
              std::to_string(now.size) + " bytes";
@@ -190,29 +190,29 @@ inline void history::state(const lineage& who, index_t at, state_sample now) {
             "padding or compression), add digest() or use::view.";
     }
     log_->fail("The states after " + entry_name(at) + " differ (compared using " + by +
-                   "):" + side_by_side(first->by, first->value.shown, who, now.shown),
+                   "):" + format_difference(first->by, first->value.shown, who, now.shown),
                hint);
 }
 
-inline std::string history::advice(const lineage& one, const lineage& other) {
-    std::string pure =
+inline std::string history::divergence_hint(const lineage& one, const lineage& other) {
+    std::string determinism_hint =
         "apply() must depend only on the state and the command. Look for a clock, a random number, "
         "an address, a global or uninitialized variable, or iteration over a hash table.";
-    const std::string complete =
+    const std::string snapshot_hint =
         "The snapshot must contain every field that apply() uses, with the value that it had when "
         "the snapshot was taken. restore() must set all of those fields.\n  Hint: ";
     switch (std::max(one.from, other.from)) {
         case lineage::kind::log: break;
-        case lineage::kind::restored: return complete + pure;
+        case lineage::kind::restored: return snapshot_hint + determinism_hint;
         case lineage::kind::own_files:
             return "durable_index() must match the state that survives a power cut. Store the "
                    "index and the state in one atomic write.\n  Hint: " +
-                   pure;
+                   determinism_hint;
         case lineage::kind::restored_over:
-            return "restore() must replace the old state, not merge into it.\n  Hint: " + complete +
-                   pure;
+            return "restore() must replace the old state, not merge into it.\n  Hint: " +
+                   snapshot_hint + determinism_hint;
     }
-    return pure;
+    return determinism_hint;
 }
 
 }  // namespace testing::simulated

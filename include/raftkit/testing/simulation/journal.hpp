@@ -63,14 +63,14 @@ public:
         simulation_report made = counts;
         made.ok = ok();
         made.fingerprint = events_.fingerprint();
-        made.text = heading() + (ok() ? passed() : failed());
+        made.text = heading() + (ok() ? success_text() : failure_text());
         return made;
     }
 
     simulation_report counts;
 
 private:
-    std::string passed() const {
+    std::string success_text() const {
         return "passed (commands " + std::to_string(counts.commands) + ", restarts " +
                std::to_string(counts.restarts) + ", power cuts " +
                std::to_string(counts.power_cuts) + ", partitions " +
@@ -79,7 +79,7 @@ private:
                (counts.retries != 0 ? ", retries " + std::to_string(counts.retries) : "") + ")\n" +
                unchecked_;
     }
-    std::string failed() const {
+    std::string failure_text() const {
         const std::string text = "FAILED\n  " + failure_ +
                                  "\n  To reproduce the failure, run seed " + std::to_string(seed_) +
                                  " with the same workload and arguments.\n";

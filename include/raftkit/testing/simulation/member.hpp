@@ -33,11 +33,11 @@ class cluster_member {
 public:
     cluster_member(shared& in, node_id id, process_maker<Node> make)
         : state_{&in, id, sim_disk(in.dice.next())},
-          in_(in),
-          make_(make),
+          shared_(in),
+          make_process_(make),
           alarm_(in.time, this, [](void* self) { static_cast<cluster_member*>(self)->poll(); }),
-          wall_clock_at_0_(seconds(1'700'000'000) + drawn(in.dice, {}, seconds(1))) {}
-    ~cluster_member() { end_process(); }
+          wall_clock_offset_(seconds(1'700'000'000) + drawn(in.dice, {}, seconds(1))) {}
+    ~cluster_member() { destroy_process(); }
 
     node_id id() const noexcept { return state_.id; }
     std::string name() const { return node_name(id()); }
@@ -59,7 +59,7 @@ public:
     void shut_down();
     // Handles a crash, failure or shutdown of the node. Call it after every step of the scheduler.
     void check_after_step();
-    void wake() { wake_at(in_.time.now()); }
+    void wake() { wake_at(shared_.time.now()); }
 
     void pass_on(const parcel& mail) {
         if (up()) node().transport().pass_on(mail);
@@ -86,27 +86,27 @@ private:
     };
     struct snapshot_request : snapshot_ticket {
         member_state* of = nullptr;
-        instant again_at{};
+        instant next_allowed_at{};
     };
 
     Node& node() noexcept { return *process_->node; }
     node_options make_options();
     void check_recovery();
     void wake_at(instant when) {
-        if (up() && when < wakes_at_) alarm_.set(wakes_at_ = when);
+        if (up() && when < next_poll_at_) alarm_.set(next_poll_at_ = when);
     }
     void poll();
     command_request& new_request(std::string&& body);
     void submit(command_request& request, operation::kind what = operation::kind::propose);
     void on_reply(command_request& request, error why, byte_span reply);
-    void end_process();
+    void destroy_process();
 
     member_state state_;
-    shared& in_;
-    process_maker<Node> make_;
+    shared& shared_;
+    process_maker<Node> make_process_;
     scheduler::alarm alarm_;
-    instant wakes_at_ = never;
-    duration wall_clock_at_0_;
+    instant next_poll_at_ = never;
+    duration wall_clock_offset_;
     node_status status_;
     index_t acknowledged_;  // the highest committed index that the Storage reported as durable
     u32 busy_polls_ = 0;
@@ -127,42 +127,42 @@ std::string cluster_member<Node>::in_words() const {
 
 template <class Node>
 node_options cluster_member<Node>::make_options() {
-    node_options made = in_.options.node;
+    node_options made = shared_.options.node;
     made.who.self = id();
     made.who.incarnation = id().value << 48;  // otherwise the Storage would pick a random one
-    made.seed = in_.dice.next() | 1;
+    made.seed = shared_.dice.next() | 1;
     made.bootstrap.emplace();
-    for (u64 each = 1; each <= in_.options.nodes; ++each)
+    for (u64 each = 1; each <= shared_.options.nodes; ++each)
         made.bootstrap->members.push_back({{each}, member_role::voter, member_role::none, 0, ""});
     return made;
 }
 
 template <class Node>
 void cluster_member<Node>::start() {
-    if (up() || !in_.log.ok()) return;
-    const bool again = state_.work != nullptr;
-    if (again) ++in_.log.counts.restarts;
-    in_.log.event(name() + " starts");
+    if (up() || !shared_.log.ok()) return;
+    const bool is_restart = state_.work != nullptr;
+    if (is_restart) ++shared_.log.counts.restarts;
+    shared_.log.event(name() + " starts");
     state_.trouble.clear();
     state_.work = std::make_shared<sim_workshop>();
     sim_workshop& work = *state_.work;
-    work.time = &in_.time;
+    work.time = &shared_.time;
     work.group = id().value;
-    work.dice = prng(in_.dice.next());
+    work.dice = prng(shared_.dice.next());
     // Make background jobs slow, so that commands are applied while a snapshot is being saved.
-    work.job_max = in_.options.node.heartbeat_interval / 5;
-    work.commit_max = work.commit_min + in_.options.node.heartbeat_interval / 20;
+    work.job_max = shared_.options.node.heartbeat_interval / 5;
+    work.commit_max = work.commit_min + shared_.options.node.heartbeat_interval / 20;
     work.who = this;
     work.durable = [](void*, const persisted&) {};
     work.posted = [](void* self, error) { static_cast<cluster_member*>(self)->wake(); };
 
-    process_ = make_(state_, make_options());
+    process_ = make_process_(state_, make_options());
     node().policies().connect_observer();
     node().use_clocks({.unix_ns = []() noexcept { return wall_clock_ns; }});
     if (const result<void> opened = node().open(); !opened) {
-        return in_.log.fail(
+        return shared_.log.fail(
             "Starting " + name() + " failed: " + to_string(opened.why()),
-            again ? sync_advice : "Check the option or component that the error names.");
+            is_restart ? sync_advice : "Check the option or component that the error names.");
     }
     node().publish_status();
     status_ = node().status();
@@ -172,60 +172,60 @@ void cluster_member<Node>::start() {
 
 template <class Node>
 void cluster_member<Node>::check_recovery() {
-    const index_t has = std::max(status_.last, status_.snapshot);
-    if (has < acknowledged_) {
-        in_.log.fail("Acknowledged writes were lost: " + name() + " had reported " +
-                         in_.past.entry_name(acknowledged_) +
-                         " as durable, but after its restart its log ends at entry " + words(has) +
-                         ".",
-                     sync_advice);
+    const index_t recovered_last = std::max(status_.last, status_.snapshot);
+    if (recovered_last < acknowledged_) {
+        shared_.log.fail("Acknowledged writes were lost: " + name() + " had reported " +
+                             shared_.past.entry_name(acknowledged_) +
+                             " as durable, but after its restart its log ends at entry " +
+                             words(recovered_last) + ".",
+                         sync_advice);
     }
     const hard_state& vote = state_.promised;
     if (status_.term < vote.term ||
         (vote.term && status_.term == vote.term && status_.voted_for != vote.voted_for)) {
-        in_.log.fail("A vote was lost: " + name() + " voted for " + node_name(vote.voted_for) +
-                         " in term " + words(vote.term) +
-                         ", but did not recover that vote after a restart.",
-                     sync_advice);
+        shared_.log.fail("A vote was lost: " + name() + " voted for " + node_name(vote.voted_for) +
+                             " in term " + words(vote.term) +
+                             ", but did not recover that vote after a restart.",
+                         sync_advice);
     }
 }
 
 template <class Node>
 void cluster_member<Node>::kill() {
     if (!up()) return;
-    in_.log.event(name() + " is killed");
-    end_process();
+    shared_.log.event(name() + " is killed");
+    destroy_process();
     state_.disk.process_crash();
 }
 
 template <class Node>
 void cluster_member<Node>::cut_power() {
-    in_.log.event(name() + " loses power");
+    shared_.log.event(name() + " loses power");
     // Every second power cut loses all unsynced data. The others lose a random part of it.
     const power_cut_odds all{.survive_per_million = 0, .names = power_cut_odds::names_fate::lost};
-    end_process();
-    state_.disk.power_cut(in_.log.counts.power_cuts++ % 2 == 0 ? all : power_cut_odds{});
+    destroy_process();
+    state_.disk.power_cut(shared_.log.counts.power_cuts++ % 2 == 0 ? all : power_cut_odds{});
 }
 
 template <class Node>
 void cluster_member<Node>::shut_down() {
     if (!up()) return;
-    in_.log.event(name() + " shuts down");
-    node().close(in_.time.now() + in_.options.node.election_timeout_max);
+    shared_.log.event(name() + " shuts down");
+    node().close(shared_.time.now() + shared_.options.node.election_timeout_max);
     status_.closing = true;
     wake();
 }
 
 // Destroys the node as a crash would: writes from destructors must not reach the disk.
 template <class Node>
-void cluster_member<Node>::end_process() {
+void cluster_member<Node>::destroy_process() {
     if (!state_.disk.crashed()) state_.disk.crash_at(1);
     process_.reset();
-    in_.time.drop(id().value);
+    shared_.time.drop(id().value);
     alarm_.stop();
-    wakes_at_ = never;
+    next_poll_at_ = never;
     commands_.clear();
-    snapshot_.again_at = {};
+    snapshot_.next_allowed_at = {};
 }
 
 template <class Node>
@@ -233,13 +233,13 @@ void cluster_member<Node>::check_after_step() {
     if (!up()) return;
     if (state_.disk.crashed()) return cut_power();
     if (status_.stop_cause && status_.stop_cause.code != errc::stopped) {
-        return in_.log.fail("An error stopped " + name() + ": " + to_string(status_.stop_cause),
-                            "Find the state machine or component that returned this error. The "
-                            "simulation injected no disk error.");
+        return shared_.log.fail("An error stopped " + name() + ": " + to_string(status_.stop_cause),
+                                "Find the state machine or component that returned this error. The "
+                                "simulation injected no disk error.");
     }
     if (node().closed()) {
         process_.reset();  // after a clean shutdown, destructors may write to the disk
-        end_process();
+        destroy_process();
         return state_.disk.process_crash();
     }
     if (!node().inbox().may_sleep()) wake();
@@ -247,9 +247,9 @@ void cluster_member<Node>::check_after_step() {
 
 template <class Node>
 void cluster_member<Node>::poll() {
-    const instant now = in_.time.now();
-    wakes_at_ = never;
-    wall_clock_ns = (now + wall_clock_at_0_).ns;
+    const instant now = shared_.time.now();
+    next_poll_at_ = never;
+    wall_clock_ns = (now + wall_clock_offset_).ns;
     const instant next = node().poll(now);
     if (state_.disk.crashed()) return;
     commands_.remove_if([](const command_request& each) { return each.finished; });
@@ -257,9 +257,9 @@ void cluster_member<Node>::poll() {
     acknowledged_ = std::max(acknowledged_, std::min(status_.stable, status_.commit));
     busy_polls_ = next <= now || !node().inbox().may_sleep() ? busy_polls_ + 1 : 0;
     if (busy_polls_ > busy_polls_max) {
-        in_.log.fail("Busy loop: " + name() + " keeps asking to be polled again immediately.",
-                     "When there is no work to do, a policy's wake_at() and a Storage's tick() "
-                     "must return a time in the future or `never`.");
+        shared_.log.fail("Busy loop: " + name() + " keeps asking to be polled again immediately.",
+                         "When there is no work to do, a policy's wake_at() and a Storage's tick() "
+                         "must return a time in the future or `never`.");
     }
     wake_at(std::max(next, now + microseconds(50)));
 }
@@ -276,7 +276,7 @@ void cluster_member<Node>::send_attempt(retrying_client& client,
         // Keep half of the request slots free for plain commands, which measure progress.
         if (!serves() || !status_.keyed || commands_.size() >= commands_max / 2) return;
         if (client.needs_request())
-            client.start_request(workload(dice), node().machine().latest_until(), in_.dice);
+            client.start_request(workload(dice), node().machine().latest_until(), shared_.dice);
         command_request& request = new_request(std::string(client.command()));
         request.client = &client;
         request.key = client.next_attempt();
@@ -290,10 +290,10 @@ auto cluster_member<Node>::new_request(std::string&& body) -> command_request& {
     request.of = this;
     request.body = std::move(body);
     request.command = as_bytes(request.body);
-    request.deadline = in_.time.now() + in_.options.node.election_timeout_max;
+    request.deadline = shared_.time.now() + shared_.options.node.election_timeout_max;
     request.finish = [](operation& self, error why, byte_span reply) noexcept {
-        auto& mine = static_cast<command_request&>(self);
-        mine.of->on_reply(mine, why, reply);
+        auto& typed = static_cast<command_request&>(self);
+        typed.of->on_reply(typed, why, reply);
     };
     return request;
 }
@@ -310,12 +310,12 @@ void cluster_member<Node>::on_reply(command_request& request, error why, byte_sp
     request.finished = true;
     if (state_.disk.crashed()) return;
     if (request.client != nullptr && !why)
-        request.client->check_reply(request.key.number, as_text(reply), in_.past, in_.log);
+        request.client->check_reply(request.key.number, as_text(reply), shared_.past, shared_.log);
     if (!request.is_plain) return;
-    if (!why) ++in_.log.counts.commands;
+    if (!why) ++shared_.log.counts.commands;
     if (why.code == errc::busy) state_.trouble = "rejected a command: " + to_string(why);
     if (why.code != errc::too_large) return;
-    in_.log.fail(
+    shared_.log.fail(
         "The command " + excerpt(request.body) + " of " + std::to_string(request.body.size()) +
             " bytes is too large for " + name() + ".",
         "Generate smaller commands, or raise node.command_bytes_max in simulation_options.");
@@ -324,14 +324,14 @@ void cluster_member<Node>::on_reply(command_request& request, error why, byte_sp
 template <class Node>
 void cluster_member<Node>::compact() {
     if constexpr (keeping_store<typename Node::store_type>) {
-        if (!serves() || in_.time.now() < snapshot_.again_at) return;
+        if (!serves() || shared_.time.now() < snapshot_.next_allowed_at) return;
         snapshot_.of = &state_;
-        snapshot_.again_at = never;
+        snapshot_.next_allowed_at = never;
         snapshot_.trailing = 0;
         snapshot_.finish = [](operation& self, error, byte_span) noexcept {
-            auto& mine = static_cast<snapshot_request&>(self);
-            const shared& in = *mine.of->in;
-            mine.again_at = in.time.now() + in.options.node.heartbeat_interval * 3;
+            auto& typed = static_cast<snapshot_request&>(self);
+            const shared& in = *typed.of->in;
+            typed.next_allowed_at = in.time.now() + in.options.node.heartbeat_interval * 3;
         };
         snapshot_.what = operation::kind::snapshot;
         node().submit(snapshot_);

@@ -24,12 +24,12 @@ public:
     /// Returns true if the current request has used up its attempts.
     bool needs_request() const noexcept { return attempts_left_ == 0; }
     /// Abandons the current request and starts one for `command`.
-    void start_request(std::string command, instant until, prng& dice) {
+    void start_request(std::string command, instant until, prng& random_generator) {
         key_.answered = ++key_.number;
         key_.until = until;
         command_ = std::move(command);
         reply_.reset();
-        attempts_left_ = dice.between(2, 6);
+        attempts_left_ = random_generator.between(2, 6);
     }
     /// Counts an attempt, and returns the request id to send with command().
     const any_member::request_key& next_attempt() noexcept {
@@ -40,14 +40,14 @@ public:
     const std::string& command() const noexcept { return command_; }
 
     /// Compares the reply to an attempt of request `number` with the first reply to that request.
-    void check_reply(u64 number, std::string_view reply, const history& past, journal& log) {
+    void check_reply(u64 number, std::string_view reply, const history& recorded, journal& log) {
         if (number != key_.number) return;
         if (!reply_) {
             reply_ = reply;
             return;
         }
         ++log.counts.retries;
-        if (past.replies_match(*reply_, reply)) return;
+        if (recorded.replies_match(*reply_, reply)) return;
         log.fail("A retry of the command " + excerpt(command_) + " got the reply " +
                      excerpt(reply) + " instead of " + excerpt(*reply_) + ".",
                  "A reply must not depend on the process that produced it, and the SnapshotStore "

@@ -20,7 +20,7 @@ template <class Node>
 class scenario {
 public:
     scenario(shared& in, process_maker<Node> make, callback<std::string, prng&> workload)
-        : in_(in), make_(make), workload_(workload), workload_dice_(in.dice.next()) {}
+        : shared_(in), make_process_(make), workload_(workload), workload_random_(in.dice.next()) {}
 
     void play();
 
@@ -37,7 +37,7 @@ private:
         member* to;
     };
 
-    void assemble();
+    void start_cluster();
     void send_commands();
     void send_idempotent_requests();
 
@@ -45,24 +45,24 @@ private:
     void restart_from_snapshot();
     void install_snapshot();
     void cut_all_power();
-    void random_faults();
-    void random_fault();
+    void inject_random_faults();
+    void inject_random_fault();
 
     member& isolate_until_compacted();
     void isolate(const std::vector<node_id>& some, cut_way way);
     void heal();
-    void recover();
-    void work(u64 commands);
+    void recover_cluster();
+    void commit_commands(u64 commands);
 
-    duration election_timeout() const noexcept { return in_.options.node.election_timeout_max; }
+    duration election_timeout() const noexcept { return shared_.options.node.election_timeout_max; }
     // Returns how long to wait for progress. The time includes `snapshot_lease`, because an
     // interrupted snapshot transfer blocks log compaction for that long.
     duration progress_timeout() const noexcept {
-        return election_timeout() * 30 + in_.options.node.snapshot_lease * 2;
+        return election_timeout() * 30 + shared_.options.node.snapshot_lease * 2;
     }
-    member& any() { return members_[in_.dice.below(members_.size())]; }
-    member& random_member(bool leads) {
-        const u64 from = in_.dice.below(members_.size());
+    member& pick_any_member() { return members_[shared_.dice.below(members_.size())]; }
+    member& pick_member(bool leads) {
+        const u64 from = shared_.dice.below(members_.size());
         for (u64 i = 0; i < members_.size(); ++i) {
             member& each = members_[(from + i) % members_.size()];
             if (each.leads() == leads) return each;
@@ -75,16 +75,16 @@ private:
         run_until(time, [] { return false; });
     }
     template <class Done>
-    void expect(const std::string& what, const char* hint, Done done) {
+    void wait_until(const std::string& what, const char* hint, Done done) {
         if (!run_until(progress_timeout(), done)) report_no_progress(what, hint);
     }
     void report_no_progress(const std::string& what, const char* hint);
 
-    shared& in_;
-    process_maker<Node> make_;
+    shared& shared_;
+    process_maker<Node> make_process_;
     callback<std::string, prng&> workload_;
-    prng workload_dice_;
-    u64 commands_until_ = 0;
+    prng workload_random_;
+    u64 commands_limit_ = 0;
     std::array<retrying_client, 2> clients_{retrying_client("a"), retrying_client("b")};
     std::vector<node_id> ids_;
     std::deque<member> members_;
@@ -93,46 +93,46 @@ private:
 
 template <class Node>
 void scenario<Node>::play() {
-    if (in_.options.nodes < 3 || in_.options.nodes > 7) {
-        return in_.log.fail(
-            "A cluster of " + std::to_string(in_.options.nodes) + " nodes cannot be simulated.",
+    if (shared_.options.nodes < 3 || shared_.options.nodes > 7) {
+        return shared_.log.fail(
+            "A cluster of " + std::to_string(shared_.options.nodes) + " nodes cannot be simulated.",
             "Set simulation_options::nodes to a number from 3 to 7.");
     }
-    assemble();
-    if (!in_.log.ok()) return;
+    start_cluster();
+    if (!shared_.log.ok()) return;
     send_commands();
-    recover();
+    recover_cluster();
     replay_log();
     if (has_snapshots) {
         restart_from_snapshot();
         install_snapshot();
     } else {
-        in_.log.not_checked("snapshots, because the SnapshotStore does not keep any");
+        shared_.log.not_checked("snapshots, because the SnapshotStore does not keep any");
     }
     cut_all_power();
-    random_faults();
-    if (in_.past.varied()) return;
-    in_.log.fail(
-        "The workload had no effect: all " + std::to_string(in_.log.counts.commands) +
+    inject_random_faults();
+    if (shared_.past.varied()) return;
+    shared_.log.fail(
+        "The workload had no effect: all " + std::to_string(shared_.log.counts.commands) +
             " commands returned the same reply and left the same state. The last one was " +
-            in_.past.entry_name(in_.past.last()) + ".",
+            shared_.past.entry_name(shared_.past.last()) + ".",
         "The workload must generate commands that the state machine accepts. Their effect must be "
         "visible in the replies, the snapshot, digest() or use::view.");
 }
 
 template <class Node>
-void scenario<Node>::assemble() {
-    const auto arrive = [](void* at, parcel&& mail) {
+void scenario<Node>::start_cluster() {
+    const auto deliver = [](void* at, parcel&& mail) {
         const receiver& here = *static_cast<receiver*>(at);
         member& from = here.of->members_[mail.peer().value - 1];
         mail.address(here.to->id(), from.status().incarnation);
         from.pass_on(mail);
         here.to->wake();
     };
-    for (u64 id = 1; id <= in_.options.nodes; ++id) {
+    for (u64 id = 1; id <= shared_.options.nodes; ++id) {
         ids_.push_back({id});
-        receivers_.push_back({this, &members_.emplace_back(in_, ids_.back(), make_)});
-        in_.net.attach({id}, {&receivers_.back(), arrive});
+        receivers_.push_back({this, &members_.emplace_back(shared_, ids_.back(), make_process_)});
+        shared_.net.attach({id}, {&receivers_.back(), deliver});
         members_.back().start();
     }
 }
@@ -142,50 +142,54 @@ void scenario<Node>::assemble() {
 template <class Node>
 void scenario<Node>::send_commands() {
     for (member& each : members_) {
-        u64 burst = in_.log.counts.commands < commands_until_ ? in_.dice.between(1, 4) : 0;
+        u64 burst = shared_.log.counts.commands < commands_limit_ ? shared_.dice.between(1, 4) : 0;
         for (; burst > 0 && each.accepts_commands(); --burst)
-            each.propose(workload_(workload_dice_));
+            each.propose(workload_(workload_random_));
     }
-    if (in_.sends_retries && in_.log.counts.commands < commands_until_) send_idempotent_requests();
-    const duration pause = drawn(in_.dice, microseconds(1), in_.options.node.heartbeat_interval);
-    in_.time.after(pause, 0, [this] { send_commands(); });
+    if (shared_.sends_retries && shared_.log.counts.commands < commands_limit_)
+        send_idempotent_requests();
+    const duration pause =
+        drawn(shared_.dice, microseconds(1), shared_.options.node.heartbeat_interval);
+    shared_.time.after(pause, 0, [this] { send_commands(); });
 }
 
 template <class Node>
 void scenario<Node>::send_idempotent_requests() {
     // Wait until plain commands have shown that the workload has an effect. The session table
     // changes with every entry, so enabling it earlier would hide a workload that has none.
-    if (!in_.past.varied()) return;
+    if (!shared_.past.varied()) return;
     for (member& each : members_) each.enable_idempotent_requests();
-    any().send_attempt(clients_[in_.dice.below(clients_.size())], workload_, workload_dice_);
+    pick_any_member().send_attempt(clients_[shared_.dice.below(clients_.size())], workload_,
+                                   workload_random_);
 }
 
 template <class Node>
 void scenario<Node>::replay_log() {
-    random_member(false).kill();
-    work(commands_per_step);
-    if (in_.options.wait_for_clock && in_.log.ok()) {
+    pick_member(false).kill();
+    commit_commands(commands_per_step);
+    if (shared_.options.wait_for_clock && shared_.log.ok()) {
         // Wait a little longer, because time() lags the precise clock by up to one kernel tick.
         const duration rest{seconds(1).ns - unix_ns() % seconds(1).ns};
         sleep_until(monotonic_now() + rest + milliseconds(20));
     }
-    recover();
+    recover_cluster();
 }
 
 template <class Node>
 void scenario<Node>::restart_from_snapshot() {
-    member& one = random_member(false);
+    member& one = pick_member(false);
     const u64 before = one.status().snapshots_saved;
-    expect(one.name() + " to save a snapshot",
-           "Check the state machine's snapshot code, the SnapshotStore's writer and the throttle "
-           "policy.",
-           [&] {
-               one.compact();
-               return one.status().snapshots_saved > before;
-           });
-    work(5);
+    wait_until(
+        one.name() + " to save a snapshot",
+        "Check the state machine's snapshot code, the SnapshotStore's writer and the throttle "
+        "policy.",
+        [&] {
+            one.compact();
+            return one.status().snapshots_saved > before;
+        });
+    commit_commands(5);
     one.cut_power();
-    recover();
+    recover_cluster();
 }
 
 template <class Node>
@@ -193,53 +197,55 @@ void scenario<Node>::install_snapshot() {
     const member& one = isolate_until_compacted();
     const u64 before = one.status().snapshots_installed;
     heal();
-    expect(one.name() + " to install a snapshot",
-           "Check the Transport's send(const bulk_envelope&) and the state machine's restore(). "
-           "The SnapshotStore must accept chunks in any order.",
-           [&] { return one.status().snapshots_installed > before; });
-    recover();
+    wait_until(
+        one.name() + " to install a snapshot",
+        "Check the Transport's send(const bulk_envelope&) and the state machine's restore(). "
+        "The SnapshotStore must accept chunks in any order.",
+        [&] { return one.status().snapshots_installed > before; });
+    recover_cluster();
 }
 
 template <class Node>
 void scenario<Node>::cut_all_power() {
     for (member& each : members_) each.cut_power();
-    recover();
+    recover_cluster();
 }
 
 template <class Node>
-void scenario<Node>::random_faults() {
-    for (u32 left = in_.options.faults; left > 0 && in_.log.ok();) {
+void scenario<Node>::inject_random_faults() {
+    for (u32 left = shared_.options.faults; left > 0 && shared_.log.ok();) {
         // Start a snapshot install in half of the rounds, so that the next fault interrupts it.
-        if (has_snapshots && in_.dice.below(2) == 0) {
+        if (has_snapshots && shared_.dice.below(2) == 0) {
             member& one = isolate_until_compacted();
             heal();
             run_until(election_timeout(), [&] { return one.status().installing; });
-            if (in_.dice.below(2) == 0) one.cut_power_at_call(in_.dice.between(1, 40));
+            if (shared_.dice.below(2) == 0) one.cut_power_at_call(shared_.dice.between(1, 40));
         }
-        in_.net.faults.loss = static_cast<u32>(in_.dice.below(100'000));
-        in_.net.faults.repeat = in_.net.faults.linger = 20'000;
+        shared_.net.faults.loss = static_cast<u32>(shared_.dice.below(100'000));
+        shared_.net.faults.repeat = shared_.net.faults.linger = 20'000;
         for (u32 together = 0; together < 4 && left > 0; ++together, --left) {
-            random_fault();
-            run_for(drawn(in_.dice, {},
-                          in_.dice.below(2) == 0 ? election_timeout() : election_timeout() / 20));
+            inject_random_fault();
+            run_for(
+                drawn(shared_.dice, {},
+                      shared_.dice.below(2) == 0 ? election_timeout() : election_timeout() / 20));
             for (member& each : members_) {
-                if (in_.dice.below(2) == 0) each.start();
+                if (shared_.dice.below(2) == 0) each.start();
             }
         }
-        recover();
+        recover_cluster();
     }
 }
 
 template <class Node>
-void scenario<Node>::random_fault() {
-    member& one = random_member(in_.dice.below(2) == 0);
-    switch (in_.dice.below(8)) {
+void scenario<Node>::inject_random_fault() {
+    member& one = pick_member(shared_.dice.below(2) == 0);
+    switch (shared_.dice.below(8)) {
         case 0: return one.kill();
         case 1: return one.shut_down();
         case 2: return one.cut_power();
-        case 3: return one.cut_power_at_call(in_.dice.between(1, 10));
-        case 4: one.compact(); return one.cut_power_at_call(in_.dice.between(1, 40));
-        case 5: return isolate({one.id()}, static_cast<cut_way>(in_.dice.below(3)));
+        case 3: return one.cut_power_at_call(shared_.dice.between(1, 10));
+        case 4: one.compact(); return one.cut_power_at_call(shared_.dice.between(1, 40));
+        case 5: return isolate({one.id()}, static_cast<cut_way>(shared_.dice.below(3)));
         case 6: return isolate({one.id(), ids_[one.id().value % ids_.size()]}, cut_way::both);
         default:
             for (member& each : members_) each.cut_power();
@@ -249,11 +255,11 @@ void scenario<Node>::random_fault() {
 // Partitions a running node until the other nodes have compacted the entries that it needs.
 template <class Node>
 auto scenario<Node>::isolate_until_compacted() -> member& {
-    member& one = any();
+    member& one = pick_any_member();
     isolate({one.id()}, cut_way::both);
-    work(commands_per_step);
+    commit_commands(commands_per_step);
     const index_t needed = one.status().last.next();
-    expect(
+    wait_until(
         "the other nodes to save a snapshot and compact the entries that " + one.name() + " lacks",
         "Check the state machine's snapshot code and the SnapshotStore. Compaction can also be "
         "delayed by a log archive, or by snapshot_fallback with a retention policy that keeps old "
@@ -277,59 +283,61 @@ void scenario<Node>::isolate(const std::vector<node_id>& some, cut_way way) {
     const char* const direction = way == cut_way::both ? "off "
                                   : way == cut_way::in ? "messages to "
                                                        : "messages from ";
-    in_.log.event(std::string("a partition cuts ") + direction + who);
-    ++in_.log.counts.partitions;
-    in_.net.partition(ids_, some, way);
+    shared_.log.event(std::string("a partition cuts ") + direction + who);
+    ++shared_.log.counts.partitions;
+    shared_.net.partition(ids_, some, way);
 }
 
 template <class Node>
 void scenario<Node>::heal() {
     bool partitioned = false;
     for (const node_id each : ids_)
-        partitioned = partitioned || !in_.net.connected(each, {1}) || !in_.net.connected({1}, each);
-    if (partitioned) in_.log.event("the partition ends");
-    in_.net.heal();
+        partitioned =
+            partitioned || !shared_.net.connected(each, {1}) || !shared_.net.connected({1}, each);
+    if (partitioned) shared_.log.event("the partition ends");
+    shared_.net.heal();
 }
 
 // Ends all faults and waits until every node has applied new commands. Applying a command makes the
 // history compare the node's state with that of the other nodes.
 template <class Node>
-void scenario<Node>::recover() {
+void scenario<Node>::recover_cluster() {
     heal();
     for (member& each : members_) each.cut_power_at_call(0);
     for (member& each : members_) {
-        expect(each.name() + " to shut down",
-               "Look for a snapshot image or a component whose work never completes.",
-               [&] { return !each.up() || !each.status().closing; });
+        wait_until(each.name() + " to shut down",
+                   "Look for a snapshot image or a component whose work never completes.",
+                   [&] { return !each.up() || !each.status().closing; });
         each.start();
     }
-    work(commands_per_step);
-    const index_t last = in_.past.last();
+    commit_commands(commands_per_step);
+    const index_t last = shared_.past.last();
     for (const member& each : members_) {
-        expect(each.name() + " to apply entry " + words(last),
-               "The Transport must reconnect to a peer that restarts, the Storage must answer "
-               "every load(), and snapshots must be readable.",
-               [&] { return each.serves() && each.status().applied >= last; });
+        wait_until(each.name() + " to apply entry " + words(last),
+                   "The Transport must reconnect to a peer that restarts, the Storage must answer "
+                   "every load(), and snapshots must be readable.",
+                   [&] { return each.serves() && each.status().applied >= last; });
     }
 }
 
 template <class Node>
-void scenario<Node>::work(u64 commands) {
-    const u64 goal = in_.log.counts.commands + commands;
-    expect("a connected majority to commit " + std::to_string(commands) + " commands",
-           "The Transport must deliver messages and the Storage must acknowledge every batch. Both "
-           "must work without threads or sockets.",
-           [&] { return in_.log.counts.commands >= goal; });
+void scenario<Node>::commit_commands(u64 commands) {
+    const u64 goal = shared_.log.counts.commands + commands;
+    wait_until(
+        "a connected majority to commit " + std::to_string(commands) + " commands",
+        "The Transport must deliver messages and the Storage must acknowledge every batch. Both "
+        "must work without threads or sockets.",
+        [&] { return shared_.log.counts.commands >= goal; });
 }
 
 template <class Node>
 template <class Done>
 bool scenario<Node>::run_until(duration at_most, Done done) {
-    const instant end = in_.time.now() + at_most;
-    commands_until_ = in_.log.counts.commands + commands_per_wait_max;
-    while (in_.log.ok() && in_.time.now() < end) {
+    const instant end = shared_.time.now() + at_most;
+    commands_limit_ = shared_.log.counts.commands + commands_per_wait_max;
+    while (shared_.log.ok() && shared_.time.now() < end) {
         if (done()) return true;
-        in_.time.step();
+        shared_.time.step();
         for (member& each : members_) each.check_after_step();
     }
     return false;
@@ -341,7 +349,7 @@ void scenario<Node>::report_no_progress(const std::string& what, const char* hin
     std::string text =
         "No progress: waited " + std::to_string(waited) + " simulated seconds for " + what + ".";
     for (const member& each : members_) text += "\n    " + each.in_words();
-    in_.log.fail(text, hint);
+    shared_.log.fail(text, hint);
 }
 
 }  // namespace testing::simulated

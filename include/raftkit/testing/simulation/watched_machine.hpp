@@ -87,7 +87,7 @@ public:
         result<void> write(const chunk& part) { return into.write(part); }
         void commit() noexcept {
             into.commit();
-            of->restored(at);
+            of->on_restored(at);
         }
     };
 
@@ -95,7 +95,7 @@ public:
                     simulated_host host)
         : machine_(std::move(machine)),
           checks_(checks),
-          in_(&in),
+          shared_(&in),
           disk_(&host.disk()),
           lineage_{host.id()} {
         if constexpr (durable_machine<inner>) {
@@ -152,7 +152,7 @@ public:
 private:
     // Returns true if results should still be checked. After a power cut during a disk call, the
     // node runs to the end of its poll(), and its results are ignored.
-    bool should_check() const noexcept { return in_->log.ok() && !disk_->crashed(); }
+    bool should_check() const noexcept { return shared_->log.ok() && !disk_->crashed(); }
     const Machine& user_machine() const noexcept {
         if constexpr (state_machine<Machine>) {
             return machine_;
@@ -160,14 +160,14 @@ private:
             return machine_.machine();
         }
     }
-    void apply_part(const run_view& entries, reply_sink& replies);
-    void restored(index_t at);
+    void apply_and_check(const run_view& entries, reply_sink& replies);
+    void on_restored(index_t at);
     void check_state(index_t at);
-    std::optional<state_sample> sample();
+    std::optional<state_sample> sample_state();
 
     inner machine_;
     machine_checks<Machine> checks_;
-    shared* in_;
+    shared* shared_;
     const sim_disk* disk_;
     lineage lineage_;
     bool has_state_ = false;
@@ -181,16 +181,16 @@ result<void> watched_machine<Machine>::apply(command_range batch, reply_sink& re
     const run all = batch.keep();
     for (index_t first = batch.first(); first <= batch.last() && should_check();) {
         const index_t last =
-            batch_machine<inner> ? std::clamp(in_->past.last(), first, batch.last()) : first;
-        apply_part(all.view().slice(first, last), replies);
+            batch_machine<inner> ? std::clamp(shared_->past.last(), first, batch.last()) : first;
+        apply_and_check(all.view().slice(first, last), replies);
         first = last.next();
     }
     return {};
 }
 
 template <class Machine>
-void watched_machine<Machine>::apply_part(const run_view& entries, reply_sink& replies) {
-    for (const entry_view each : entries) in_->past.entry(lineage_, each);
+void watched_machine<Machine>::apply_and_check(const run_view& entries, reply_sink& replies) {
+    for (const entry_view each : entries) shared_->past.entry(lineage_, each);
     reply_sink own_replies;
     raftkit::detail::machine_call call;
     const error why = raftkit::detail::call_machine(
@@ -198,9 +198,9 @@ void watched_machine<Machine>::apply_part(const run_view& entries, reply_sink& r
         [&] { return call; });
     if (!should_check()) return;
     const auto fail = [&](const std::string& what, const char* hint) {
-        in_->log.fail("At " + in_->past.entry_name(entries.last()) + " on " + lineage_.in_words() +
-                          ", apply() " + what,
-                      hint);
+        shared_->log.fail("At " + shared_->past.entry_name(entries.last()) + " on " +
+                              lineage_.in_words() + ", apply() " + what,
+                          hint);
     };
     if (why) {
         return fail("failed: " + to_string(why),
@@ -212,48 +212,48 @@ void watched_machine<Machine>::apply_part(const run_view& entries, reply_sink& r
                     "Reply at most once to each command, in log order, using the command's index.");
     for (const command each : command_range(entries)) {
         const byte_span reply = own_replies.reply_of(each.at.index);
-        in_->past.reply(lineage_, each.at.index, as_text(reply));
+        shared_->past.reply(lineage_, each.at.index, as_text(reply));
         replies.reply(each.at.index, reply);
         has_state_ = true;
         // Forward the error if the session table rejected an idempotent request.
         if (any_member::request_key key; takes_request_keys &&
                                          raftkit::detail::read_command_frame(each.body, key) &&
                                          !key.session.empty()) {
-            const error verdict = own_replies.refusal_of(each.at.index);
-            if (verdict) replies.refuse(each.at.index, verdict);
+            const error rejection = own_replies.refusal_of(each.at.index);
+            if (rejection) replies.refuse(each.at.index, rejection);
         }
     }
     if (has_state_) check_state(entries.last());
 }
 
 template <class Machine>
-void watched_machine<Machine>::restored(index_t at) {
+void watched_machine<Machine>::on_restored(index_t at) {
     lineage_.from =
         std::exchange(has_state_, true) ? lineage::kind::restored_over : lineage::kind::restored;
     lineage_.at = at;
     if (!should_check()) return;
-    in_->log.event(node_name(lineage_.node) + " restores the snapshot of entry " + words(at));
+    shared_->log.event(node_name(lineage_.node) + " restores the snapshot of entry " + words(at));
     check_state(at);
 }
 
 template <class Machine>
 void watched_machine<Machine>::check_state(index_t at) {
-    std::optional<state_sample> now = sample();
+    std::optional<state_sample> now = sample_state();
     const std::string* broken = checks_.broken_invariant(user_machine());
-    // The power may have been cut while sample() or an invariant read the disk.
+    // The power may have been cut while sample_state() or an invariant read the disk.
     if (!should_check()) return;
     const std::string shown = broken != nullptr && now ? " State: " + excerpt(now->shown) : "";
-    if (now) in_->past.state(lineage_, at, std::move(*now));
+    if (now) shared_->past.state(lineage_, at, std::move(*now));
     if (broken == nullptr) return;
-    in_->log.fail("The invariant \"" + *broken + "\" does not hold on " + lineage_.in_words() +
-                      " after " + in_->past.entry_name(at) + "." + shown,
-                  lineage_.at == at
-                      ? "Check the contents of the snapshot and how restore() reads them."
-                      : "Check how apply() handles this command.");
+    shared_->log.fail("The invariant \"" + *broken + "\" does not hold on " + lineage_.in_words() +
+                          " after " + shared_->past.entry_name(at) + "." + shown,
+                      lineage_.at == at
+                          ? "Check the contents of the snapshot and how restore() reads them."
+                          : "Check how apply() handles this command.");
 }
 
 template <class Machine>
-std::optional<state_sample> watched_machine<Machine>::sample() {
+std::optional<state_sample> watched_machine<Machine>::sample_state() {
     if (const std::optional<std::string> view = checks_.view(user_machine()))
         return state_sample(state_sample::kind::view, *view);
     if constexpr (digesting_machine<inner>) {
@@ -262,12 +262,12 @@ std::optional<state_sample> watched_machine<Machine>::sample() {
         // Do not compare the snapshots of a state machine that is durable or that chooses its
         // snapshot position. Its snapshot may lag behind its state, and a capture() that syncs
         // would hide lost writes.
-        in_->log.not_checked(
+        shared_->log.not_checked(
             "states, because only replies can be compared for this state machine. Add digest() or "
             "use::view");
         return std::nullopt;
     } else {
-        in_->log.not_checked(
+        shared_->log.not_checked(
             "state that appears in neither replies nor snapshots. Add digest() or use::view");
         // A state machine may reject a second capture() while the node is saving a snapshot.
         result<image_of<inner>> taken = machine_.capture();

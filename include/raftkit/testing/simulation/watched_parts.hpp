@@ -34,27 +34,27 @@ class delayed_transport : public Transport {
 
 public:
     delayed_transport(Transport&& inner, member_state& of)
-        : Transport(std::move(inner)), of_(&of) {}
+        : Transport(std::move(inner)), member_(&of) {}
 
     void send(const envelope& mail) noexcept {
-        if (of_->disk.crashed()) return;
+        if (member_->disk.crashed()) return;
         const auto* vote = std::get_if<vote_reply>(&mail.body);
         if (vote != nullptr && vote->granted && !vote->pre) {
-            of_->promised.term = vote->term;
-            of_->promised.voted_for = mail.peer;
+            member_->promised.term = vote->term;
+            member_->promised.voted_for = mail.peer;
         }
-        of_->in->net.send(of_->id, mail);
+        member_->in->net.send(member_->id, mail);
     }
     void send(const bulk_envelope& mail) noexcept {
-        if (!of_->disk.crashed()) of_->in->net.send(of_->id, mail);
+        if (!member_->disk.crashed()) member_->in->net.send(member_->id, mail);
     }
     /// Sends an extension message. Partitions and message loss can drop it, but it is never
     /// delayed.
     void send_note(const core::note_envelope& mail) noexcept
         requires raftkit::need::transport_send_note<Transport>
     {
-        shared& in = *of_->in;
-        if (of_->disk.crashed() || !in.net.connected(of_->id, mail.peer)) return;
+        shared& in = *member_->in;
+        if (member_->disk.crashed() || !in.net.connected(member_->id, mail.peer)) return;
         if (!in.dice.chance(in.net.faults.loss)) Transport::send_note(mail);
     }
     void pass_on(const parcel& mail) noexcept {
@@ -65,7 +65,7 @@ public:
     }
 
 private:
-    member_state* of_;
+    member_state* member_;
 };
 
 inline void record(member_state& of, const role_changed& now) {

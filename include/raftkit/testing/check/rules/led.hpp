@@ -11,9 +11,9 @@ namespace testing {
 inline void raft_rules::observe(node_id who, const core::status& now) {
     ghost_node& node = nodes_[who];
     const bool leads_now = now.role == role_kind::leader;
-    const bool led = node.seen && node.seen->role == role_kind::leader;
-    const bool still = led && leads_now && node.seen->term == now.term;
-    if (led && !still) save_leader_log(node);
+    const bool was_leader = node.seen && node.seen->role == role_kind::leader;
+    const bool still_leads = was_leader && leads_now && node.seen->term == now.term;
+    if (was_leader && !still_leads) save_leader_log(node);
     if (hears_all_) check_role(who, now);
     if (node.seen) check_monotonic(who, *node.seen, now);
     if (now.applied > now.commit) {
@@ -24,17 +24,18 @@ inline void raft_rules::observe(node_id who, const core::status& now) {
         broken(raft_rule::bounds, who, "the commit index exceeds last index " + words(now.last),
                now.commit);
     }
-    if (leads_now && !still) check_leader(who, now.term);
-    const bool knew = node.seen && node.seen->term == now.term && node.seen->leader == now.leader;
-    if (hears_all_ && now.leader && !knew && !leads(now.leader, now.term)) {
+    if (leads_now && !still_leads) check_new_leader(who, now.term);
+    const bool same_leader =
+        node.seen && node.seen->term == now.term && node.seen->leader == now.leader;
+    if (hears_all_ && now.leader && !same_leader && !leads(now.leader, now.term)) {
         broken(raft_rule::one_leader, who,
                "follows node " + words(now.leader) + ", which is not the leader", now.term);
     }
     // A leader may commit entries and then step down between two observations. It committed those
     // entries in the term in which it was the leader.
-    const term_t term = led && !still ? node.seen->term : now.term;
+    const term_t term = was_leader && !still_leads ? node.seen->term : now.term;
     node.seen = now;
-    if (leads_now || led) advance_commit(who, now.commit, term);
+    if (leads_now || was_leader) advance_commit(who, now.commit, term);
     if (hears_all_ && now.commit > committed()) {
         broken(raft_rule::quorum, who, "has a commit index that no leader has reached", now.commit);
     }
@@ -65,46 +66,46 @@ inline void raft_rules::check_role(node_id who, const core::status& now) {
 
 inline void raft_rules::check_monotonic(node_id who, const core::status& before,
                                         const core::status& now) {
-    const auto rises = [&](const char* rule, const char* what, auto was, auto is) {
+    const auto check_not_decreasing = [&](const char* rule, const char* what, auto was, auto is) {
         if (is < was) {
             broken(rule, who, std::string(what) + " fell to " + words(is) + " from " + words(was));
         }
     };
-    rises(raft_rule::term_rises, "term", before.term, now.term);
-    rises(raft_rule::rises, "commit index", before.commit, now.commit);
-    rises(raft_rule::rises, "first index", before.first, now.first);
+    check_not_decreasing(raft_rule::term_rises, "term", before.term, now.term);
+    check_not_decreasing(raft_rule::rises, "commit index", before.commit, now.commit);
+    check_not_decreasing(raft_rule::rises, "first index", before.first, now.first);
     // The applied and snapshot indexes are allowed to decrease when a snapshot turns out to be
     // corrupted. The applied index may decrease only if the state machine has not restored that
     // snapshot yet.
     const ghost_node& node = nodes_[who];
     const bool restores = node.applied < before.applied && before.applied <= node.suspect;
     if (before.applied != node.rotten && !restores)
-        rises(raft_rule::rises, "applied index", before.applied, now.applied);
+        check_not_decreasing(raft_rule::rises, "applied index", before.applied, now.applied);
     if (before.snapshot != node.rotten && before.snapshot > node.suspect)
-        rises(raft_rule::rises, "snapshot index", before.snapshot, now.snapshot);
+        check_not_decreasing(raft_rule::rises, "snapshot index", before.snapshot, now.snapshot);
 }
 
-inline void raft_rules::check_leader(node_id who, term_t term) {
-    const auto [known, fresh] = leaders_.try_emplace(term, who);
-    if (!fresh && known->second == who) {
+inline void raft_rules::check_new_leader(node_id who, term_t term) {
+    const auto [known, inserted] = leaders_.try_emplace(term, who);
+    if (!inserted && known->second == who) {
         return broken(raft_rule::one_leader, who, "becomes the leader twice in one term", term);
     }
-    if (!fresh) {
+    if (!inserted) {
         return broken(raft_rule::one_leader, who,
                       "becomes the leader although node " + words(known->second) +
                           " was elected in the same term",
                       term);
     }
-    if (nodes_[who].durable.hard.term < term || !voted(who, term, who)) {
+    if (nodes_[who].durable.hard.term < term || !has_durable_vote(who, term, who)) {
         broken(raft_rule::elected, who, "leads before its own vote is durable", term);
     }
-    if (hears_all_ && !elected(who, term)) {
+    if (hears_all_ && !has_vote_quorum(who, term)) {
         broken(raft_rule::elected, who, "leads without the durable votes of a majority", term);
     }
     // Delayed votes can elect a leader in an old term. Such a leader needs only the entries that
     // were committed in earlier terms.
     std::size_t required = committed_.size();
-    while (required > 0 && committed_by_[required - 1] >= term) --required;
+    while (required > 0 && commit_terms_[required - 1] >= term) --required;
     const ghost_log& log = nodes_[who].memory.log;
     if (required == 0 || required <= log.base().index.value) return;
     if (!log.knows({required}) || log.chain_at({required}) != committed_[required - 1].chain) {
@@ -112,9 +113,9 @@ inline void raft_rules::check_leader(node_id who, term_t term) {
     }
 }
 
-inline bool raft_rules::elected(node_id who, term_t term) const {
+inline bool raft_rules::has_vote_quorum(node_id who, term_t term) const {
     return majority(members_of(nodes_.at(who).memory.log),
-                    [&](node_id voter) { return voted(voter, term, who); });
+                    [&](node_id voter) { return has_durable_vote(voter, term, who); });
 }
 
 // A leader commits only entries that it submitted to its storage in an earlier step, so the
@@ -148,8 +149,9 @@ inline void raft_rules::advance_commit(node_id who, index_t upto, term_t term) {
         }
         ++changes_;
         committed_.push_back(log.at(index));
-        committed_by_.push_back(term);
-        if (log.at(index).kind == entry_kind::membership) committed_changes_.push_back(index);
+        commit_terms_.push_back(term);
+        if (log.at(index).kind == entry_kind::membership)
+            committed_membership_indexes_.push_back(index);
     }
 }
 
@@ -186,8 +188,8 @@ inline void raft_rules::save_leader_log(const ghost_node& node) {
 }
 
 inline const ghost_log* raft_rules::log_of_leader(term_t term) const {
-    const auto over = leader_logs_.find(term);
-    if (over != leader_logs_.end()) return &over->second;
+    const auto former = leader_logs_.find(term);
+    if (former != leader_logs_.end()) return &former->second;
     const auto leader = leaders_.find(term);
     return leader == leaders_.end() ? nullptr : &nodes_.at(leader->second).memory.log;
 }

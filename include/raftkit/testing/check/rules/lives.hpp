@@ -55,7 +55,7 @@ inline void raft_rules::replace_disk(node_id who, ghost_node next) {
 inline void raft_rules::begins_from_backup(log_id at) {
     const u64 chain = entry_chain(0, at, 0);
     committed_.assign(at.index.value, {at.term, chain, entry_kind::barrier});
-    committed_by_.assign(at.index.value, at.term);
+    commit_terms_.assign(at.index.value, at.term);
     chains_[{at.index, at.term}] = chain;
 }
 
@@ -88,9 +88,9 @@ inline void raft_rules::repaired(node_id who, const hard_state& hard, log_id bas
         return broken(raft_rule::durable, who, "repairs a disk that was not corrupted", last.index);
     }
     const auto known = chains_.find({last.index, last.term});
-    const bool anew = base == last && known != chains_.end();
+    const bool is_empty_log = base == last && known != chains_.end();
     std::optional<ghost_disk> found = node.front_that([&](const ghost_disk& disk) {
-        return same_vote(disk.hard, hard) && (anew || disk.once(base, last) != nullptr);
+        return same_vote(disk.hard, hard) && (is_empty_log || disk.once(base, last) != nullptr);
     });
     if (!found) {
         return broken(raft_rule::durable, who,
@@ -100,7 +100,7 @@ inline void raft_rules::repaired(node_id who, const hard_state& hard, log_id bas
     }
     node.held = std::max(node.held, found->log.last_index());
     node.former.push_back(found->log);
-    found->go_on_from(base, last, anew ? known->second : 0);
+    found->go_on_from(base, last, is_empty_log ? known->second : 0);
     restart_from(who, std::move(*found), hard, base.index);
 }
 

@@ -28,9 +28,10 @@ inline void raft_rules::ask_reset(node_id who, ghost_batch& batch, log_id at) {
     // A reset of the log needs a snapshot at the same position, and published() has checked that
     // the snapshot is committed. The exception is the reset at the node's first start, which only
     // stores the configuration.
-    const bool carried = std::any_of(node.snapshots.begin(), node.snapshots.end(),
-                                     [&](const snapshot_meta& each) { return each.id.at == at; });
-    if (at != log_id{} && !carried) {
+    const bool has_snapshot =
+        std::any_of(node.snapshots.begin(), node.snapshots.end(),
+                    [&](const snapshot_meta& each) { return each.id.at == at; });
+    if (at != log_id{} && !has_snapshot) {
         broken(raft_rule::compaction, who, "a reset without a durable snapshot", at.index);
     }
     if (node.applied > at.index) {
@@ -61,8 +62,8 @@ inline void raft_rules::ask_hard(node_id who, ghost_batch& batch, const hard_sta
 
 inline void raft_rules::spell_members(node_id who, log_id at, configuration members) {
     members.index = at.index;
-    const auto [known, fresh] = configurations_.try_emplace({at.index, at.term}, members);
-    if (!fresh && known->second != members) {
+    const auto [known, inserted] = configurations_.try_emplace({at.index, at.term}, members);
+    if (!inserted && known->second != members) {
         broken(raft_rule::matching, who,
                "a membership entry has " + words(members) + " on this node, but another node has " +
                    words(known->second),
@@ -86,35 +87,35 @@ inline void raft_rules::ask_entry(node_id who, ghost_batch& batch, log_id at, en
                       index);
     if (at.term > node.memory.hard.term)
         return broken(raft_rule::gapless, who, "an entry has a higher term than the node", index);
-    const bool led = node.seen && node.seen->role == role_kind::leader;
-    if (log.holds(index) && led && leads(who, node.memory.hard.term))
+    const bool was_leader = node.seen && node.seen->role == role_kind::leader;
+    if (log.holds(index) && was_leader && leads(who, node.memory.hard.term))
         return broken(raft_rule::append_only, who, "a leader overwrites its log", index);
     const u64 chain = entry_chain(log.chain_at(before), at, sum);
-    const auto [known, fresh] = chains_.try_emplace({index, at.term}, chain);
-    if (!fresh && known->second != chain) {
+    const auto [known, inserted] = chains_.try_emplace({index, at.term}, chain);
+    if (!inserted && known->second != chain) {
         return broken(raft_rule::matching, who, "logs differ in an entry of term " + words(at.term),
                       index);
     }
-    if (fresh && !leads(who, at.term)) {
+    if (inserted && !leads(who, at.term)) {
         // The node may have been elected and deposed between two observations.
-        if (leaders_.contains(at.term) || !elected(who, at.term)) {
+        if (leaders_.contains(at.term) || !has_vote_quorum(who, at.term)) {
             return broken(raft_rule::one_leader, who,
                           "an entry was not created by the leader of its term", index);
         }
-        check_leader(who, at.term);
+        check_new_leader(who, at.term);
         if (!ok()) return;
     }
     if (log.holds(index)) {
         check_overwrite(who, log, at, chain);
         log.truncate(index);
     }
-    if (kind == entry_kind::membership && fresh) check_change(who, log, at);
+    if (kind == entry_kind::membership && inserted) check_membership_change(who, log, at);
     const ghost_entry kept{at.term, chain, kind};
     if (batch.entries.empty()) batch.first = index;
     batch.entries.push_back(kept);
     log.append(kept);
     // The node has already left the entry's term, so observe() will not save its log for that term.
-    if (fresh && at.term < node.memory.hard.term) leader_logs_[at.term] = log;
+    if (inserted && at.term < node.memory.hard.term) leader_logs_[at.term] = log;
 }
 
 // An entry may overwrite only an uncommitted entry that differs from it.
@@ -127,7 +128,7 @@ inline void raft_rules::check_overwrite(node_id who, const ghost_log& log, log_i
     // A node that has never replied to the leader that committed the entry may still follow a
     // deposed leader, as in Figure 8 of the paper. Its copy of the entry did not count towards the
     // commit.
-    const term_t committer = committed_by_[first.value - 1];
+    const term_t committer = commit_terms_[first.value - 1];
     if (term >= committer || nodes_[who].durable.hard.term >= committer) {
         broken(raft_rule::superseded, who, "a committed entry is overwritten", first);
     }
@@ -137,12 +138,12 @@ inline void raft_rules::check_overwrite(node_id who, const ghost_log& log, log_i
 // committed (known bugs 83, 84 in tests/scenarios.md). Otherwise a leader that saw neither entry
 // could overwrite the change. The change must either enter a joint configuration of the old and new
 // voters, or leave one.
-inline void raft_rules::check_change(node_id who, const ghost_log& log, log_id change) {
+inline void raft_rules::check_membership_change(node_id who, const ghost_log& log, log_id change) {
     const index_t at = change.index;
     if (log.members_at(log.last_index()) > committed()) {
         broken(raft_rule::changes, who, "the log has two uncommitted configurations", at);
     }
-    if (committed_by_.empty() || committed_by_.back() < change.term) {
+    if (commit_terms_.empty() || commit_terms_.back() < change.term) {
         broken(raft_rule::changes, who,
                "changes the configuration before committing an entry of its term", at);
     }

@@ -8,26 +8,26 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
-inline void raft_rules::check_term_kept(node_id who, term_t term, const char* says) {
+inline void raft_rules::check_term_kept(node_id who, term_t term, const char* action) {
     if (nodes_[who].durable.hard.term >= term) return;
-    broken(raft_rule::promises, who, std::string(says) + " in a term that is not durable", term);
+    broken(raft_rule::promises, who, std::string(action) + " in a term that is not durable", term);
 }
 
 inline void raft_rules::asks_for_votes(node_id who, term_t term) {
-    if (nodes_[who].durable.hard.term < term || !voted(who, term, who)) {
+    if (nodes_[who].durable.hard.term < term || !has_durable_vote(who, term, who)) {
         broken(raft_rule::promises, who, "requests votes before its own vote is durable", term);
     }
 }
 
 inline void raft_rules::grants(node_id who, node_id to, term_t term) {
     check_term_kept(who, term, "answers RequestVote");
-    if (!voted(who, term, to)) {
+    if (!has_durable_vote(who, term, to)) {
         broken(raft_rule::promises, who, "grants a vote that is not durable to node " + words(to),
                term);
     }
-    const auto [known, fresh] = grants_.try_emplace({term, who}, to);
+    const auto [known, inserted] = grants_.try_emplace({term, who}, to);
     // The node's earlier vote in this term was stored on another disk.
-    if (!fresh && known->second != to) {
+    if (!inserted && known->second != to) {
         broken(raft_rule::one_vote, who,
                "votes twice, for nodes " + words(known->second) + " and " + words(to), term);
     }

@@ -66,7 +66,7 @@ inline bool cluster::quorum_is_up(node_id without) {
 // `beyond_model` is true. With start_rule::trusted, the operator also guarantees that a node on an
 // empty disk has never voted. A founder (a bootstrap voter) is then wiped only after all other
 // founders have met it, because they could not recognize the wipe otherwise.
-inline bool cluster::may_lose(node_id who, bool beyond_model) {
+inline bool cluster::may_wipe_disk(node_id who, bool beyond_model) {
     for (u64 id = 1; world_.plan.trusted_start && id <= world_.plan.voters; ++id) {
         const bool unknown = node_id{id} != who && seat({id}).is_founder() &&
                              !world_.check.of({id}).durable.has_met(who);
@@ -93,7 +93,7 @@ inline sim_seat* cluster::next_to_wipe() {
 inline void cluster::perform(const fault::replace& what) {
     sim_seat* node = what.in_turn ? next_to_wipe() : &seat(id_of(what.whom));
     if (node == nullptr) return;
-    if (!node->lost() && !may_lose(node->id(), world_.plan.exceeds_fault_model)) return;
+    if (!node->lost() && !may_wipe_disk(node->id(), world_.plan.exceeds_fault_model)) return;
     world_.exercised.add(coverage::feature::founder_wiped, node->is_founder());
     node->lose();
     if (what.early) renew(*node, true);
@@ -110,7 +110,7 @@ inline void cluster::renew(sim_seat& node, bool old_options) {
 inline void cluster::perform(const fault::old_disk& what) {
     for (std::size_t offset = 0; offset < all_.size(); ++offset) {
         sim_seat& node = seat(all_[(what.whom.place + offset) % all_.size()]);
-        if (!node.has_old_disk() || !may_lose(node.id(), false)) continue;
+        if (!node.has_old_disk() || !may_wipe_disk(node.id(), false)) continue;
         world_.exercised.add(coverage::feature::old_disk);
         node.mount_old_disk();
         watch_removal(node.id(), node.wipes());
@@ -132,7 +132,7 @@ inline void cluster::watch_removal(node_id who, u32 wipes) {
 
 // Stops up to `dead_at_rest` nodes for the rest of the run. A node is stopped only if a quorum
 // remains without it.
-inline void cluster::bury_some() {
+inline void cluster::stop_nodes_permanently() {
     u32 left = world_.plan.dead_at_rest;
     for (std::size_t offset = 0; offset < all_.size() && left != 0 && world_.ok(); ++offset) {
         sim_seat& node = seat(all_[(world_.plan.seed + offset) % all_.size()]);

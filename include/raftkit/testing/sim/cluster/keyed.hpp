@@ -12,7 +12,7 @@ namespace testing {
 
 // Starts an idempotent request. The request id is chosen in one of three ways: the node assigns it,
 // it continues the client session of the previous request, or it starts a new session.
-inline void cluster::write_keyed(prng& dice) {
+inline void cluster::start_idempotent_request(prng& dice) {
     sim_seat& at = seat(all_[dice.below(all_.size())]);
     if (!at.up() || at.speaks_1()) return;
     if (dice.below(2) == 0) {
@@ -32,16 +32,17 @@ inline void cluster::write_keyed(prng& dice) {
     const u64 number = before != nullptr ? before->key.number + 1 : 1;
     made.key = {made.session, number, number - dice.below(number + 1),
                 at.node().machine().latest_until(), dice.below(2) == 0};
-    try_keyed(made, false);
+    send_idempotent_attempt(made, false);
 }
 
-inline void cluster::try_keyed(keyed_request& what, bool settles) {
+inline void cluster::send_idempotent_attempt(keyed_request& what, bool settles) {
     sim_seat& at = seat(all_[what.dice.below(all_.size())]);
     if (quiet_) return;
     if (what.dice.below(2) == 0) {
         const duration later = one_of(what.dice, {milliseconds(5), milliseconds(300), seconds(4)});
-        world_.time.after(drawn(what.dice, {}, later), 0,
-                          [this, &what] { try_keyed(what, what.dice.below(4) == 0); });
+        world_.time.after(drawn(what.dice, {}, later), 0, [this, &what] {
+            send_idempotent_attempt(what, what.dice.below(4) == 0);
+        });
     }
     if (!at.up() || at.speaks_1()) return;
     auto mine = request<asked_keyed>(at);
@@ -76,7 +77,7 @@ inline void cluster::ended(asked_keyed& mine, error why, byte_span reply) {
         world_.fail(mine.at, "I-18 answers a write that a read on this node would not see");
 }
 
-inline void cluster::check_keyed() {
+inline void cluster::check_idempotent_requests() {
     for (const auto& each : keyed_) {
         if ((each->never || each->refused == each->tries) && world_.check.executed(each->bytes))
             world_.fail({},

@@ -121,7 +121,7 @@ inline void cluster::perform(const fault::disk& what) {
     bool done = false;
     if (!destroys(what.what)) {
         done = !at.lost() && at.disturb(what.what, what.down_for);
-    } else if (!at.lost() && may_lose(at.id(), false)) {
+    } else if (!at.lost() && may_wipe_disk(at.id(), false)) {
         done = at.damage(what.what);
     }
     using coverage::feature;

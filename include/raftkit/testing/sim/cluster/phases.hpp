@@ -65,7 +65,7 @@ inline bool cluster::converge() {
 
 inline void cluster::heal() {
     end_faults();
-    bury_some();
+    stop_nodes_permanently();
     // The bound is the nodes'; that much to do meanwhile is nobody's.
     rest_between_ = 4;
     const duration timeout = world_.plan.numbers.election_timeout_max;
@@ -221,7 +221,7 @@ inline run_outcome cluster::report() {
         if (each->refused && world_.check.has_replaced(each->state.name()))
             world_.fail(each->at, "I-8 a rejected state replacement took effect");
     }
-    check_keyed();
+    check_idempotent_requests();
     counted_.ok = world_.ok();
     counted_.ended_at = world_.time.now();
     counted_.why = world_.what();

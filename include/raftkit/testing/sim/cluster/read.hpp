@@ -30,13 +30,13 @@ inline void cluster::read(prng& dice) {
     at->nudge();
 }
 
-inline void cluster::note_answered() {
+inline void cluster::record_completed_index() {
     const index_t now = world_.clients.begin();
     if (answered_.empty() || answered_.back().second < now)
         answered_.emplace_back(world_.time.now(), now);
 }
 
-inline index_t cluster::answered_by(instant then) const {
+inline index_t cluster::index_completed_by(instant then) const {
     const auto later = std::partition_point(answered_.begin(), answered_.end(),
                                             [then](const auto& each) { return each.first < then; });
     return later == answered_.begin() ? index_t{} : (later - 1)->second;
@@ -58,10 +58,10 @@ inline void cluster::ended(asked_read& mine, error why, byte_span) {
         // staleness may therefore be greater.
         const duration real =
             world_.plan.clock_every.ns != 0 ? mine.staleness * 3 / 2 : mine.staleness;
-        must_see = answered_by(mine.began_at - real);
+        must_see = index_completed_by(mine.began_at - real);
     }
     world_.clients.read_ended(must_see, at.node().machine()->state().at.index);
-    note_answered();
+    record_completed_index();
 }
 
 }  // namespace testing

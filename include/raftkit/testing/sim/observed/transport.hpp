@@ -52,59 +52,62 @@ inline std::string note_words(const core::note& said) {
 /// announcement of its capabilities is delivered before its other messages.
 class sim_transport {
 public:
-    explicit sim_transport(witness_handle by) : by_(std::move(by)) {}
+    explicit sim_transport(witness_handle by) : witness_(std::move(by)) {}
 
     result<void> open(const identity& who, completion_port) {
         begin_again(who.incarnation);
         return {};
     }
     void begin_again(u64 incarnation) noexcept {
-        by_->incarnation = incarnation;
+        witness_->incarnation = incarnation;
         // The autopilot needs a transport that rejects and reports a peer whose data directory
         // differs from the one known for its node id.
-        const bool checks = by_->in->plan.checks_directories || by_->in->plan.heals;
-        by_->in->net.attach(by_->id, {by_.get(), &take, incarnation, program_, &take_note, &refused,
-                                      checks ? &lets_in : nullptr, &not_let_in});
+        const bool checks = witness_->in->plan.checks_directories || witness_->in->plan.heals;
+        witness_->in->net.attach(
+            witness_->id, {witness_.get(), &on_message, incarnation, capabilities_,
+                           &on_extension_message, &on_connection_refused,
+                           checks ? &accepts_incarnation : nullptr, &on_incarnation_rejected});
     }
-    void know(node_id peer, u64 incarnation) noexcept { by_->known[peer] = incarnation; }
+    void know(node_id peer, u64 incarnation) noexcept { witness_->known[peer] = incarnation; }
     void send(const envelope& mail) noexcept {
-        const core::about* theirs = by_->programs.find(mail.peer);
-        if (theirs != nullptr && theirs->level_max < 2 && names_level_2(mail))
-            by_->in->fail(
-                by_->id,
+        const core::about* peer_capabilities = witness_->programs.find(mail.peer);
+        if (peer_capabilities != nullptr && peer_capabilities->level_max < 2 && names_level_2(mail))
+            witness_->in->fail(
+                witness_->id,
                 "I-16 sends a configuration of feature level 2 to a member that cannot read it");
-        put(mail);
+        queue_outgoing(mail);
     }
-    void send(const bulk_envelope& mail) noexcept { put(mail); }
+    void send(const bulk_envelope& mail) noexcept { queue_outgoing(mail); }
     void announce_program(const core::about& self) noexcept {
-        if (by_->speaks_1) return;
-        program_ = self;
-        by_->in->net.announce_program(by_->id, self);
+        if (witness_->speaks_1) return;
+        capabilities_ = self;
+        witness_->in->net.announce_program(witness_->id, self);
     }
     void send_note(const core::note_envelope& mail) noexcept {
-        const core::about* theirs = by_->programs.find(mail.peer);
-        if (theirs != nullptr && theirs->speaks_max < 2)
-            by_->in->fail(by_->id,
-                          "I-16 sends an extension message to a member that cannot read it");
+        const core::about* peer_capabilities = witness_->programs.find(mail.peer);
+        if (peer_capabilities != nullptr && peer_capabilities->speaks_max < 2)
+            witness_->in->fail(witness_->id,
+                               "I-16 sends an extension message to a member that cannot read it");
         if (const auto* passed = std::get_if<core::pass_ask>(&mail.body)) {
             RAFTKIT_MARK(sim_passed_on);
             any_member::request_key key;
             if (!raftkit::detail::read_command_frame(passed->entry.bytes(), key) ||
                 key.session.empty())
-                by_->in->fail(by_->id, "I-18 forwards a command that has no request id");
+                witness_->in->fail(witness_->id, "I-18 forwards a command that has no request id");
         }
-        if (!by_->disk->crashed() && !by_->speaks_1) by_->notes_leaving.emplace_back(mail);
+        if (!witness_->disk->crashed() && !witness_->speaks_1)
+            witness_->notes_leaving.emplace_back(mail);
     }
     void members(const configuration&) noexcept {}
-    void close() noexcept { by_->in->net.detach(by_->id); }
+    void close() noexcept { witness_->in->net.detach(witness_->id); }
     result<void> attach(poller&) { return {}; }
     template <class Sink>
     void drain(Sink& sink) noexcept {
-        if constexpr (core::note_sink<Sink>) drain_notes(sink);
-        while (!by_->arrived.empty()) {
-            const parcel mail = std::move(by_->arrived.front());
-            by_->arrived.pop_front();
-            by_->heard_at[mail.peer()] = by_->now;
+        if constexpr (core::note_sink<Sink>) drain_extension_messages(sink);
+        while (!witness_->arrived.empty()) {
+            const parcel mail = std::move(witness_->arrived.front());
+            witness_->arrived.pop_front();
+            witness_->heard_at[mail.peer()] = witness_->now;
             if (mail.letter() != nullptr) {
                 sink(*mail.letter());
             } else {
@@ -112,33 +115,35 @@ public:
             }
         }
         if constexpr (core::note_sink<Sink>) {
-            for (const node_id peer : std::exchange(by_->refused_by, {})) {
-                if (const core::about* was = by_->programs.find(peer))
+            for (const node_id peer : std::exchange(witness_->refused_by, {})) {
+                if (const core::about* was = witness_->programs.find(peer))
                     sink.process_ended(peer, was->process);
             }
-            for (const peer_refused& each : std::exchange(by_->refusals, {})) sink(each);
+            for (const peer_refused& each : std::exchange(witness_->refusals, {})) sink(each);
         }
     }
 
 private:
     template <class Sink>
-    void drain_notes(Sink& sink) noexcept {
-        for (const auto& [mail, keep] : by_->notes_arrived) {
+    void drain_extension_messages(Sink& sink) noexcept {
+        for (const auto& [mail, keep] : witness_->notes_arrived) {
             if (const auto* said = std::get_if<core::about>(&mail.body))
-                by_->programs[mail.peer] = *said;
+                witness_->programs[mail.peer] = *said;
             sink.take_note(mail);
         }
-        by_->notes_arrived.clear();
+        witness_->notes_arrived.clear();
     }
     template <class Envelope>
-    void put(const Envelope& mail) noexcept {
-        if (!by_->disk->crashed()) by_->leaving.emplace_back(mail);
+    void queue_outgoing(const Envelope& mail) noexcept {
+        if (!witness_->disk->crashed()) witness_->leaving.emplace_back(mail);
     }
-    static void meet(sim_witness& by, node_id peer, u64 incarnation) {
-        const core::about* theirs = by.in->net.program_at(peer);
+    static void queue_peer_capabilities(sim_witness& by, node_id peer, u64 incarnation) {
+        const core::about* peer_capabilities = by.in->net.program_at(peer);
         const core::about* known = by.programs.find(peer);
-        if (by.speaks_1 || theirs == nullptr || (known != nullptr && *known == *theirs)) return;
-        by.notes_arrived.emplace_back(core::note_envelope{peer, incarnation, *theirs});
+        if (by.speaks_1 || peer_capabilities == nullptr ||
+            (known != nullptr && *known == *peer_capabilities))
+            return;
+        by.notes_arrived.emplace_back(core::note_envelope{peer, incarnation, *peer_capabilities});
     }
     // Imitates version 0.1, which closes a connection that carries a configuration of feature
     // level 2. By then it has answered the marker, which is the message that opens each connection
@@ -151,7 +156,7 @@ private:
         by.leaving.emplace_back(envelope{peer, by.incarnation, answer});
         by.wake(by.seat);
     }
-    static void take(void* who, parcel&& mail) {
+    static void on_message(void* who, parcel&& mail) {
         auto* by = static_cast<sim_witness*>(who);
         if (by->in->log.in_words() && mail.letter() != nullptr) {
             by->in->say(by->id,
@@ -159,33 +164,33 @@ private:
         }
         if (by->speaks_1 && mail.letter() != nullptr && names_level_2(*mail.letter()))
             return answer_version_marker(*by, mail.peer());
-        meet(*by, mail.peer(), mail.incarnation());
+        queue_peer_capabilities(*by, mail.peer(), mail.incarnation());
         by->arrived.push_back(std::move(mail));
         by->wake(by->seat);
     }
-    static void take_note(void* who, const core::note_envelope& mail) {
+    static void on_extension_message(void* who, const core::note_envelope& mail) {
         auto* by = static_cast<sim_witness*>(who);
         // A node that behaves like version 0.1 has no extension messages. This one was sent to an
         // earlier process of the node, over a connection that no longer exists.
         if (by->speaks_1) return;
         if (by->in->log.in_words())
             by->in->say(by->id, "<- " + words(mail.peer) + " " + note_words(mail.body));
-        meet(*by, mail.peer, mail.incarnation);
+        queue_peer_capabilities(*by, mail.peer, mail.incarnation);
         by->notes_arrived.emplace_back(mail);
         by->wake(by->seat);
     }
-    static void refused(void* who, node_id peer) {
+    static void on_connection_refused(void* who, node_id peer) {
         auto* by = static_cast<sim_witness*>(who);
         if (by->in->log.in_words()) by->in->say(by->id, "is refused by " + words(peer));
         RAFTKIT_MARK(sim_dial_refused);
         by->refused_by.push_back(peer);
         by->wake(by->seat);
     }
-    static bool lets_in(void* who, node_id peer, u64 incarnation) {
+    static bool accepts_incarnation(void* who, node_id peer, u64 incarnation) {
         const u64* known = static_cast<sim_witness*>(who)->known.find(peer);
         return known == nullptr || *known == 0 || same_directory(*known, incarnation);
     }
-    static void not_let_in(void* who, node_id peer, u64 answered_as) {
+    static void on_incarnation_rejected(void* who, node_id peer, u64 answered_as) {
         auto* by = static_cast<sim_witness*>(who);
         by->rejected_a_directory |= answered_as != 0;
         if (by->in->log.in_words())
@@ -195,8 +200,8 @@ private:
         by->wake(by->seat);
     }
 
-    witness_handle by_;
-    core::about program_;
+    witness_handle witness_;
+    core::about capabilities_;
 };
 
 }  // namespace testing

@@ -68,7 +68,7 @@ inline bool sim_seat::stops_as_superseded(error why) {
 
 // Called when this node has answered the introduction of node `asker`. Records the answer if this
 // node is a wiped bootstrap voter that is waiting to bootstrap the cluster again.
-inline void sim_seat::note_answer_of_wiped_founder(node_id asker) {
+inline void sim_seat::record_answer_of_wiped_founder(node_id asker) {
     const configuration& own = directory_.members;
     const bool waits = directory_.renewed && directory_.has_list && !own.index &&
                        !own.members.empty() && !node_->status().leader;

@@ -28,7 +28,7 @@ private:
     using store = decltype(std::declval<Places&>().fresh());
     using writer = typename store::writer;
     using reader = typename store::reader;
-    struct place {
+    struct chunk_position {
         u32 section;
         u64 chunk;
     };
@@ -36,36 +36,37 @@ private:
     static constexpr std::array<u64, 2> sizes{300, 200};
     // The received chunks have gaps between and after them. The third one is the short last chunk
     // of its section.
-    static constexpr std::array<place, 4> received{{{0, 0}, {0, 2}, {0, 4}, {1, 1}}};
-    static constexpr std::array<place, 4> missing{{{0, 1}, {0, 3}, {1, 0}, {1, 3}}};
+    static constexpr std::array<chunk_position, 4> received{{{0, 0}, {0, 2}, {0, 4}, {1, 1}}};
+    static constexpr std::array<chunk_position, 4> missing{{{0, 1}, {0, 3}, {1, 0}, {1, 3}}};
 
     void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
-    store ready() {
+    store recovered_store() {
         store made = places_.fresh();
         (void)made.recover(store_owner);
         return made;
     }
-    static chunk chunk_at(const contents& all, place at) {
+    static chunk chunk_at(const contents& all, chunk_position at) {
         const u64 offset = at.chunk * chunk_bytes;
         return piece_of(all, at.section, offset,
                         std::min<u64>(chunk_bytes, sizes[at.section] - offset));
     }
     static bool finish_recheck(writer& to) {
         for (int i = 0; i < 10'000; ++i) {
-            const result<u64> looked = to.recheck();
-            if (!looked || *looked == 0) return bool(looked);
+            const result<u64> rechecked = to.recheck();
+            if (!rechecked || *rechecked == 0) return bool(rechecked);
         }
         return false;
     }
     bool suspend_partial_install(store& in) {
         result<writer> begun = in.create(old_);
         bool done = begun && finish_recheck(*begun);
-        for (const place each : received) done = done && begun->write(chunk_at(old_state_, each));
+        for (const chunk_position each : received)
+            done = done && begun->write(chunk_at(old_state_, each));
         return done && begun->suspend();
     }
 
     void check_when_leftover_is_offered() {
-        store made = ready();
+        store made = recovered_store();
         (void)save(made, captured_manifest(3, 2, 9, chunk_bytes), old_state_, 100);
         check("without a suspended install there is no leftover",
               made.leftover(next_).why().code == errc::not_found,
@@ -79,7 +80,7 @@ private:
     }
 
     void check_leftover_chunks() {
-        store made = ready();
+        store made = recovered_store();
         if (!suspend_partial_install(made))
             return void(RAFTKIT_NOT_CHECKED(report_, "leftover()", "suspend() failed"));
         {
@@ -96,7 +97,7 @@ private:
             bool done = install && finish_recheck(*install);
             read_chunks(*left);
             for (const auto& some : {received, missing}) {
-                for (const place each : some)
+                for (const chunk_position each : some)
                     done = done && install->write(chunk_at(next_state_, each));
             }
             done = done && install->write(chunk_at(next_state_, {1, 2})) &&
@@ -119,7 +120,7 @@ private:
     }
     void read_chunks(reader& left) {
         bool digests = true, bytes = true, holes = true;
-        for (const place each : received) {
+        for (const chunk_position each : received) {
             const chunk wanted = chunk_at(old_state_, each);
             digest128 reported{};
             digests = digests && left.digests(each.section, each.chunk, std::span(&reported, 1)) &&
@@ -127,7 +128,8 @@ private:
             const result<chunk> got = read(left, wanted);
             bytes = bytes && got && std::ranges::equal(got->bytes.bytes(), wanted.bytes.bytes());
         }
-        for (const place each : missing) holes = holes && !read(left, chunk_at(old_state_, each));
+        for (const chunk_position each : missing)
+            holes = holes && !read(left, chunk_at(old_state_, each));
         check("a leftover returns the digest of each received chunk", digests,
               "digests() failed or returned a different digest");
         check("a leftover reads each received chunk while the new writer is open", bytes,

@@ -52,21 +52,21 @@ private:
         opened.now_at(at.index.value);
         return equals_state_at(opened, at.index.value);
     }
-    static constexpr const char* not_atomic =
+    static constexpr const char* atomicity_hint =
         "the state or the term does not match durable_index(); store command.at in the same "
         "transaction as the command's effect";
 
     void check_restarts() {
-        user of(places_);
+        user subject(places_);
         bool holds = true;
         for (const u64 upto : {early, barrier, all}) {
-            of.apply_upto(upto, range_cut::anywhere);
-            places_.reopen(of.machine());
-            holds = resume_from_durable_index(of) && holds;
+            subject.apply_upto(upto, range_cut::anywhere);
+            places_.reopen(subject.machine());
+            holds = resume_from_durable_index(subject) && holds;
         }
-        check("after a restart the state matches durable_index()", holds, not_atomic);
+        check("after a restart the state matches durable_index()", holds, atomicity_hint);
         check("a durable state machine keeps its state across a restart",
-              bool(of.machine().durable_index().index),
+              bool(subject.machine().durable_index().index),
               "durable_index() is 0, so every start restores the whole state");
     }
 
@@ -75,10 +75,10 @@ private:
         log_id at = user::place_of(barrier);
     };
     snapshot snapshot_at_barrier() {
-        user of(places_);
-        of.apply_upto(barrier, range_cut::whole);
+        user subject(places_);
+        subject.apply_upto(barrier, range_cut::whole);
         snapshot made;
-        auto image = of.capture();
+        auto image = subject.capture();
         if (!image) return made;
         made.at = raftkit::detail::position_of(*image).value_or(made.at);
         if (auto bytes = read_image(*image, 4096)) made.bytes = std::move(*bytes);
@@ -87,44 +87,44 @@ private:
 
     void check_restart_after_restore() {
         const snapshot from = snapshot_at_barrier();
-        user of(places_);
-        of.apply_upto(early, range_cut::whole);
-        if (auto writer = of.restore(from.at); writer && fill_writer(*writer, from.bytes, 64))
+        user subject(places_);
+        subject.apply_upto(early, range_cut::whole);
+        if (auto writer = subject.restore(from.at); writer && fill_writer(*writer, from.bytes, 64))
             writer->commit();
-        places_.reopen(of.machine());
+        places_.reopen(subject.machine());
         check(
             "after a restore and a restart, durable_index() is the snapshot's position",
-            of.machine().durable_index() == from.at,
+            subject.machine().durable_index() == from.at,
             "durable_index() differs, so every start restores again; store snapshot_meta::id.at in "
             "commit()");
-        of.now_at(std::min(from.at.index.value, all));
-        of.apply_upto(all, range_cut::whole);
-        check("a restored state survives a restart", equals_state_at(of, all),
+        subject.now_at(std::min(from.at.index.value, all));
+        subject.apply_upto(all, range_cut::whole);
+        check("a restored state survives a restart", equals_state_at(subject, all),
               "later commands produced a different state");
     }
 
     void check_restart_during_restore() {
         const snapshot from = snapshot_at_barrier();
-        user of(places_);
-        of.apply_upto(early, range_cut::whole);
-        if (auto writer = of.restore(from.at)) (void)fill_writer(*writer, from.bytes, 64);
-        places_.reopen(of.machine());
+        user subject(places_);
+        subject.apply_upto(early, range_cut::whole);
+        if (auto writer = subject.restore(from.at)) (void)fill_writer(*writer, from.bytes, 64);
+        places_.reopen(subject.machine());
         check("a restore without commit() leaves the old state, or an empty one",
-              resume_from_durable_index(of),
+              resume_from_durable_index(subject),
               "after a restart the state does not match durable_index()");
     }
 
     void check_power_cuts() {
-        user of(places_);
+        user subject(places_);
         bool holds = true, synced = true;
         for (u64 upto = 1; upto <= all; upto += 37) {
-            of.apply_upto(upto, range_cut::anywhere);
-            const index_t promised = of.machine().durable_index().index;
-            places_.crash(of.machine());
-            synced = synced && of.machine().durable_index().index >= promised;
-            holds = resume_from_durable_index(of) && holds;
+            subject.apply_upto(upto, range_cut::anywhere);
+            const index_t promised = subject.machine().durable_index().index;
+            places_.crash(subject.machine());
+            synced = synced && subject.machine().durable_index().index >= promised;
+            holds = resume_from_durable_index(subject) && holds;
         }
-        check("after a power cut the state matches durable_index()", holds, not_atomic);
+        check("after a power cut the state matches durable_index()", holds, atomicity_hint);
         if constexpr (raftkit::detail::log_cutting_machine<Machine>) {
             check("durable_index() does not decrease in a power cut", synced,
                   "durable_index() decreased, but the log may already be compacted up to the old "

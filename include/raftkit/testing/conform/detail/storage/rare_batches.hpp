@@ -30,17 +30,17 @@ private:
 
     void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
 
-    // Returns true if `write` succeeds on a new storage and `look` accepts the state recovered
+    // Returns true if `write` succeeds on a new storage and `verify` accepts the state recovered
     // after a restart.
-    template <class Write, class Look>
-    bool survives_restart(Write write, Look look) {
+    template <class Write, class Verify>
+    bool survives_restart(Write write, Verify verify) {
         {
             user first(places_.fresh(), places_);
             if (!first.open() || !write(first)) return false;
         }
         user again(places_.again(), places_);
         const auto found = again.open();
-        return found && !found->found && look(*found, again);
+        return found && !found->found && verify(*found, again);
     }
     static bool persist(user& to, const log_base* reset, std::span<const run_view> entries) {
         persist_batch batch = to.batch();
@@ -85,10 +85,10 @@ private:
             const auto write = [&](user& first) {
                 return persist(first, &base, {}) && persist(first, nullptr, {&entries.view(), 1});
             };
-            const auto look = [&](const recovered_log& found, user& again) {
+            const auto verify = [&](const recovered_log& found, user& again) {
                 return found.last == log_id{{edge}, {4}} && again.holds(edge - 1, {93, 93});
             };
-            kept = kept && survives_restart(write, look);
+            kept = kept && survives_restart(write, verify);
         }
         check("large indexes and large entries are stored", kept,
               "entries of 70,000 bytes around index 1000 or 2^32 are missing or out of order");

@@ -12,22 +12,22 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace conform::detail {
 
 template <class Places, class Report>
-class transport_notes : mail_cluster<Places> {
+class transport_notes : transport_cluster<Places> {
 public:
     transport_notes(Places& places, Report& report) : base(places), report_(report) {}
 
     void run() {
         this->announces_ = true;
-        const bool announced = this->gather() && receives_announcement(a, b) &&
+        const bool announced = this->start_cluster() && receives_announcement(a, b) &&
                                receives_announcement(b, a) && receives_announcement(c, a);
         // A transport may inherit send_note() from a raftkit transport, but pass incoming messages
         // to a custom sink that has no take_note(). Such a transport supports only protocol version
         // 1, which is not a failure.
-        constexpr bool own = requires {
+        constexpr bool declares_send_note = requires {
             requires std::is_same_v<decltype(&transport::send_note),
                                     void (transport::*)(const core::note_envelope&) noexcept>;
         };
-        if (!announced && !own) {
+        if (!announced && !declares_send_note) {
             RAFTKIT_NOT_CHECKED(report_, "notes", "drain() passes none on");
             return this->clear();
         }
@@ -38,8 +38,8 @@ public:
     }
 
 private:
-    using base = mail_cluster<Places>;
-    using base::a, base::b, base::c, base::at, base::turn, base::turns_max;
+    using base = transport_cluster<Places>;
+    using base::a, base::b, base::c, base::at, base::poll_all, base::iterations_max;
     using typename base::transport;
 
     void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
@@ -53,9 +53,9 @@ private:
     // announce_program(), and returns false if they never arrive. Ordinary messages are sent
     // meanwhile, as they would be between real nodes.
     bool receives_announcement(node_id by, node_id of) {
-        for (int i = 0; i < turns_max && !has_received(by, of, at(of).program); ++i) {
+        for (int i = 0; i < iterations_max && !has_received(by, of, at(of).program); ++i) {
             if (i % 10 == 0) at(of).send(mail_of(timeout_now{{1}}), by);
-            turn();
+            poll_all();
         }
         return has_received(by, of, at(of).program);
     }
@@ -63,28 +63,29 @@ private:
     // only during the call.
     void send_and_overwrite(core::note what) {
         if (bytes_view* tail = raftkit::detail::borrowed_bytes(what)) {
-            lent_.assign(as_text(tail->bytes()));
-            *tail = bytes_view::of(as_bytes(lent_));
+            payload_.assign(as_text(tail->bytes()));
+            *tail = bytes_view::of(as_bytes(payload_));
         }
         at(a).wire().send_note({b, at(a).who().incarnation, what});
-        lent_.assign(lent_.size(), '?');
+        payload_.assign(payload_.size(), '?');
     }
-    bool note_arrives(const core::note& what) {
-        for (int i = 0; i < turns_max && !has_received(b, a, what); ++i) {
+    bool extension_message_arrives(const core::note& what) {
+        for (int i = 0; i < iterations_max && !has_received(b, a, what); ++i) {
             if (i % 10 == 0) send_and_overwrite(what);
             at(a).flush();
-            turn();
+            poll_all();
         }
         return has_received(b, a, what) && !has_received(c, a, what);
     }
     void check_extension_messages() {
-        const std::string most(core::passed_bytes_max, 'p');
-        const core::passed_bytes large{bytes_view::of(as_bytes(most))};
+        const std::string largest_payload(core::passed_bytes_max, 'p');
+        const core::passed_bytes large{bytes_view::of(as_bytes(largest_payload))};
         const core::passed_bytes small{bytes_view::of(as_bytes("reply"))};
-        const bool arrive = note_arrives(core::read_ask{u64{1} << 63, true}) &&
-                            note_arrives(core::read_tell{7, {8}, {9}, errc::not_leader}) &&
-                            note_arrives(core::pass_ask{7, 500, large}) &&
-                            note_arrives(core::pass_tell{7, {8}, {}, errc::ok, small});
+        const bool arrive =
+            extension_message_arrives(core::read_ask{u64{1} << 63, true}) &&
+            extension_message_arrives(core::read_tell{7, {8}, {9}, errc::not_leader}) &&
+            extension_message_arrives(core::pass_ask{7, 500, large}) &&
+            extension_message_arrives(core::pass_tell{7, {8}, {}, errc::ok, small});
         check(
             "an extension message arrives unchanged, only at its destination, with its sender's "
             "identity",
@@ -97,15 +98,15 @@ private:
               "the peer never received the new announcement");
         check("process_ended() is not called for a running process",
               at(a).ended.empty() && at(b).ended.empty(), "process_ended() was called");
-        const bool back = this->sit_down(b);
-        this->introduce_all();
+        const bool restarted = this->start_endpoint(b);
+        this->distribute_addresses();
         check("a restarted peer and the other nodes exchange their announcements",
-              back && receives_announcement(a, b) && receives_announcement(b, a),
+              restarted && receives_announcement(a, b) && receives_announcement(b, a),
               "an announcement is missing; send it on each new connection");
     }
 
     Report& report_;
-    std::string lent_;
+    std::string payload_;
 };
 
 }  // namespace conform::detail

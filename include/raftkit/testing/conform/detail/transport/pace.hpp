@@ -11,7 +11,7 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace conform::detail {
 
 template <class Places, class Report>
-class transport_pace : mail_cluster<Places> {
+class transport_pace : transport_cluster<Places> {
 public:
     transport_pace(Places& places, Report& report) : base(places), report_(report) {}
 
@@ -26,19 +26,19 @@ public:
     }
 
 private:
-    using base = mail_cluster<Places>;
-    using base::a, base::b, base::turns_max, base::places_;
-    using base::arrives, base::at, base::turn;
+    using base = transport_cluster<Places>;
+    using base::a, base::b, base::iterations_max, base::places_;
+    using base::arrives, base::at, base::poll_all;
     using typename base::transport;
     static constexpr u64 burst = 64;
-    static constexpr int rounds = 3, turns_to_settle = 50;
+    static constexpr int rounds = 3, iterations_to_settle = 50;
     static constexpr bool counts_wakes = requires(Places& places) { places.wakes(node_id{}); };
 
     void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
     static own_message numbered(u64 number) { return mail_of(timeout_now{{number}}); }
     bool connect() {
-        if (!this->gather() || !arrives(numbered(++sent_), a, b)) return false;
-        turn(turns_to_settle);
+        if (!this->start_cluster() || !arrives(numbered(++sent_), a, b)) return false;
+        poll_all(iterations_to_settle);
         return true;
     }
     void send_burst() {
@@ -47,8 +47,8 @@ private:
         at(a).flush();
     }
     // A node calls flush() in every event-loop iteration, even if it has sent nothing.
-    void turn_and_flush() {
-        turn();
+    void poll_and_flush() {
+        poll_all();
         at(a).flush();
     }
 
@@ -59,7 +59,7 @@ private:
         for (int round = 0; prompt && round < rounds; ++round) {
             const std::string words = numbered(++sent_).words();
             at(a).send(numbered(sent_), b);
-            for (int i = 0; i < turns_max && at(b).heard(words) == 0; ++i) turn_and_flush();
+            for (int i = 0; i < iterations_max && at(b).heard(words) == 0; ++i) poll_and_flush();
             if (at(b).heard(words) != 0) continue;
             prompt = arrives(numbered(++sent_), a, b) && at(b).heard(words) == 0;
         }
@@ -77,12 +77,12 @@ private:
         for (int round = 0; connected && round < rounds && !(most && together); ++round) {
             send_burst();
             at(b).deaf = true;
-            turn(turns_to_settle);
+            poll_all(iterations_to_settle);
             at(b).deaf = false;
             u64 iterations_with_messages = 0;
-            for (int i = 0; i < turns_max && at(b).mail.size() < burst; ++i) {
+            for (int i = 0; i < iterations_max && at(b).mail.size() < burst; ++i) {
                 const std::size_t before = at(b).mail.size();
-                turn_and_flush();
+                poll_and_flush();
                 iterations_with_messages += at(b).mail.size() != before;
             }
             most = most || at(b).mail.size() >= burst / 4;
@@ -108,8 +108,8 @@ private:
         (void)woken();
         send_burst();
         at(b).deaf = true;
-        for (int i = 0; i < turns_max; ++i) {
-            turn_and_flush();
+        for (int i = 0; i < iterations_max; ++i) {
+            poll_and_flush();
             if (woken()) at(b).listen();
             if (at(b).mail.size() >= burst) return false;
         }
@@ -133,8 +133,8 @@ private:
     void check_idle_node_sleeps() {
         bool sleeps = false;
         const bool connected = connect();
-        for (int i = 0; connected && !sleeps && i < turns_max; ++i) {
-            turn();
+        for (int i = 0; connected && !sleeps && i < iterations_max; ++i) {
+            poll_all();
             sleeps = !woken();
         }
         check("an idle transport lets the node sleep", sleeps,
