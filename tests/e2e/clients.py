@@ -5,6 +5,8 @@ import json
 import os
 import subprocess
 import shutil
+import socket
+import struct
 import time
 
 from protection import NAME, Authority, Guarded, heard, need_tls, new_user
@@ -26,14 +28,16 @@ class Writers:
     """One process a mode. They write until they are told to end, so no check depends on how fast
     the machine is."""
 
-    def __init__(self, cluster, ports, first, **env):
-        self.books = {mode: os.path.join(cluster.folder, mode) for mode in MODES}
+    def __init__(self, cluster, ports, first, modes=MODES, **env):
+        self.books = {mode: os.path.join(cluster.folder, mode) for mode in modes}
         addresses = ",".join("127.0.0.1:%d" % port for port in ports)
-        self.running = {
-            mode: spawn(["node", os.path.join(HERE, "clients", "client.js"), mode, addresses,
-                         str(first), book], env=dict(os.environ, **env), stdout=subprocess.PIPE,
-                        stderr=subprocess.STDOUT)
-            for mode, book in self.books.items()}
+        self.running = {}
+        for mode, book in self.books.items():
+            # node-redis prints every failed attempt to reconnect, so it would block on a pipe that is not being read.
+            with open(book + ".log", "wb") as log:
+                self.running[mode] = spawn(
+                    ["node", os.path.join(HERE, "clients", "client.js"), mode, addresses, str(first), book],
+                    env=dict(os.environ, **env), stdout=log, stderr=log)
 
     def __enter__(self):
         return self
@@ -42,9 +46,13 @@ class Writers:
         for process in self.running.values():
             process.kill()
 
+    def output(self, mode):
+        with open(self.books[mode] + ".log", "rb") as log:
+            return log.read()
+
     def written(self, mode):
         process, book = self.running[mode], self.books[mode]
-        assert process.poll() is None, (mode, process.stdout.read())
+        assert process.poll() is None, (mode, self.output(mode))
         return os.path.getsize(book) if os.path.exists(book) else 0
 
     def go_on(self, modes):
@@ -59,7 +67,8 @@ class Writers:
         for process in self.running.values():
             process.terminate()
         for mode, process in self.running.items():
-            said = process.communicate(timeout=DEADLINE)[0]
+            process.wait(DEADLINE)
+            said = self.output(mode)
             heard.append(said)
             assert process.returncode == 0, (mode, said)
             errors[mode] = json.loads(said.splitlines()[-1])
@@ -105,6 +114,25 @@ def test_leader_killed():
     need_libraries()
     with Cluster() as cluster:
         kill_the_leader(cluster, plain_writers(cluster))
+
+
+def test_reset_while_reconnecting():
+    """node-redis in cluster mode finds the next leader although the dying leader accepted one more connection"""
+    need_libraries()
+    modes = ["redis-cluster"]
+    with Cluster() as cluster, plain_writers(cluster, modes=modes) as writers:
+        writers.go_on(modes)
+        leader = cluster.leader()
+        leader.kill()
+        # The kernel closes the sockets of a killed process one by one, so a client can reconnect before the listening
+        # socket is closed. That connection is then reset.
+        with socket.create_server(("127.0.0.1", leader.client)) as listener, listener.accept()[0] as connection:
+            assert connection.recv(1)
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        cluster.leader()
+        leader.start()
+        writers.go_on(modes)
+        writers.end(cluster)
 
 
 def test_linearizable_followers():

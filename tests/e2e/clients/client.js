@@ -49,18 +49,21 @@ async function nodeRedis(how) {
   const redis = require('redis');
   const secured = tls && { tls: true, ...tls };
   const socket = { reconnectStrategy: () => 100, ...secured };
+  // node-redis 5.8 ignores all errors of the CLIENT SETINFO commands in its handshake. If the
+  // connection is lost at that moment, it considers the closed socket ready and never reconnects.
+  const handshake = { ...login, disableClientInfo: true };
   if (how === 'cluster') {
     const rootNodes = nodes.map((n) => ({ socket: n }));
-    return redis.createCluster({ rootNodes, defaults: { socket, ...login } });
+    return redis.createCluster({ rootNodes, defaults: { socket, ...handshake } });
   }
   if (how === 'sentinel') {
-    const options = () => ({ ...login, socket: { ...secured } });
+    const options = () => ({ ...handshake, socket: { ...secured } });
     return redis.createSentinel({
       name, sentinelRootNodes: nodes,
       nodeClientOptions: options(), sentinelClientOptions: options(),
     });
   }
-  return redis.createClient({ socket: { ...socket, ...leader }, ...login });
+  return redis.createClient({ socket: { ...socket, ...leader }, ...handshake });
 }
 
 const within = (promise, milliseconds) =>
