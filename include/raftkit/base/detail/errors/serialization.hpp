@@ -1,0 +1,34 @@
+#pragma once
+// The errors of the serializers typed::binary and typed::protobuf.
+
+#include <raftkit/base/detail/errors/definition.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+// clang-format off
+inline constexpr struct serialization_error_group : error_group {
+    cause duplicate_key{"typed/binary: duplicate key", "a set or map repeats a key before byte #"};
+    cause missing_field{"typed/binary: missing field",
+        "the struct before byte # lacks a field that is not declared as typed::added"};
+    cause not_canonical{"typed/binary: not canonical",
+        "the value before byte # is not in the form that the encoder writes"};
+    cause out_of_range{"typed/binary: out of range",
+        "the number before byte # cannot be represented in its field's type"};
+    message too_deep{"typed/binary: too deep", "a value has more than 128 nested containers",
+        "Store deep trees in a flat container, and refer to their nodes by index"};
+    cause trailing_bytes{"typed/binary: trailing bytes", "more data follows the value at byte #"};
+    cause truncated{"typed/binary: truncated", "the data ends inside the value at byte #"};
+    cause unknown_alternative{"typed/binary: unknown alternative",
+        "the variant before byte # holds an alternative that this version does not have"};
+    cause unknown_field{"typed/binary: unknown field",
+        "the struct before byte # has more fields than this version knows"};
+    cause wrong_length{"typed/binary: wrong length",
+        "the array before byte # has a different length than in this version"};
+} serialization_errors;
+// clang-format on
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

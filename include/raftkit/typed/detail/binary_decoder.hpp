@@ -1,0 +1,250 @@
+#pragma once
+// The decoder of typed::binary. It accepts exactly the bytes that the encoder can write.
+
+#include <bit>
+#include <cstring>
+#include <limits>
+
+#include <raftkit/base/detail/errors/serialization.hpp>
+#include <raftkit/base/result.hpp>
+#include <raftkit/typed/detail/binary_encoder.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail::binary_format {
+
+/// Decodes one value. Each private function returns false after it has recorded an error.
+class decoder {
+public:
+    explicit decoder(byte_span from) noexcept : from_(from) {}
+
+    template <class T>
+    result<void> decode(T& value) {
+        if (take(value) && left() != 0) fail(serialization_errors.trailing_bytes);
+        return failure_;
+    }
+
+private:
+    template <class T>
+    bool take(T& value) {
+        if constexpr (std::is_const_v<T>) {
+            reject_type<T>();
+            return false;
+        } else if constexpr (raw_byte<T>) {
+            return take_bytes(&value, 1);
+        } else if constexpr (integer<T> && std::is_signed_v<T>) {
+            i64 number = 0;
+            return take_signed<u64>(number) && narrow(number, value);
+        } else if constexpr (integer<T>) {
+            u64 number = 0;
+            return take_varint(number) && narrow(number, value);
+        } else if constexpr (among<T, float, double>) {
+            decltype(canonical_bits(value)) bits = 0;
+            if (!take_bytes(&bits, sizeof bits)) return false;
+            value = std::bit_cast<T>(bits);
+            return canonical_bits(value) == bits || fail(serialization_errors.not_canonical);
+        } else if constexpr (fixed_enum<T>) {
+            return take_as<std::underlying_type_t<T>>(value);
+        } else if constexpr (is_instance<T, ordinal>) {
+            return take(value.value);
+        } else if constexpr (among<T, duration, instant>) {
+            return take(value.ns);
+        } else if constexpr (standard_duration<T>) {
+            return take_duration(value);
+        } else if constexpr (time_point<T>) {
+            return take_as<typename T::duration>(value);
+        } else if constexpr (is_instance<T, std::optional>) {
+            bool present = false;
+            value.reset();
+            return take(present) && (!present || take(value.emplace(typename T::value_type{})));
+        } else if constexpr (is_instance<T, std::variant>) {
+            return take_alternative(value, std::make_index_sequence<std::variant_size_v<T>>());
+        } else if constexpr (is_fixed_array<T>) {
+            return take_array(value);
+        } else if constexpr (sequence<T> || associative<T>) {
+            return take_container(value);
+        } else if constexpr (tuple<T> || plain_struct<T>) {
+            return visit_record(value,
+                                [this](auto&... fields) { return this->take_fields(fields...); });
+        } else {
+            reject_type<T>();
+            return false;
+        }
+    }
+
+    std::size_t left() const noexcept { return from_.size() - at_; }
+
+    [[gnu::cold]] bool fail(const char* where) noexcept {
+        failure_ = error{errc::incompatible, 0, where, at_};
+        return false;
+    }
+
+    bool take_bytes(void* into, std::size_t count) noexcept {
+        if (count > left()) return fail(serialization_errors.truncated);
+        if (count != 0) std::memcpy(into, from_.data() + at_, count);
+        at_ += count;
+        return true;
+    }
+
+    template <class Unsigned>
+    bool take_varint(Unsigned& number) noexcept {
+        constexpr unsigned width = 8 * sizeof number;
+        number = 0;
+        for (unsigned shift = 0;; shift += 7) {
+            u8 byte = 0;
+            if (!take_bytes(&byte, 1)) return false;
+            if (shift + 7 > width && byte >> (width - shift) != 0) {
+                return fail(serialization_errors.out_of_range);
+            }
+            number |= static_cast<Unsigned>(byte & 0x7f) << shift;
+            if (byte < 0x80)
+                return byte != 0 || shift == 0 || fail(serialization_errors.not_canonical);
+        }
+    }
+
+    template <class Unsigned, class Signed>
+    bool take_signed(Signed& number) noexcept {
+        Unsigned zigzag = 0;
+        if (!take_varint(zigzag)) return false;
+        number = static_cast<Signed>((zigzag & 1) != 0 ? ~(zigzag >> 1) : zigzag >> 1);
+        return true;
+    }
+
+    template <class Wide, class Narrow>
+    bool narrow(Wide number, Narrow& into) noexcept {
+        into = static_cast<Narrow>(number);
+        return static_cast<Wide>(into) == number || fail(serialization_errors.out_of_range);
+    }
+
+    template <class Stored, class T>
+    bool take_as(T& value) {
+        Stored stored{};
+        if (!take(stored)) return false;
+        value = static_cast<T>(stored);
+        return true;
+    }
+
+    template <class T>
+    bool take_duration(T& value) noexcept {
+        if constexpr (tick_ns<T> != 0) {
+            i128 ns = 0;
+            typename T::rep ticks = 0;
+            if (!take_signed<u128>(ns) || !narrow(ns / tick_ns<T>, ticks)) return false;
+            value = T(ticks);
+            return ticks * tick_ns<T> == ns || fail(serialization_errors.out_of_range);
+        } else {
+            return take_as<typename T::rep>(value);
+        }
+    }
+
+    template <class Variant, std::size_t... Index>
+    bool take_alternative(Variant& value, std::index_sequence<Index...> /*indexes*/) {
+        u64 index = 0;
+        if (!take_varint(index)) return false;
+        if (index >= sizeof...(Index)) return fail(serialization_errors.unknown_alternative);
+        return ((index == Index && take(value.template emplace<Index>(
+                                       std::variant_alternative_t<Index, Variant>{}))) ||
+                ...);
+    }
+
+    template <class T>
+    bool take_array(T& all) {
+        u64 count = 0;
+        if (!take_varint(count)) return false;
+        if (count != std::size(all)) return fail(serialization_errors.wrong_length);
+        if constexpr (byte_string<T>) {
+            return take_bytes(std::data(all), count);
+        } else {
+            for (auto& each : all) {
+                if (!take(each)) return false;
+            }
+            return true;
+        }
+    }
+
+    template <class T>
+    bool take_container(T& all) {
+        u64 count = 0;
+        if (!take_varint(count)) return false;
+        // Every element takes at least one byte.
+        if (count > left()) return fail(serialization_errors.truncated);
+        if (++depth_ > depth_max) return fail(serialization_errors.too_deep);
+        all.clear();
+        if constexpr (byte_string<T>) {
+            all.resize(count);
+            take_bytes(all.data(), count);
+        } else if constexpr (sequence<T>) {
+            for (; count != 0; --count) {
+                typename T::value_type element{};
+                if (!take(element)) return false;
+                all.push_back(std::move(element));
+            }
+        } else {
+            for (byte_span sort_key; count != 0; --count) {
+                if (!take_entry(all, sort_key)) return false;
+            }
+        }
+        --depth_;
+        return true;
+    }
+
+    /// Adds one element to a set or map. `previous` holds the sort key of the preceding element.
+    template <class T>
+    bool take_entry(T& all, byte_span& previous) {
+        const std::size_t start = at_, old_size = all.size();
+        typename T::key_type key{};
+        if (!take(key)) return false;
+        const std::size_t key_end = at_;
+        typename T::iterator inserted;
+        if constexpr (map<T>) {
+            typename T::mapped_type mapped{};
+            if (!take(mapped)) return false;
+            inserted = all.emplace_hint(all.end(), std::move(key), std::move(mapped));
+        } else {
+            inserted = all.emplace_hint(all.end(), std::move(key));
+        }
+        if (all.size() == old_size) return fail(serialization_errors.duplicate_key);
+        bool in_order = false;
+        if constexpr (sorted_by_bytes<T>) {
+            const byte_span sort_key = from_.subspan(start, (unordered<T> ? at_ : key_end) - start);
+            in_order = previous.empty() || compare_encodings(previous, sort_key) <= 0;
+            previous = sort_key;
+        } else {
+            in_order = inserted == --all.end();
+        }
+        return in_order || fail(serialization_errors.not_canonical);
+    }
+
+    template <class... Field>
+    bool take_fields(Field&... fields) {
+        check_field_order<Field...>();
+        u64 count = 0;
+        if (!take_varint(count)) return false;
+        if (count > sizeof...(Field)) return fail(serialization_errors.unknown_field);
+        [[maybe_unused]] u64 position = 0;
+        return (take_field(fields, ++position, count) && ...);
+    }
+
+    /// Decodes the field at `position`, counted from 1, of a struct that was stored with `count`.
+    template <class Field>
+    bool take_field(Field& field, u64 position, u64 count) {
+        if constexpr (added_in<Field> != 0) {
+            field.reset();
+            if (position > count) return true;
+            if (!take<std::optional<typename Field::value_type>>(field)) return false;
+            return field.has_value() || position < count ||
+                   fail(serialization_errors.not_canonical);
+        } else {
+            return position <= count ? take(field) : fail(serialization_errors.missing_field);
+        }
+    }
+
+    byte_span from_;
+    std::size_t at_ = 0;
+    u32 depth_ = 0;
+    error failure_;
+};
+
+}  // namespace detail::binary_format
+
+RAFTKIT_NAMESPACE_END
