@@ -31,7 +31,7 @@ constexpr cluster::body cowsql_member = cowsql::member;
 constexpr cluster::body cowsql_member = nullptr;
 #endif
 #if defined(BENCH_HAS_TLS)
-constexpr cluster::body tls_member = kit::member<kit::counter, tls_wire>;
+constexpr cluster::body tls_member = kit::member<kit::counter, tls_factory>;
 #else
 constexpr cluster::body tls_member = nullptr;
 #endif
@@ -58,7 +58,7 @@ struct settings {
 
 // Null if it can run here.
 const char* obstacle(const system_kind& kind, const std::string& directory) {
-    if (kind.name == "tls") return tls_obstacle();
+    if (kind.name == "tls") return tls_unavailable_reason();
     if (kind.member == nullptr)
         return "it was not found at configure time; apt install libraft-dev libuv1-dev";
     if (kind.writes == write_mode::direct && !probe::allows_direct_writes(directory))
@@ -97,7 +97,7 @@ public:
         // Rounds that did not count are made up for, within a bound.
         for (unsigned number = 0; number < given_.rounds + given_.rounds / 2; ++number) {
             for (case_rounds& each : cases_) {
-                if (each.systems[0].a_second.size() < given_.rounds) round(each, number);
+                if (each.systems[0].per_second.size() < given_.rounds) round(each, number);
             }
         }
         for (const case_rounds& each : cases_) report(each);
@@ -156,7 +156,7 @@ private:
     }
     void report(const case_rounds& of) const {
         // Figures with a warning are worth more than none after minutes of measuring.
-        const bool too_few = 2 * of.systems[0].a_second.size() < given_.rounds;
+        const bool too_few = 2 * of.systems[0].per_second.size() < given_.rounds;
         cluster_report(of.which, too_few ? of.with_disturbed : of.systems).print();
         if (too_few) {
             record_warning(of.which.name() +

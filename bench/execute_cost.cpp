@@ -21,11 +21,11 @@ struct counter {
     std::string snapshot() const { return std::to_string(count); }
     void restore(std::string&& copy) { count = std::stoull(copy); }
 };
-struct rules : default_policies {};
-using bare_node = node<wal, tcp_transport, simple_adapter<counter>, file_snapshots, rules>;
+struct bench_policies : default_policies {};
+using bare_node = node<wal, tcp_transport, simple_adapter<counter>, file_snapshots, bench_policies>;
 
 constexpr int in_flight = 64;
-constexpr duration patience = seconds(30);
+constexpr duration timeout = seconds(30);
 constexpr char command_bytes[128] = {};
 constexpr std::string_view text(command_bytes, sizeof command_bytes);
 
@@ -40,34 +40,34 @@ void require(error why) {
 struct load {
     instant until;
     std::atomic<u64> done{0};
-    std::latch ended{in_flight};
+    std::latch stopped{in_flight};
 
-    bool goes_on(error why) {
+    bool count_and_continue(error why) {
         require(why);
         done.fetch_add(1, std::memory_order_relaxed);
         if (monotonic_now() < until) return true;
-        ended.count_down();
+        stopped.count_down();
         return false;
     }
 };
 
 struct proposer : proposal {
-    proposer() : proposal(&proposer::end) { command = as_bytes(text); }
+    proposer() : proposal(&proposer::on_complete) { command = as_bytes(text); }
     void send() {
-        deadline = monotonic_now() + patience;
-        to->propose(*this);
+        deadline = monotonic_now() + timeout;
+        target->propose(*this);
     }
-    static void end(operation& self, error how, byte_span) noexcept {
-        auto& mine = static_cast<proposer&>(self);
-        if (mine.of->goes_on(how)) mine.send();
+    static void on_complete(operation& self, error why, byte_span) noexcept {
+        auto& client = static_cast<proposer&>(self);
+        if (client.workload->count_and_continue(why)) client.send();
     }
-    bare_node* to = nullptr;
-    load* of = nullptr;
+    bare_node* target = nullptr;
+    load* workload = nullptr;
 };
 
-void call_back(replicated<counter>& to, load& of) {
-    to.execute(text, patience, [&](result<u64> reply) {
-        if (of.goes_on(reply.why())) call_back(to, of);
+void execute_with_callback(replicated<counter>& target, load& workload) {
+    target.execute(text, timeout, [&](result<u64> reply) {
+        if (workload.count_and_continue(reply.why())) execute_with_callback(target, workload);
     });
 }
 
@@ -80,112 +80,113 @@ struct detached {
         void unhandled_exception() { std::abort(); }
     };
 };
-detached await(replicated<counter>& to, load& of) {
+detached execute_with_await(replicated<counter>& target, load& workload) {
     for (bool more = true; more;) {
-        const result<u64> reply = co_await to.async_execute(text, patience);
-        more = of.goes_on(reply.why());
+        const result<u64> reply = co_await target.async_execute(text, timeout);
+        more = workload.count_and_continue(reply.why());
     }
 }
 
-error propose_and_wait(bare_node& to) {
-    waited<proposal> asked;
-    asked.command = as_bytes(text);
-    asked.deadline = monotonic_now() + patience;
-    asked.waits_for_leader = true;
-    to.propose(asked);
-    return asked.wait();
+error propose_and_wait(bare_node& target) {
+    waited<proposal> request;
+    request.command = as_bytes(text);
+    request.deadline = monotonic_now() + timeout;
+    request.waits_for_leader = true;
+    target.propose(request);
+    return request.wait();
 }
 
-struct way {
+struct variant {
     const char* name;
-    std::size_t beside;  // the index in ways_of() of the variant with which this one is compared
+    std::size_t
+        baseline;  // the index in make_variants() of the variant with which this one is compared
     std::function<void(load&)> run;
     std::vector<double> ns{}, ratios{};
 };
 
-std::vector<way> ways_of(bare_node& bare, replicated<counter>& handle) {
+std::vector<variant> make_variants(bare_node& bare, replicated<counter>& handle) {
     return {{"propose and wait", 0,
-             [&](load& of) {
-                 while (of.goes_on(propose_and_wait(bare))) {
+             [&](load& workload) {
+                 while (workload.count_and_continue(propose_and_wait(bare))) {
                  }
              }},
             {"execute", 0,
-             [&](load& of) {
-                 while (of.goes_on(handle.execute(text, patience).why())) {
+             [&](load& workload) {
+                 while (workload.count_and_continue(handle.execute(text, timeout).why())) {
                  }
              }},
             {"propose, 64 in flight", 2,
-             [&](load& of) {
+             [&](load& workload) {
                  std::vector<proposer> clients(in_flight);
                  for (proposer& each : clients) {
-                     each.to = &bare;
-                     each.of = &of;
+                     each.target = &bare;
+                     each.workload = &workload;
                      each.send();
                  }
-                 of.ended.wait();
+                 workload.stopped.wait();
              }},
             {"execute with callback", 2,
-             [&](load& of) {
-                 for (int i = 0; i < in_flight; ++i) call_back(handle, of);
-                 of.ended.wait();
+             [&](load& workload) {
+                 for (int i = 0; i < in_flight; ++i) execute_with_callback(handle, workload);
+                 workload.stopped.wait();
              }},
-            {"co_await", 2, [&](load& of) {
-                 for (int i = 0; i < in_flight; ++i) await(handle, of);
-                 of.ended.wait();
+            {"co_await", 2, [&](load& workload) {
+                 for (int i = 0; i < in_flight; ++i) execute_with_await(handle, workload);
+                 workload.stopped.wait();
              }}};
 }
 
 }  // namespace
 
-int main(int count, char** words) {
-    bench::arguments given(count, words);
-    const auto rounds = static_cast<int>(given.number("--rounds", 15));
-    const std::chrono::duration<double> length(given.number("--seconds", 0.2));
+int main(int argc, char** argv) {
+    bench::arguments args(argc, argv);
+    const auto rounds = static_cast<int>(args.number("--rounds", 15));
+    const std::chrono::duration<double> length(args.number("--seconds", 0.2));
     wal_options log;
-    if (given.number("--sync", 1) == 0) log.sync = wal_sync::none_unsafe;
-    const std::string where = given.text("--directory", ".");
-    if (!given.all_known() || rounds <= 0) return 2;
+    if (args.number("--sync", 1) == 0) log.sync = wal_sync::none_unsafe;
+    const std::string parent = args.text("--directory", ".");
+    if (!args.all_known() || rounds <= 0) return 2;
     bench::print_machine();
     bench::print_load("before");
 
-    const bench::scratch directory(where);
+    const bench::scratch directory(parent);
     open_options options;
     options.self(1).member(1, "127.0.0.1:0").data_in(directory.path() + "/handle");
     options.storage = &log;
-    auto handle = open<counter, rules>(options).value();
-    options.node.bootstrap = handle.members(patience).value();
+    auto handle = open<counter, bench_policies>(options).value();
+    options.node.bootstrap = handle.members(timeout).value();
     log.directory = directory.path() + "/bare";
     bare_node bare(options.node, wal(log), tcp_transport(tcp_options{}), {},
                    file_snapshots(log.directory + "/snap"));
     drive::loop loop(bare);
     require(loop.open().and_then([&] { return loop.start(); }).why());
 
-    std::vector<way> ways = ways_of(bare, handle);
+    std::vector<variant> variants = make_variants(bare, handle);
     // The first two rounds are a warm-up and are not measured. During them, each log preallocates
     // its spare segment files.
     for (int round = -2; round < rounds; ++round) {
-        for (way& each : ways) {
-            const instant begun = monotonic_now();
-            load of{begun + length};
-            each.run(of);
+        for (variant& each : variants) {
+            const instant start = monotonic_now();
+            load workload{start + length};
+            each.run(workload);
             if (round < 0) continue;
-            each.ns.push_back(static_cast<double>((monotonic_now() - begun).ns) /
-                              static_cast<double>(of.done));
-            each.ratios.push_back(each.ns.back() / ways[each.beside].ns.back());
+            each.ns.push_back(static_cast<double>((monotonic_now() - start).ns) /
+                              static_cast<double>(workload.done));
+            each.ratios.push_back(each.ns.back() / variants[each.baseline].ns.back());
         }
     }
     std::printf("ns a command; times that of propose, min / median / max of %d rounds\n", rounds);
-    for (const way& each : ways) {
+    for (const variant& each : variants) {
         const bench::spread ratio = bench::spread_of(each.ratios);
         std::printf("%-24s %9.0f   %.2f / %.2f / %.2f\n", each.name, bench::middle_of(each.ns),
                     ratio.low, ratio.middle, ratio.high);
-        const way& beside = ways[each.beside];
-        if (&beside == &each) continue;
+        const variant& baseline_variant = variants[each.baseline];
+        if (&baseline_variant == &each) continue;
         bench::record({log.sync == wal_sync::none_unsafe ? "without sync" : "durable",
                        "ns a command",
                        bench::better::lower,
                        {each.name, each.ns},
-                       {beside.name, beside.ns}});
+                       {baseline_variant.name, baseline_variant.ns}});
     }
     bench::print_load("after");
 }

@@ -13,7 +13,7 @@
 #include <raftkit/storage/wal/wal.hpp>
 
 #include "support/shelf.hpp"
-#include "support/wires.hpp"
+#include "support/transports.hpp"
 
 using namespace bench;
 
@@ -208,7 +208,7 @@ private:
 };
 
 #if defined(BENCH_HAS_TLS)
-using tls_shipper = shipper<tls_wire>;
+using tls_shipper = shipper<tls_factory>;
 #else
 using tls_shipper = shipper<counted>;  // never made
 #endif
@@ -217,7 +217,7 @@ using tls_shipper = shipper<counted>;  // never made
 std::unique_ptr<tls_shipper> begin_tls(bool wanted, const scratch& directory, unsigned rounds,
                                        unsigned port, const blob_machine& state) {
     if (!wanted) return nullptr;
-    if (const char* why = tls_obstacle()) return record_not_run("tls", why), nullptr;
+    if (const char* why = tls_unavailable_reason()) return record_not_run("tls", why), nullptr;
     make_certificates(directory.path(), rounds + 1);
     return std::make_unique<tls_shipper>(directory.path() + "/tls-", rounds, port, state);
 }

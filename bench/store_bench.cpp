@@ -83,7 +83,7 @@ BENCHMARK_CAPTURE(run, verifying, verifying(bare()))->Name("verifying")->Arg(0)-
 bench::figure describe(const std::string& store, int loads) {
     bench::figure made{loads == 1 ? "load" : "save", "ns a KiB", bench::better::lower, {}};
     // A save through `verifying` reads back what it wrote.
-    if (store != "verifying" || loads == 1) made.wanted = 1.1;
+    if (store != "verifying" || loads == 1) made.target = 1.1;
     return made;
 }
 

@@ -9,7 +9,7 @@
 #include "support/ratios.hpp"
 
 using namespace raftkit;
-using bench::entry_bytes, bench::group_maker, bench::log_on_disk, bench::raw_file;
+using bench::entry_bytes, bench::batch_generator, bench::log_on_disk, bench::raw_file;
 
 namespace {
 
@@ -20,14 +20,15 @@ const std::string* directory = nullptr;
 class running_log {
 public:
     running_log()
-        : log_(bench::inline_log(*directory + "/wal", segment_bytes)), opened_(log_.open()) {
-        if (opened_) log_.begin();
+        : log_(bench::inline_sync_options(*directory + "/wal", segment_bytes)),
+          opened_(log_.open()) {
+        if (opened_) log_.persist_first_vote();
     }
     void measure(benchmark::State& state) {
         if (!opened_) return state.SkipWithError("the log does not open");
         const auto count = static_cast<u32>(state.range(0));
-        group_maker groups(count, last_);
-        log_.settle();
+        batch_generator groups(count, last_);
+        log_.wait_for_spare_segments();
         for (auto _ : state) {
             if (!log_.append(groups.next())) return state.SkipWithError("the log failed");
             written_ += count * entry_bytes;
@@ -37,7 +38,7 @@ public:
         }
         last_ = groups.last();
         state.SetItemsProcessed(state.iterations() * count);
-        log_.settle();
+        log_.wait_for_spare_segments();
     }
 
 private:
@@ -54,7 +55,7 @@ void raw_append(benchmark::State& state, bool zeros) {
     const std::string path = *directory + (zeros ? "/zeros" : "/grows");
     raw_file file(path, zeros ? segment_bytes : 0);
     const auto count = static_cast<u32>(state.range(0));
-    group_maker groups(count, {});
+    batch_generator groups(count, {});
     for (auto _ : state) {
         if (!file.append(groups.next())) return state.SkipWithError("the file failed");
     }
@@ -66,17 +67,17 @@ void wal_recover(benchmark::State& state) {
     const std::string path = *directory + "/recovered";
     const u64 bytes = static_cast<u64>(state.range(0)) << 20;
     if (!std::filesystem::exists(path)) {
-        log_on_disk log(bench::inline_log(path, segment_bytes));
+        log_on_disk log(bench::inline_sync_options(path, segment_bytes));
         if (!log.open()) return state.SkipWithError("the log does not open");
-        log.begin();
-        group_maker groups(1024, {});
+        log.persist_first_vote();
+        batch_generator groups(1024, {});
         for (u64 written = 0; written < bytes; written += 1024 * entry_bytes) {
             if (!log.append(groups.next())) return state.SkipWithError("the log failed");
         }
-        log.settle();
+        log.wait_for_spare_segments();
     }
     for (auto _ : state) {
-        log_on_disk log(bench::inline_log(path, segment_bytes));
+        log_on_disk log(bench::inline_sync_options(path, segment_bytes));
         if (!log.open()) return state.SkipWithError("the log does not open again");
     }
     const u64 read = static_cast<u64>(state.iterations()) * bytes;
@@ -135,7 +136,7 @@ int main(int count, char** words) {
     bench::ratio_reporter reporter([](const std::string& kind, int argument) {
         bench::figure made{
             "group of " + std::to_string(argument), "ns a record", bench::better::lower, {}};
-        made.at = {{"records a group", static_cast<double>(argument)}};
+        made.parameters = {{"records a group", static_cast<double>(argument)}};
         if (kind != "recover") return made;
         return bench::figure{
             std::to_string(argument) + " MiB", "ns a recovered record", bench::better::lower, {}};

@@ -30,7 +30,7 @@ endfunction()
 include(serving/options.cmake)
 add_library(serving OBJECT serving/host.cpp serving/data_socket.cpp serving/snapshot_port.cpp
     serving/client_address.cpp serving/client_limit.cpp serving/overview.cpp serving/overview_page.cpp ${serving_options_sources})
-foreach(part IN ITEMS channel giving_way logins metrics_port new_user protection users visitor)
+foreach(part IN ITEMS channel client_auth metrics_port new_user password_checker periodic_yield protection users)
     target_sources(serving PRIVATE serving/${part}.cpp)
 endforeach()
 target_link_libraries(serving PUBLIC raftkit::raftkit crypt)

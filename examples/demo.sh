@@ -17,11 +17,11 @@ if [[ -t 1 ]]; then bold=$'\e[1m' plain=$'\e[0m'; else bold='' plain=''; fi
 
 say() { printf '%s\n' "$*"; }
 # Said while the load draws its row: on a line of its own.
-aside() { if [[ -t 1 ]]; then printf '\n%s\n' "$*"; else say "$*"; fi; }
-act() { printf '\n%s== %s%s\n' "$bold" "$*" "$plain"; }
-shown() { printf '$ %s\n' "$*"; "$@"; }
+say_on_own_line() { if [[ -t 1 ]]; then printf '\n%s\n' "$*"; else say "$*"; fi; }
+heading() { printf '\n%s== %s%s\n' "$bold" "$*" "$plain"; }
+echo_and_run() { printf '$ %s\n' "$*"; "$@"; }
 
-give_up() {
+die() {
     say "demo: $*" >&2
     for id in 1 2 3; do
         [[ -s $work/$id.log ]] && printf -- '--- last log lines of node %s\n%s\n' "$id" "$(tail -n 8 "$work/$id.log")" >&2
@@ -103,14 +103,14 @@ start() { # id
 }
 
 # Ends a node; bash would otherwise print its obituary.
-end_node() { # id, signal
+kill_node() { # id, signal
     kill -"$2" "${pids[$1]}" 2>/dev/null
     wait "${pids[$1]}" 2>/dev/null
     pids[$1]=''
 }
 
-ask() { timeout 5 redis-cli -p "${client[$1]}" "${@:2}" 2>/dev/null; }
-field() { ask "$1" INFO raft | awk -F: -v name="$2" '$1 == name { sub(/\r$/, "", $2); print $2 }'; }
+cli() { timeout 5 redis-cli -p "${client[$1]}" "${@:2}" 2>/dev/null; }
+field() { cli "$1" INFO raft | awk -F: -v name="$2" '$1 == name { sub(/\r$/, "", $2); print $2 }'; }
 
 # The id of the leader that a running node names and that says so itself.
 find_leader() {
@@ -118,7 +118,7 @@ find_leader() {
     for ((tries = 0; tries < 300; ++tries)); do
         for id in 1 2 3; do
             [[ -n ${pids[$id]} ]] || continue
-            kill -0 "${pids[$id]}" 2>/dev/null || give_up "node $id exited unexpectedly"
+            kill -0 "${pids[$id]}" 2>/dev/null || die "node $id exited unexpectedly"
             seen=$(field "$id" leader_id)
             if [[ $seen == [123] && -n ${pids[$seen]} && $(field "$seen" role) == leader ]]; then
                 leader=$seen
@@ -127,10 +127,10 @@ find_leader() {
         done
         sleep 0.1
     done
-    give_up "no leader after 30 seconds"
+    die "no leader after 30 seconds"
 }
 
-other() { # ids...: the first id that is none of them
+first_id_except() { # ids...: the first id that is none of them
     local id
     for id in 1 2 3; do [[ " $* " == *" $id "* ]] || { echo "$id"; return; }; done
 }
@@ -143,23 +143,23 @@ wait_caught_up() { # id: it applied what the leader had committed
         (($(field "$1" applied_index || echo 0) + 0 >= goal)) && return 0
         sleep 0.1
     done
-    give_up "node $1 did not catch up to entry $goal within 30 seconds"
+    die "node $1 did not catch up to entry $goal within 30 seconds"
 }
 
-begin_load() { # prefix, seconds
+start_load() { # prefix, seconds
     "$bin/kvload" --nodes "$nodes" --prefix "$1" --seconds "$2" --clients 8 --value-bytes 100 \
         --acknowledged "$work/acknowledged" &
     load_pid=$!
 }
-end_load() {
-    wait "$load_pid" || give_up "kvload failed"
+wait_for_load() {
+    wait "$load_pid" || die "kvload failed"
     load_pid=''
 }
 
 read_back() {
     say "reading every acknowledged key back:"
     "$bin/kvload" --nodes "$nodes" --verify "$work/acknowledged" --clients 16 ||
-        give_up "acknowledged keys were lost"
+        die "acknowledged keys were lost"
 }
 
 # ---- the acts ------------------------------------------------------------------------------------
@@ -171,92 +171,92 @@ install || exit 1
 build || exit 1
 began=$SECONDS
 
-free_ports 6 || give_up "could not find six free ports between 20000 and 32000"
+free_ports 6 || die "could not find six free ports between 20000 and 32000"
 client=('' "${ports[@]:3:3}")
 cluster="1=127.0.0.1:${ports[0]},2=127.0.0.1:${ports[1]},3=127.0.0.1:${ports[2]}"
 clients="1=127.0.0.1:${client[1]},2=127.0.0.1:${client[2]},3=127.0.0.1:${client[3]}"
 nodes="127.0.0.1:${client[1]},127.0.0.1:${client[2]},127.0.0.1:${client[3]}"
 
-act "Start three nodes"
+heading "Start three nodes"
 for id in 1 2 3; do start "$id"; done
 find_leader
-follower=$(other "$leader")
+follower=$(first_id_except "$leader")
 say "node $leader is the leader; the client ports are ${client[1]}, ${client[2]}, ${client[3]}"
-shown redis-cli -p "${client[$follower]}" SET planet mars
-shown redis-cli -c -p "${client[$follower]}" SET planet mars
-shown redis-cli -c -p "${client[$follower]}" GET planet
+echo_and_run redis-cli -p "${client[$follower]}" SET planet mars
+echo_and_run redis-cli -c -p "${client[$follower]}" SET planet mars
+echo_and_run redis-cli -c -p "${client[$follower]}" GET planet
 
-act "Measure throughput (each write is on two nodes' disks before it is acknowledged)"
+heading "Measure throughput (each write is on two nodes' disks before it is acknowledged)"
 for pipeline in 1 16; do
     # Its progress comes on one line with carriage returns; only the last of them is the result.
-    shown timeout 60 redis-benchmark -p "${client[$leader]}" -t set -d 128 -n $((pipeline * 4000)) \
+    echo_and_run timeout 60 redis-benchmark -p "${client[$leader]}" -t set -d 128 -n $((pipeline * 4000)) \
         -r 100000 -c 50 -P "$pipeline" -q | tr '\r' '\n' | grep -E '^\$|requests per second' ||
-        give_up "redis-benchmark failed"
+        die "redis-benchmark failed"
 done
 
-act "Kill the leader (SIGKILL) under load"
-begin_load killed 8
+heading "Kill the leader (SIGKILL) under load"
+start_load killed 8
 sleep 2
 find_leader
 killed=$leader
-aside "killing the leader, node $killed"
-end_node "$killed" KILL
+say_on_own_line "killing the leader, node $killed"
+kill_node "$killed" KILL
 find_leader
-aside "node $leader is the new leader"
-end_load
+say_on_own_line "node $leader is the new leader"
+wait_for_load
 read_back
 start "$killed"
 wait_caught_up "$killed"
 say "node $killed has restarted and caught up"
 
-act "Take a snapshot under load"
-begin_load snapshot 4
+heading "Take a snapshot under load"
+start_load snapshot 4
 sleep 1
 find_leader
-aside "on node $leader, the leader:"
-shown redis-cli -p "${client[$leader]}" SNAPSHOT
-end_load
+say_on_own_line "on node $leader, the leader:"
+echo_and_run redis-cli -p "${client[$leader]}" SNAPSHOT
+wait_for_load
 say "the log starts at index $(field "$leader" first_log_index); the snapshot is at index $(field "$leader" snapshot_index)"
-(($(field "$leader" snapshot_index) > 0)) || give_up "there is no snapshot"
+(($(field "$leader" snapshot_index) > 0)) || die "there is no snapshot"
 read_back
 
-act "Stop a follower until the leader has compacted the entries that it needs"
+heading "Stop a follower until the leader has compacted the entries that it needs"
 find_leader
-away=$(other "$leader")
+away=$(first_id_except "$leader")
 last=$(field "$away" last_log_index)
-end_node "$away" TERM
+kill_node "$away" TERM
 say "node $away is stopped; its log ends at entry $last"
 for ((round = 1; round <= 10; ++round)); do
-    begin_load "away$round" 3
-    end_load
+    start_load "away$round" 3
+    wait_for_load
     find_leader
-    ask "$leader" SNAPSHOT >/dev/null
+    cli "$leader" SNAPSHOT >/dev/null
     first=$(field "$leader" first_log_index)
     ((first > last + 1)) && break
 done
-((first > last + 1)) || give_up "the leader's log still begins at entry $first"
+((first > last + 1)) || die "the leader's log still begins at entry $first"
 say "the leader's log begins at entry $first, so node $away needs a snapshot"
 start "$away"
 wait_caught_up "$away"
 installed=$(field "$away" snapshots_installed)
 say "node $away has caught up; snapshots installed: $installed"
-((installed > 0)) || give_up "node $away caught up without a snapshot"
+((installed > 0)) || die "node $away caught up without a snapshot"
 read_back
 
-act "Kill all nodes at once (SIGKILL) and restart them"
-begin_load all 3
+heading "Kill all nodes at once (SIGKILL) and restart them"
+start_load all 3
 sleep 2
 for id in 1 2 3; do kill -KILL "${pids[$id]}"; done
-for id in 1 2 3; do end_node "$id" KILL; done
+for id in 1 2 3; do kill_node "$id" KILL; done
 for id in 1 2 3; do start "$id"; done
 find_leader
-end_load
+wait_for_load
 read_back
 
-act "Stop all nodes cleanly (SIGTERM) and restart them"
+heading "Stop all nodes cleanly (SIGTERM) and restart them"
 for id in 1 2 3; do kill -TERM "${pids[$id]}"; done
 for id in 1 2 3; do
-    wait "${pids[$id]}" || give_up "node $id exited with code $?"
+    wait "${pids[$id]}" || die "node $id exited with code $?"
     start "$id"
 done
 find_leader

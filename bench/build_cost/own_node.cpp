@@ -15,44 +15,44 @@ using namespace raftkit;
 struct words {
     std::string all;
 
-    void apply(const command& one, reply_sink&) { all += as_text(one.body); }
+    void apply(const command& cmd, reply_sink&) { all += as_text(cmd.body); }
     result<copy_image<std::string>> capture() const { return copy_image(all); }
     result<copy_restore<std::string>> restore(const snapshot_meta&) { return copy_restore(all); }
 };
 
-struct rules : default_policies {
+struct custom_policies : default_policies {
     trigger::relative_bytes trigger{.ratio = 2, .bytes_min = 64u << 20};
     compaction::trailing compaction{.entries = 10'000};
 };
-using word_node = node<wal, tcp_transport, words, file_snapshots, rules>;
+using word_node = node<wal, tcp_transport, words, file_snapshots, custom_policies>;
 
 int main() {
-    node_options numbers;
-    numbers.who.self = {1};
-    numbers.bootstrap.emplace().members = {{{1}, member_role::voter, member_role::none, 0, ""}};
+    node_options options;
+    options.who.self = {1};
+    options.bootstrap.emplace().members = {{{1}, member_role::voter, member_role::none, 0, ""}};
     wal_options log;
     log.directory = "own-node";
-    tcp_options wire;
-    wire.listen = "127.0.0.1:0";
-    word_node here(numbers, wal(log), tcp_transport(wire), words{}, file_snapshots("own-node/snap"),
-                   rules{});
-    drive::loop<word_node> loop(here);
+    tcp_options tcp;
+    tcp.listen = "127.0.0.1:0";
+    word_node local(options, wal(log), tcp_transport(tcp), words{}, file_snapshots("own-node/snap"),
+                    custom_policies{});
+    drive::loop<word_node> loop(local);
     if (const auto opened = loop.open(); !opened) return std::puts(opened.why().where), 1;
     if (!loop.start()) return 1;
 
-    waited<operation> ready, look;
-    here.when_serving(ready);
+    waited<operation> ready, query;
+    local.when_serving(ready);
     if (ready.wait()) return 1;
-    waited<proposal> more;
-    more.command = as_bytes("to be");
-    here.propose(more);
-    if (more.wait()) return 1;
-    look.with = &here;
-    look.at_end = [](waited<operation>& self, byte_span) noexcept {
+    waited<proposal> write;
+    write.command = as_bytes("to be");
+    local.propose(write);
+    if (write.wait()) return 1;
+    query.with = &local;
+    query.at_end = [](waited<operation>& self, byte_span) noexcept {
         std::puts(static_cast<word_node*>(self.with)->machine().all.c_str());
     };
-    here.read(look);
-    const error why = look.wait();
+    local.read(query);
+    const error why = query.wait();
     loop.stop(seconds(5));
     loop.join();
     return why ? 1 : 0;

@@ -18,11 +18,11 @@ struct cluster_case {
 
 struct system_rounds {
     std::string system;
-    std::vector<double> a_second{}, cpu_us{};
+    std::vector<double> per_second{}, cpu_us{};
     std::array<std::vector<double>, curve_quantiles.size()> latency_us{};
 
     void add(const outcome& result) {
-        a_second.push_back(result.a_second);
+        per_second.push_back(result.a_second);
         cpu_us.push_back(result.cpu_us);
         for (std::size_t k = 0; k < latency_us.size(); ++k)
             latency_us[k].push_back(result.latency_us[k]);
@@ -31,15 +31,15 @@ struct system_rounds {
 
 class cluster_report {
 public:
-    cluster_report(const cluster_case& which, const std::vector<system_rounds>& systems)
-        : case_(which), systems_(systems) {}
+    cluster_report(const cluster_case& test_case, const std::vector<system_rounds>& systems)
+        : case_(test_case), systems_(systems) {}
 
     void print() const {
         std::printf(
             "\n%s: entries/s; p50, p99, p99.9 in us (each min / median / max of %zu rounds); "
             "CPU us an entry, all nodes\n",
-            case_.name().c_str(), systems_[0].a_second.size());
-        if (systems_[0].a_second.empty()) return;
+            case_.name().c_str(), systems_[0].per_second.size());
+        if (systems_[0].per_second.empty()) return;
         for (const system_rounds& each : systems_) print_row(each);
         const system_rounds* probe = faster_probe();
         if (probe != nullptr) std::printf("  the limit is %s\n", probe->system.c_str());
@@ -65,7 +65,7 @@ private:
     }
     // Returns the target `value` if this case has three nodes, commands of the default size and
     // `in_flight` concurrent commands. Other cases have no target.
-    std::optional<double> wanted_at(unsigned in_flight, double value) const {
+    std::optional<double> target_at(unsigned in_flight, double value) const {
         if (case_.nodes != 3 || case_.payload_bytes != command_bytes) return {};
         return case_.in_flight == in_flight ? std::optional(value) : std::nullopt;
     }
@@ -73,31 +73,31 @@ private:
         const system_rounds* best = nullptr;
         for (const system_rounds& each : systems_) {
             if (!each.system.starts_with("probe")) continue;
-            if (best == nullptr || middle_of(each.a_second) > middle_of(best->a_second))
+            if (best == nullptr || middle_of(each.per_second) > middle_of(best->per_second))
                 best = &each;
         }
         return best;
     }
-    void print_row(const system_rounds& of) const {
-        const spread rate = spread_of(of.a_second);
-        std::printf("  %-16s %8.0f / %8.0f / %8.0f", of.system.c_str(), rate.low, rate.middle,
+    void print_row(const system_rounds& results) const {
+        const spread rate = spread_of(results.per_second);
+        std::printf("  %-16s %8.0f / %8.0f / %8.0f", results.system.c_str(), rate.low, rate.middle,
                     rate.high);
         for (const std::size_t k : {at_p50, at_p99, at_p999}) {
-            const spread took = spread_of(of.latency_us[k]);
+            const spread took = spread_of(results.latency_us[k]);
             std::printf("   %6.0f / %6.0f / %6.0f", took.low, took.middle, took.high);
         }
-        std::printf("   %6.2f\n", middle_of(of.cpu_us));
+        std::printf("   %6.2f\n", middle_of(results.cpu_us));
         record({case_.name(),
                 rate_metric,
                 better::higher,
-                {of.system, of.a_second},
+                {results.system, results.per_second},
                 {},
                 {},
                 parameters()});
         record({case_.name(),
                 cpu_metric,
                 better::lower,
-                {of.system, of.cpu_us},
+                {results.system, results.cpu_us},
                 {},
                 {},
                 parameters()});
@@ -107,7 +107,7 @@ private:
             record({case_.name() + ", " + curve_names[k],
                     "latency us",
                     better::lower,
-                    {of.system, of.latency_us[k]},
+                    {results.system, results.latency_us[k]},
                     {},
                     {},
                     at});
@@ -116,37 +116,37 @@ private:
     // Compares raftkit with the probe, a minimal replication loop without Raft. The baseline is
     // recorded as "faster probe" whichever variant of the probe won, so that two runs can be
     // compared.
-    void compare_with_probe(const system_rounds& kit, const system_rounds& probe) const {
+    void compare_with_probe(const system_rounds& ours, const system_rounds& probe) const {
         const std::string limit = "faster probe";
-        std::optional<double> rate = wanted_at(1024, 0.85);
-        if (!rate) rate = wanted_at(64, 0.95);
-        if (!rate) rate = wanted_at(1, 0.95);
+        std::optional<double> rate = target_at(1024, 0.85);
+        if (!rate) rate = target_at(64, 0.95);
+        if (!rate) rate = target_at(1, 0.95);
         print_and_record({case_.name(),
                           rate_metric,
                           better::higher,
-                          {kit.system, kit.a_second},
-                          {limit, probe.a_second},
+                          {ours.system, ours.per_second},
+                          {limit, probe.per_second},
                           rate});
         print_and_record({case_.name(),
                           "p99.9 us",
                           better::lower,
-                          {kit.system, kit.latency_us[at_p999]},
+                          {ours.system, ours.latency_us[at_p999]},
                           {limit, probe.latency_us[at_p999]},
-                          wanted_at(1024, 1.3)});
+                          target_at(1024, 1.3)});
         print_and_record({case_.name(),
                           cpu_metric,
                           better::lower,
-                          {kit.system, kit.cpu_us},
+                          {ours.system, ours.cpu_us},
                           {limit, probe.cpu_us},
-                          wanted_at(1024, 1.3)});
+                          target_at(1024, 1.3)});
     }
-    void compare_rates(const system_rounds& kit, const system_rounds& peer, double wanted) const {
+    void compare_rates(const system_rounds& ours, const system_rounds& peer, double target) const {
         print_and_record({case_.name(),
                           rate_metric,
                           better::higher,
-                          {kit.system, kit.a_second},
-                          {peer.system, peer.a_second},
-                          wanted_at(1024, wanted)});
+                          {ours.system, ours.per_second},
+                          {peer.system, peer.per_second},
+                          target_at(1024, target)});
     }
 
     cluster_case case_;

@@ -104,13 +104,13 @@ inline void print_and_record(const figure& one) {
     const std::vector<double> ratios = ratios_of(one);
     if (ratios.empty()) return;
     const spread seen = spread_of(ratios);
-    const std::string beside = one.beside.system.empty() ? "" : " / " + one.beside.system;
-    const std::string what = one.of.system + beside + ", " + one.metric;
+    const std::string beside = one.baseline.system.empty() ? "" : " / " + one.baseline.system;
+    const std::string what = one.measured.system + beside + ", " + one.metric;
     std::printf("  %-44s %6.2f / %6.2f / %6.2f", what.c_str(), seen.low, seen.middle, seen.high);
-    if (one.wanted) {
-        const bool higher = one.is == better::higher;
-        const bool met = higher ? seen.middle >= *one.wanted : seen.middle <= *one.wanted;
-        std::printf("   at %s %g: %s", higher ? "least" : "most", *one.wanted,
+    if (one.target) {
+        const bool higher = one.direction == better::higher;
+        const bool met = higher ? seen.middle >= *one.target : seen.middle <= *one.target;
+        std::printf("   at %s %g: %s", higher ? "least" : "most", *one.target,
                     met ? "met" : "MISSED");
     }
     std::printf("\n");

@@ -41,10 +41,10 @@ public:
     }
 
 private:
-    struct release {
+    struct deleter {
         void operator()(std::byte* bytes) const { std::free(bytes); }
     };
-    using memory = std::unique_ptr<std::byte, release>;
+    using memory = std::unique_ptr<std::byte, deleter>;
 
     memory bytes_;
     std::size_t size_ = 0;
@@ -63,30 +63,30 @@ inline bool allows_direct_writes(const std::string& directory) {
 
 class log_files {
 public:
-    explicit log_files(const seat& mine)
-        : directory_(mine.directory),
-          file_bytes_(mine.layout.segment_bytes),
-          direct_(mine.layout.writes == write_mode::direct) {
+    explicit log_files(const seat& node)
+        : directory_(node.directory),
+          file_bytes_(node.layout.segment_bytes),
+          direct_(node.layout.writes == write_mode::direct) {
         for (unsigned k = 0; k < live_segments + spare_segments; ++k)
-            files_.push_back(zero_filled(directory_ + "/log-" + std::to_string(k)));
+            files_.push_back(create_zero_filled(directory_ + "/log-" + std::to_string(k)));
     }
     /// Writes and syncs a batch. A direct write is padded to whole pages.
     void append(page_buffer& from, std::size_t bytes) {
-        const std::size_t taken = round_up(bytes, direct_ ? page_bytes : sector_bytes);
-        if (offset_ + taken > file_bytes_) {
+        const std::size_t padded_bytes = round_up(bytes, direct_ ? page_bytes : sector_bytes);
+        if (offset_ + padded_bytes > file_bytes_) {
             current_ = (current_ + 1) % files_.size();
             offset_ = 0;
         }
-        const std::size_t written = direct_ ? taken : bytes;
+        const std::size_t written = direct_ ? padded_bytes : bytes;
         if (pwrite(files_[current_], from.data(), written, static_cast<off_t>(offset_)) !=
                 static_cast<ssize_t>(written) ||
             fdatasync(files_[current_]) != 0)
             fail("write the log in", directory_);
-        offset_ += taken;
+        offset_ += padded_bytes;
     }
 
 private:
-    int zero_filled(const std::string& path) const {
+    int create_zero_filled(const std::string& path) const {
         // Bypass the page cache if possible, as raftkit's log does when it preallocates segment
         // files.
         constexpr int flags = O_RDWR | O_CREAT | O_CLOEXEC;

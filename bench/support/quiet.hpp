@@ -39,7 +39,7 @@ struct file_listing {
 
 /// Waits until the logs' files stop changing. Gives up with a warning after `seconds`.
 inline void wait_until_quiet(const std::vector<log_directory>& all, double seconds) {
-    constexpr std::int64_t moment_ns = 100'000'000;
+    constexpr std::int64_t stable_ns = 100'000'000;
     // After a busy period, a log waits three seconds before it creates or deletes spare segment
     // files to return to the configured number.
     constexpr std::int64_t recycling_ns = 3'500'000'000;
@@ -49,7 +49,7 @@ inline void wait_until_quiet(const std::vector<log_directory>& all, double secon
         file_listing seen;
         for (const log_directory& each : all) seen.add(each);
         if (seen.filling || seen.sizes != before.sizes) changed = now_ns();
-        if (now_ns() - changed >= (seen.spares_differ ? recycling_ns : moment_ns)) return;
+        if (now_ns() - changed >= (seen.spares_differ ? recycling_ns : stable_ns)) return;
         before = std::move(seen);
     }
     record_warning("the logs' files still changed after " + json::number(seconds) +

@@ -9,7 +9,7 @@
 #include <raftkit/storage/wal/wal.hpp>
 
 #include "cluster.hpp"
-#include "wires.hpp"
+#include "transports.hpp"
 
 namespace bench::kit {
 
@@ -50,7 +50,7 @@ struct rules : raftkit::default_policies {
     raftkit::compaction::to_snapshot compaction{};
     raftkit::retention::newest retention{1};
 };
-template <class Machine, class Wire = plain_wire>
+template <class Machine, class Wire = tcp_factory>
 using node_of =
     raftkit::node<raftkit::wal, typename Wire::transport, Machine, raftkit::file_snapshots, rules>;
 
@@ -188,7 +188,7 @@ private:
     bool stamped_ = false;
 };
 
-template <class Machine, class Wire = plain_wire>
+template <class Machine, class Wire = tcp_factory>
 void member(seat& mine) {
     const auto here = std::make_unique<member_loop<Machine, Wire>>(mine);
     here->run();

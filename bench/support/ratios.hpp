@@ -95,12 +95,13 @@ private:
         const std::string kind = name.substr(0, name.find('/'));
         const std::string argument = name.substr(kind.size() + 1);
         figure made = describe_(kind, std::stoi(argument));
-        made.of = {kind, rounds};
+        made.measured = {kind, rounds};
         const auto control = rounds_.find("floor/" + argument);
         if (kind != "floor" && control != rounds_.end())
-            made.beside = {"floor", counted(control->second)};
-        if (made.beside.rounds.empty())
-            return record({made.name, made.metric, made.is, made.of, {}, {}, made.at});
+            made.baseline = {"floor", counted(control->second)};
+        if (made.baseline.rounds.empty())
+            return record(
+                {made.name, made.metric, made.direction, made.measured, {}, {}, made.parameters});
         std::printf("%-14s", made.name.c_str());
         print_and_record(made);
     }

@@ -32,46 +32,47 @@ struct figure {
     /// identifies this result.
     std::string name;
     std::string metric;  ///< The measured quantity with its unit, such as "latency us".
-    better is = better::higher;
-    series of;
-    series beside{};  ///< The baseline's result in each round. Empty if there is no baseline.
-    /// The target for the ratio of `of` to the baseline `beside`. Without a baseline, it is the
+    better direction = better::higher;
+    series measured;
+    series baseline{};  ///< The baseline's result in each round. Empty if there is no baseline.
+    /// The target for the ratio of `measured` to `baseline`. Without a baseline, it is the
     /// target for the measured value itself.
-    std::optional<double> wanted{};
-    std::vector<parameter> at{};
+    std::optional<double> target{};
+    std::vector<parameter> parameters{};
 };
 
 /// Returns each round's ratio to the baseline, or the plain values if there is no baseline.
-inline std::vector<double> ratios_of(const figure& one) {
-    if (one.beside.system.empty()) return one.of.rounds;
-    std::vector<double> made;
-    for (std::size_t k = 0; k < one.of.rounds.size() && k < one.beside.rounds.size(); ++k) {
-        if (one.beside.rounds[k] > 0) made.push_back(one.of.rounds[k] / one.beside.rounds[k]);
+inline std::vector<double> ratios_of(const figure& fig) {
+    if (fig.baseline.system.empty()) return fig.measured.rounds;
+    std::vector<double> out;
+    for (std::size_t k = 0; k < fig.measured.rounds.size() && k < fig.baseline.rounds.size(); ++k) {
+        if (fig.baseline.rounds[k] > 0)
+            out.push_back(fig.measured.rounds[k] / fig.baseline.rounds[k]);
     }
-    return made;
+    return out;
 }
 
 namespace json {
 
-inline std::string text(const std::string& of) {
-    std::string made = "\"";
-    for (const char each : of) {
-        if (each == '"' || each == '\\') made += '\\';
-        made += static_cast<unsigned char>(each) < ' ' ? ' ' : each;
+inline std::string text(const std::string& value) {
+    std::string out = "\"";
+    for (const char each : value) {
+        if (each == '"' || each == '\\') out += '\\';
+        out += static_cast<unsigned char>(each) < ' ' ? ' ' : each;
     }
-    return made + '"';
+    return out + '"';
 }
-inline std::string number(double of) {
-    if (!std::isfinite(of)) return "null";
+inline std::string number(double value) {
+    if (!std::isfinite(value)) return "null";
     char digits[32];
-    std::snprintf(digits, sizeof digits, "%.9g", of);
+    std::snprintf(digits, sizeof digits, "%.9g", value);
     return digits;
 }
-inline std::string object(const series& of) {
-    if (of.system.empty()) return "null";
+inline std::string object(const series& results) {
+    if (results.system.empty()) return "null";
     std::string rounds;
-    for (const double each : of.rounds) rounds += (rounds.empty() ? "" : ",") + number(each);
-    return R"({"system":)" + text(of.system) + R"(,"rounds":[)" + rounds + "]}";
+    for (const double each : results.rounds) rounds += (rounds.empty() ? "" : ",") + number(each);
+    return R"({"system":)" + text(results.system) + R"(,"rounds":[)" + rounds + "]}";
 }
 inline void append(const std::string& line) {
     const char* path = std::getenv("BENCH_RECORDS");
@@ -86,15 +87,17 @@ inline void append(const std::string& line) {
 
 }  // namespace json
 
-inline void record(const figure& one) {
-    std::string at;
-    for (const parameter& each : one.at)
-        at += (at.empty() ? "" : ",") + json::text(each.name) + ":" + json::number(each.value);
-    json::append(R"({"name":)" + json::text(one.name) + R"(,"metric":)" + json::text(one.metric) +
-                 R"(,"better":)" + json::text(one.is == better::higher ? "higher" : "lower") +
-                 R"(,"of":)" + json::object(one.of) + R"(,"beside":)" + json::object(one.beside) +
-                 R"(,"wanted":)" + (one.wanted ? json::number(*one.wanted) : "null") +
-                 R"(,"at":{)" + at + "}}");
+inline void record(const figure& fig) {
+    std::string parameters;
+    for (const parameter& each : fig.parameters)
+        parameters += (parameters.empty() ? "" : ",") + json::text(each.name) + ":" +
+                      json::number(each.value);
+    json::append(R"({"name":)" + json::text(fig.name) + R"(,"metric":)" + json::text(fig.metric) +
+                 R"(,"better":)" +
+                 json::text(fig.direction == better::higher ? "higher" : "lower") + R"(,"of":)" +
+                 json::object(fig.measured) + R"(,"beside":)" + json::object(fig.baseline) +
+                 R"(,"wanted":)" + (fig.target ? json::number(*fig.target) : "null") +
+                 R"(,"at":{)" + parameters + "}}");
 }
 
 /// Records that a system was not measured, so that readers do not assume that it was slower.

@@ -29,12 +29,13 @@ using ticket_node = raftkit::node<raftkit::wal, raftkit::tcp_transport,
                                   raftkit::simple_adapter<tickets>, raftkit::file_snapshots>;
 
 // One connection and its proposal. The node owns this object from propose() until it calls
-// answer(). After that, the handler of the pending socket write owns it.
+// on_complete(). After that, the handler of the pending socket write owns it.
 struct client : raftkit::operation {
-    explicit client(tcp::socket accepted) : operation(&answer), socket(std::move(accepted)) {
+    explicit client(tcp::socket accepted) : operation(&on_complete), socket(std::move(accepted)) {
         deadline = raftkit::monotonic_now() + 5s;
     }
-    static void answer(operation& done, raftkit::error why, raftkit::byte_span reply) noexcept {
+    static void on_complete(operation& done, raftkit::error why,
+                            raftkit::byte_span reply) noexcept {
         const std::shared_ptr<client> self(static_cast<client*>(&done));
         self->line =
             (why ? "error: " + to_string(why) : std::string(raftkit::as_text(reply))) + "\n";
@@ -86,7 +87,7 @@ int serve(ticket_node& node, unsigned short port) {
 }
 
 // Returns 0 if `text` is not a valid number.
-unsigned short number(std::string_view text) {
+unsigned short parse_number(std::string_view text) {
     unsigned short value = 0;
     const char* const end = text.data() + text.size();
     if (std::from_chars(text.data(), end, value).ptr != end) return 0;
@@ -96,8 +97,8 @@ unsigned short number(std::string_view text) {
 }  // namespace
 
 int main(int count, char** arguments) {
-    const unsigned short id = count > 3 ? number(arguments[1]) : 0;
-    const unsigned short port = count > 3 ? number(arguments[2]) : 0;
+    const unsigned short id = count > 3 ? parse_number(arguments[1]) : 0;
+    const unsigned short port = count > 3 ? parse_number(arguments[2]) : 0;
     if (id == 0 || id > count - 3 || port == 0) {
         std::fputs(
             "usage: asio_tickets ID CLIENT_PORT HOST:PORT...\n"

@@ -33,11 +33,11 @@ public:
         explicit writer(typename plain::writer inner) : inner_(std::move(inner)) {}
         explicit writer(typename sealed::writer inner) : inner_(std::move(inner)) {}
 
-        result<void> begin_section(const section_meta& of) {
-            return std::visit([&](auto& to) { return to.begin_section(of); }, inner_);
+        result<void> begin_section(const section_meta& section) {
+            return std::visit([&](auto& to) { return to.begin_section(section); }, inner_);
         }
-        result<void> write(const chunk& piece) {
-            return std::visit([&](auto& to) { return to.write(piece); }, inner_);
+        result<void> write(const chunk& data) {
+            return std::visit([&](auto& to) { return to.write(data); }, inner_);
         }
         result<snapshot_manifest> publish() {
             return std::visit([](auto& to) { return to.publish(); }, inner_);
@@ -47,25 +47,27 @@ public:
         std::variant<typename plain::writer, typename sealed::writer> inner_;
     };
 
-    archive_store(const Bucket& bucket, object_options options, const keys& with)
-        : sealed(object_snapshots<Bucket>(bucket, std::move(options)), codec::sealed<keys>(with)),
-          seals_(with.given()) {}
+    archive_store(const Bucket& bucket, object_options options, const keys& cipher_keys)
+        : sealed(object_snapshots<Bucket>(bucket, std::move(options)),
+                 codec::sealed<keys>(cipher_keys)),
+          encrypts_(cipher_keys.has_keys()) {}
 
     /// Recovers the store without decrypting anything. This works even if an encryption key is
     /// missing, so that list_as_stored() can then show which keys are needed.
     result<store_report> recover(const identity& who) { return plain::recover(who); }
-    result<writer> create(const snapshot_manifest& asked) {
-        const auto wrapped = [](auto made) {
-            return made ? result<writer>(writer(std::move(*made))) : result<writer>(made.why());
+    result<writer> create(const snapshot_manifest& manifest) {
+        const auto wrapped = [](auto created) {
+            return created ? result<writer>(writer(std::move(*created)))
+                           : result<writer>(created.why());
         };
-        return seals_ ? wrapped(sealed::create(asked)) : wrapped(plain::create(asked));
+        return encrypts_ ? wrapped(sealed::create(manifest)) : wrapped(plain::create(manifest));
     }
-    /// Lists the manifests without decrypting them. key_of() reads the id of the encryption key
+    /// Lists the manifests without decrypting them. key_id_of() reads the id of the encryption key
     /// from such a manifest.
     result<std::vector<snapshot_manifest>> list_as_stored() { return plain::list(); }
 
 private:
-    bool seals_;
+    bool encrypts_;
 };
 
 }  // namespace backup

@@ -51,7 +51,8 @@ struct archive_watch {
     void on(const log_archived& now) noexcept {
         if (std::exchange(last, now.status.code) == now.status.code) return;
         if (now.status) {
-            std::fprintf(stderr, "backup: archiving failed: %s\n", words_of(now.status).c_str());
+            std::fprintf(stderr, "backup: archiving failed: %s\n",
+                         describe_error(now.status).c_str());
         } else {
             std::fputs("backup: archiving has resumed\n", stderr);
         }
@@ -116,7 +117,7 @@ result<std::vector<past<Bucket>>> find_pasts(Bucket bucket, const std::string& p
         const auto stored = one.store.list_as_stored();
         if (!stored) return stored.why();
         for (const snapshot_manifest& each : *stored) {
-            const std::optional<u64> key = key_of(each);
+            const std::optional<u64> key = key_id_of(each);
             if (key) one.key_ids.insert(*key);
             if (!key) ++one.unsealed;
         }

@@ -25,24 +25,24 @@ namespace backup {
 
 using namespace raftkit;
 
-inline std::string from_environment(const char* name, const std::string& otherwise = "") {
+inline std::string from_environment(const char* name, const std::string& fallback = "") {
     const char* const value = std::getenv(name);
-    return value != nullptr ? value : otherwise;
+    return value != nullptr ? value : fallback;
 }
 
 /// Removes surrounding blanks, and the quotes that a shell would have removed.
 inline std::string trimmed(const std::string& text) {
-    constexpr const char* around = " \t\"'";
-    const std::size_t first = text.find_first_not_of(around);
+    constexpr const char* blanks_and_quotes = " \t\"'";
+    const std::size_t first = text.find_first_not_of(blanks_and_quotes);
     if (first == std::string::npos) return {};
-    return text.substr(first, text.find_last_not_of(around) + 1 - first);
+    return text.substr(first, text.find_last_not_of(blanks_and_quotes) + 1 - first);
 }
 
 /// Replaces byte order marks and no-break spaces by spaces, and carriage returns by newlines.
-inline std::string plain_text(std::string text) {
-    for (const std::string_view unseen : {"\xef\xbb\xbf", "\xc2\xa0"}) {
-        for (std::size_t at = 0; (at = text.find(unseen, at)) != std::string::npos;)
-            text.replace(at, unseen.size(), " ");
+inline std::string normalize_whitespace(std::string text) {
+    for (const std::string_view invisible : {"\xef\xbb\xbf", "\xc2\xa0"}) {
+        for (std::size_t at = 0; (at = text.find(invisible, at)) != std::string::npos;)
+            text.replace(at, invisible.size(), " ");
     }
     std::replace(text.begin(), text.end(), '\r', '\n');
     return text;
@@ -58,21 +58,22 @@ inline const char* interned(const std::string& text) {
 }
 
 /// Returns the credentials in the section [profile] of `text`. `path` is used in error messages.
-inline result<s3_options::login> login_in(const std::string& text, const std::string& path,
-                                          const std::string& profile) {
-    const auto refused = [&](const std::string& why) {
+inline result<s3_options::login> parse_credentials(const std::string& text, const std::string& path,
+                                                   const std::string& profile) {
+    const auto invalid = [&](const std::string& why) {
         return error{errc::invalid_option, 0, interned("the credentials file " + path + why)};
     };
     if (text.find('\0') != std::string::npos)  // in UTF-16, ASCII characters contain a zero byte
-        return refused(" is UTF-16 or is not a text file. Save it as UTF-8");
-    std::istringstream file(plain_text(text));
+        return invalid(" is UTF-16 or is not a text file. Save it as UTF-8");
+    std::istringstream file(normalize_whitespace(text));
     s3_options::login found;
-    bool here = false;
+    bool in_profile = false;
     for (std::string line; std::getline(file, line);) {
         line = trimmed(line);
-        if (line.starts_with('[')) here = trimmed(line.substr(1, line.find(']') - 1)) == profile;
+        if (line.starts_with('['))
+            in_profile = trimmed(line.substr(1, line.find(']') - 1)) == profile;
         const std::size_t equals = line.find('=');
-        if (!here || equals == std::string::npos) continue;
+        if (!in_profile || equals == std::string::npos) continue;
         std::string name = trimmed(line.substr(0, equals));
         for (char& each : name)
             each = static_cast<char>(std::tolower(static_cast<unsigned char>(each)));
@@ -82,22 +83,22 @@ inline result<s3_options::login> login_in(const std::string& text, const std::st
         if (name == "aws_session_token") found.session_token = value;
     }
     if (text.empty() || !found.access_key.empty()) return found;
-    return refused(" has no aws_access_key_id under [" + profile +
+    return invalid(" has no aws_access_key_id under [" + profile +
                    "]. Add the keys there, or select another profile with AWS_PROFILE");
 }
 
 /// Returns the current credentials. Empty credentials are not an error here: a test server might
 /// not need any, and S3 itself reports that they are missing.
-inline result<s3_options::login> login_now() {
-    const s3_options::login set{from_environment("AWS_ACCESS_KEY_ID"),
-                                from_environment("AWS_SECRET_ACCESS_KEY"),
-                                from_environment("AWS_SESSION_TOKEN")};
-    if (!set.access_key.empty()) return set;
+inline result<s3_options::login> load_credentials() {
+    const s3_options::login from_variables{from_environment("AWS_ACCESS_KEY_ID"),
+                                           from_environment("AWS_SECRET_ACCESS_KEY"),
+                                           from_environment("AWS_SESSION_TOKEN")};
+    if (!from_variables.access_key.empty()) return from_variables;
     const std::string path = from_environment("AWS_SHARED_CREDENTIALS_FILE",
                                               from_environment("HOME") + "/.aws/credentials");
     std::ostringstream text;
     text << std::ifstream(path, std::ios::binary).rdbuf();
-    return login_in(text.str(), path, from_environment("AWS_PROFILE", "default"));
+    return parse_credentials(text.str(), path, from_environment("AWS_PROFILE", "default"));
 }
 
 }  // namespace backup

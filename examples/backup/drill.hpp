@@ -32,7 +32,7 @@ public:
         std::filesystem::remove_all(folder_ + "/node");  // the disk is lost: log and snapshots
         auto pasts = find_pasts(bucket_, prefix, keys_);
         if (!pasts) return pasts.why();
-        if (keys_.given())
+        if (keys_.has_keys())
             say("all archived data is encrypted", !pasts->empty() && pasts->front().unsealed == 0);
         for (const moment& each : moments_) {
             if (const error why = begin_anew(*pasts, each)) return why;
@@ -83,7 +83,7 @@ private:
 
     // Any key opens what it has just sealed. What counts is the real backup.
     error try_keys() {
-        if (!keys_.given()) return {};
+        if (!keys_.has_keys()) return {};
         const auto real = find_pasts(bucket_, "raftkit", keys_);
         if (!real || real->empty()) return real.why();
         say("the keys decrypt the bucket's existing backup histories", !real->back().locked);

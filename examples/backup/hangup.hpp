@@ -18,19 +18,20 @@ class reload_on_hangup {
 public:
     /// Blocks SIGHUP and starts the thread that waits for it. Construct this object before any
     /// other thread starts, so that all threads inherit the signal mask.
-    explicit reload_on_hangup(const keys& with) : keys_(with) {
-        if (!keys_.given()) return;
+    explicit reload_on_hangup(const keys& cipher_keys) : keys_(cipher_keys) {
+        if (!keys_.has_keys()) return;
         sigemptyset(&hangup_);
         sigaddset(&hangup_, SIGHUP);
         ::pthread_sigmask(SIG_BLOCK, &hangup_, nullptr);
         thread_ = std::thread([this] {
-            for (int which = 0; ::sigwait(&hangup_, &which) == 0 && !ends_;) reload();
+            for (int signal_number = 0; ::sigwait(&hangup_, &signal_number) == 0 && !stopping_;)
+                reload();
         });
     }
     reload_on_hangup(reload_on_hangup&&) = delete;
     ~reload_on_hangup() {
         if (!thread_.joinable()) return;
-        ends_ = true;
+        stopping_ = true;
         ::pthread_kill(thread_.native_handle(), SIGHUP);
         thread_.join();
     }
@@ -39,7 +40,7 @@ private:
     void reload() {
         if (const result<void> read = keys_.reload(); !read) {
             std::fprintf(stderr, "backup: reload failed, so the previous keys stay in use: %s\n",
-                         words_of(read.why()).c_str());
+                         describe_error(read.why()).c_str());
             return;
         }
         std::fprintf(stderr, "backup: keys reloaded: new data is encrypted with key %" PRIu64 "\n",
@@ -48,7 +49,7 @@ private:
 
     keys keys_;
     sigset_t hangup_{};
-    std::atomic<bool> ends_{false};
+    std::atomic<bool> stopping_{false};
     std::thread thread_;
 };
 

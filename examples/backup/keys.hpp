@@ -47,22 +47,25 @@ public:
     static result<keys> from_file(const std::string& path) {
         const result<cipher> found = cipher::from_file(path);
         if (!found) return found.why();
-        keys made;
-        made.cipher_ = *found;
-        return made;
+        keys loaded;
+        loaded.cipher_ = *found;
+        return loaded;
     }
-    bool given() const noexcept { return cipher_.has_value(); }
-    result<void> reload() { return given() ? cipher_->reload() : result<void>(); }
+    bool has_keys() const noexcept { return cipher_.has_value(); }
+    result<void> reload() { return has_keys() ? cipher_->reload() : result<void>(); }
 
-    u64 key() const noexcept { return given() ? cipher_->key() : 0; }
-    bool seal(u64 with, byte_span bound, byte_span plain, mutable_byte_span into) const noexcept {
-        return given() && cipher_->seal(with, bound, plain, into);
+    u64 key() const noexcept { return has_keys() ? cipher_->key() : 0; }
+    bool seal(u64 key_id, byte_span associated_data, byte_span plain,
+              mutable_byte_span into) const noexcept {
+        return has_keys() && cipher_->seal(key_id, associated_data, plain, into);
     }
-    bool open(u64 with, byte_span bound, byte_span sealed, mutable_byte_span into) const noexcept {
-        return given() && cipher_->open(with, bound, sealed, into);
+    bool open(u64 key_id, byte_span associated_data, byte_span sealed,
+              mutable_byte_span into) const noexcept {
+        return has_keys() && cipher_->open(key_id, associated_data, sealed, into);
     }
-    error refusal(u64 with) const noexcept {
-        return given() ? cipher_->refusal(with) : error{errc::unauthentic, 0, no_key_file, with};
+    error refusal(u64 key_id) const noexcept {
+        return has_keys() ? cipher_->refusal(key_id)
+                          : error{errc::unauthentic, 0, no_key_file, key_id};
     }
 
 private:
@@ -73,7 +76,7 @@ static_assert(codec::explaining_cipher<keys>);
 /// Returns the id of the key that encrypts a snapshot, or nothing if it is not encrypted. The id is
 /// not secret. `stored` must be the manifest as it is stored, before the `coded` store wrapper has
 /// decoded it.
-inline std::optional<u64> key_of(const snapshot_manifest& stored) {
+inline std::optional<u64> key_id_of(const snapshot_manifest& stored) {
     // The id of a codec chain has one byte per codec. The highest byte identifies the codec that
     // was applied last.
     u32 last = stored.codec;
@@ -84,7 +87,7 @@ inline std::optional<u64> key_of(const snapshot_manifest& stored) {
 }
 
 /// Like to_string(), but names this program's option in errors about the key file.
-inline std::string words_of(const error& why) {
+inline std::string describe_error(const error& why) {
     if (why.where == &no_sodium[0]) return no_sodium;
     if (why.where != &no_key_file[0]) return to_string(why);
     return "a snapshot is encrypted with key " + std::to_string(why.detail) +

@@ -22,7 +22,7 @@ using words = std::vector<std::string>;
 constexpr const char* time_format = "%Y-%m-%dT%H:%M:%SZ";
 
 int complain(const error& why) {
-    std::fprintf(stderr, "backup: %s\n", words_of(why).c_str());
+    std::fprintf(stderr, "backup: %s\n", describe_error(why).c_str());
     return 1;
 }
 std::string as_time(i64 unix_ns) {
@@ -99,7 +99,7 @@ int restore(const Bucket& bucket, const words& said, const keys& with) {
     if (!made) return complain(made.why());
     std::size_t unsealed = 0;
     for (const auto& each : *pasts) unsealed += each.unsealed;
-    if (with.given() && unsealed != 0) {
+    if (with.has_keys() && unsealed != 0) {
         std::fprintf(stderr,
                      "backup: %zu snapshots or log pieces are not encrypted, so anyone with write "
                      "access to the bucket could have forged them. backup list shows which backup "
@@ -212,7 +212,7 @@ int main(int count, char** values) {
                                 .access_key = "",
                                 .secret_key = "",
                                 .region = backup::from_environment("AWS_REGION", "us-east-1"),
-                                .credentials = backup::login_now}),
+                                .credentials = backup::load_credentials}),
             said, *keys);
     }
 #endif

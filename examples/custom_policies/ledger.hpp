@@ -16,24 +16,24 @@ namespace custom {
 
 class ledger {
 public:
-    explicit ledger(database& in) : in_(&in) {}
+    explicit ledger(database& db) : db_(&db) {}
 
     raftkit::result<raftkit::identity> stored_identity() const {
-        if (in_->head.owner.self) return in_->head.owner;
+        if (db_->head.owner.self) return db_->head.owner;
         return raftkit::error{raftkit::errc::not_found, 0, "ledger: the database is new"};
     }
     raftkit::result<raftkit::recovered_log> open(const raftkit::identity& who,
                                                  raftkit::completion_port port) {
         if (!stored_identity()) {
-            database::transaction first{in_->head};
+            database::transaction first{db_->head};
             first.head.owner = who;
             // The incarnation is a random id for this database. It lets peers detect that a node
             // has lost its data and has started again with a new database.
             if (who.incarnation == 0)
                 first.head.owner.incarnation = (raftkit::os_random() | 1) << 16;
-            if (const raftkit::error why = in_->commit(std::move(first))) return why;
+            if (const raftkit::error why = db_->commit(std::move(first))) return why;
         }
-        const raftkit::identity& owner = in_->head.owner;
+        const raftkit::identity& owner = db_->head.owner;
         if (owner.self != who.self || owner.group != who.group || owner.cluster != who.cluster)
             return raftkit::error{raftkit::errc::foreign, 0,
                                   "ledger: the database belongs to another node, group or cluster"};
@@ -41,7 +41,7 @@ public:
         return recover();
     }
     raftkit::persisted persist(const raftkit::persist_batch& batch) noexcept {
-        database::transaction change{in_->head};
+        database::transaction change{db_->head};
         if (batch.hard != nullptr) change.head.hard = *batch.hard;
         if (batch.fence != nullptr) change.head.fence = *batch.fence;
         if (batch.peers != nullptr) change.head.peers = *batch.peers;
@@ -58,31 +58,31 @@ public:
             }
         }
         commit(std::move(change));
-        if (!done_.status) done_.upto = batch.id;
-        return done_;
+        if (!persisted_.status) persisted_.upto = batch.id;
+        return persisted_;
     }
-    void load(raftkit::load_request asked) noexcept {
-        raftkit::loaded answer{asked.id, {}, {}};
-        answer.status = collect(asked, answer.entries);
+    void load(raftkit::load_request request) noexcept {
+        raftkit::loaded answer{request.id, {}, {}};
+        answer.status = read_entries(request, answer.entries);
         port_.post(std::move(answer));
     }
     void compact(const raftkit::log_base& upto) noexcept {
-        if (upto.at.index <= in_->head.base.at.index) return;
-        database::transaction change{in_->head, upto.at.index.value + 1};
+        if (upto.at.index <= db_->head.base.at.index) return;
+        database::transaction change{db_->head, upto.at.index.value + 1};
         change.head.base = upto;
         commit(std::move(change));
-        port_.post(done_);  // reports the log's new size, or the failure, to the node
+        port_.post(persisted_);  // reports the log's new size, or the failure, to the node
     }
     void close() noexcept {}
 
 private:
     // Nothing is written after a failure, because that could leave a gap in the log.
     void commit(database::transaction change) {
-        if (!done_.status) done_.status = in_->commit(std::move(change));
-        done_.log_bytes = in_->bytes;
+        if (!persisted_.status) persisted_.status = db_->commit(std::move(change));
+        persisted_.log_bytes = db_->bytes;
     }
     raftkit::result<raftkit::recovered_log> recover() {
-        const database::header& head = in_->head;
+        const database::header& head = db_->head;
         raftkit::recovered_log found;
         found.self = head.owner;
         found.hard = head.hard;
@@ -90,7 +90,7 @@ private:
         found.peers = head.peers;
         found.base = head.base;
         found.last = head.base.at;
-        while (const database::record* next = in_->read(found.last.index.value + 1)) {
+        while (const database::record* next = db_->read(found.last.index.value + 1)) {
             const raftkit::entry_view entry = raftkit::view_record(next->data());
             if (found.term_runs.empty() || entry.at.term != found.last.term)
                 found.term_runs.push_back(entry.at);
@@ -103,36 +103,38 @@ private:
         }
         return found;
     }
-    // Loads consecutive entries of a single term, starting at `asked.first`. If that does not cover
-    // the requested range, the node requests the remaining entries later.
-    raftkit::error collect(const raftkit::load_request& asked, std::vector<raftkit::run>& into) {
-        if (asked.first <= in_->head.base.at.index)
-            return {raftkit::errc::compacted, 0, "ledger: below the base", asked.first.value};
-        raftkit::run_view made{nullptr, 0, 0, asked.first, {}, 0};
+    // Loads consecutive entries of a single term, starting at `request.first`. If that does not
+    // cover the requested range, the node requests the remaining entries later.
+    raftkit::error read_entries(const raftkit::load_request& request,
+                                std::vector<raftkit::run>& into) {
+        if (request.first <= db_->head.base.at.index)
+            return {raftkit::errc::compacted, 0, "ledger: below the base", request.first.value};
+        raftkit::run_view entries{nullptr, 0, 0, request.first, {}, 0};
         std::vector<std::byte> bytes;
-        for (; made.end_index() <= asked.last; ++made.count) {
-            const database::record* next = in_->read(made.end_index().value);
+        for (; entries.end_index() <= request.last; ++entries.count) {
+            const database::record* next = db_->read(entries.end_index().value);
             if (next == nullptr) break;
             const raftkit::term_t term = raftkit::view_record(next->data()).at.term;
-            if (!made.empty() &&
-                (term != made.term || bytes.size() + next->size() > asked.bytes_max))
+            if (!entries.empty() &&
+                (term != entries.term || bytes.size() + next->size() > request.bytes_max))
                 break;
-            made.term = term;
+            entries.term = term;
             bytes.insert(bytes.end(), next->begin(), next->end());
         }
-        if (made.empty())
-            return {raftkit::errc::not_found, 0, "ledger: above the last entry", asked.first.value};
-        made.bytes = static_cast<raftkit::u32>(bytes.size());
-        made.owner = raftkit::allocate_block(made.bytes);
-        if (made.owner == nullptr) return {raftkit::errc::busy, 0, "ledger: out of memory"};
-        std::memcpy(made.owner->bytes(), bytes.data(), bytes.size());
-        into.emplace_back(made, raftkit::run::adopt_t{});
+        if (entries.empty())
+            return {raftkit::errc::not_found, 0, "ledger: above the last entry",
+                    request.first.value};
+        entries.bytes = static_cast<raftkit::u32>(bytes.size());
+        entries.owner = raftkit::allocate_block(entries.bytes);
+        if (entries.owner == nullptr) return {raftkit::errc::busy, 0, "ledger: out of memory"};
+        std::memcpy(entries.owner->bytes(), bytes.data(), bytes.size());
+        into.emplace_back(entries, raftkit::run::adopt_t{});
         return {};
     }
 
-    database* in_;
+    database* db_;
     raftkit::completion_port port_;
-    raftkit::persisted done_;
+    raftkit::persisted persisted_;
 };
 static_assert(raftkit::storage<ledger> && raftkit::need::storage_stored_identity<ledger>);
 

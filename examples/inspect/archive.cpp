@@ -20,42 +20,43 @@ constexpr const char* prefix = "past";
 // Listing this bucket does not scan the folders of other nodes.
 class history_bucket {
 public:
-    history_bucket(const std::string& folder, const identity& whose)
-        : inner_(folder), lead_(prefix + ("/" + snapshot_objects::owner_name(whose)) + "/") {}
+    history_bucket(const std::string& folder, const identity& owner)
+        : inner_(folder),
+          history_prefix_(prefix + ("/" + snapshot_objects::owner_name(owner)) + "/") {}
 
     result<void> put(const std::string&, byte_span) { return read_only; }
     result<void> erase(const std::string&) { return read_only; }
     result<u64> get(const std::string& name, u64 offset, mutable_byte_span into) {
-        return inner_.get(inside(name), offset, into);
+        return inner_.get(strip_prefix(name), offset, into);
     }
     result<paths> list(const std::string& begin, const std::string& after) {
-        result<paths> names = inner_.list(inside(begin), inside(after));
+        result<paths> names = inner_.list(strip_prefix(begin), strip_prefix(after));
         if (!names) return names;
-        for (std::string& each : *names) each.insert(0, lead_);
+        for (std::string& each : *names) each.insert(0, history_prefix_);
         return names;
     }
 
 private:
     static constexpr error read_only{errc::invalid_option, 0, "inspect changes no archive"};
-    std::string inside(const std::string& name) const {
-        return name.starts_with(lead_) ? name.substr(lead_.size()) : "";
+    std::string strip_prefix(const std::string& name) const {
+        return name.starts_with(history_prefix_) ? name.substr(history_prefix_.size()) : "";
     }
 
     backup::folder_bucket inner_;
-    std::string lead_;
+    std::string history_prefix_;
 };
 
-// Returns the identity of the node whose backup history is in the folder `past`, parsed from the
+// Returns the identity of the node whose backup history is in the folder `history`, parsed from the
 // folder's name. The path is resolved first, so `.` and symbolic links work too.
-std::optional<identity> archive_owner(const fs::path& past) {
+std::optional<identity> archive_owner(const fs::path& history) {
     std::error_code unknown;
-    return snapshot_objects::owner_in(fs::canonical(past, unknown).filename().string());
+    return snapshot_objects::owner_in(fs::canonical(history, unknown).filename().string());
 }
 
-paths histories_in(const std::string& place) {
+paths find_histories(const std::string& location) {
     posix_files files;
-    paths level{place}, found;
-    // `place` is the folder of a backup history, its parent (a prefix) or its grandparent (a
+    paths level{location}, found;
+    // `location` is the folder of a backup history, its parent (a prefix) or its grandparent (a
     // bucket), so search up to three levels.
     for (int depth = 0; depth < 3 && found.empty(); ++depth) {
         paths below;
@@ -70,19 +71,19 @@ paths histories_in(const std::string& place) {
     return found;
 }
 
-error read_history(const std::string& past, std::vector<archived>& into) {
-    const identity whose = *archive_owner(past);
-    object_snapshots<history_bucket> store({past, whose}, {.prefix = prefix, .read_only = true});
-    const auto report = store.recover(whose);
+error read_history(const std::string& history, std::vector<archived_snapshot>& into) {
+    const identity owner = *archive_owner(history);
+    object_snapshots<history_bucket> store({history, owner}, {.prefix = prefix, .read_only = true});
+    const auto report = store.recover(owner);
     if (!report) return report.why();
     const auto listing = store.list();
     if (!listing) return listing.why();
     const auto path_of = [&](const std::string& object) {
-        return (fs::path(past) / "manifest" / fs::path(object).filename()).string();
+        return (fs::path(history) / "manifest" / fs::path(object).filename()).string();
     };
     for (const snapshot_manifest& each : *listing) {
         const snapshot_id id = each.meta.id;
-        into.push_back({path_of(store.file_of(id, 0)), snapshot_reader_t::of(store.open(id))});
+        into.push_back({path_of(store.file_of(id, 0)), snapshot_reader_t::wrap(store.open(id))});
     }
     for (const damage& each : report->found)
         into.push_back({path_of(each.file), error{errc::corrupt, 0, each.where}});
@@ -91,27 +92,28 @@ error read_history(const std::string& past, std::vector<archived>& into) {
 
 }  // namespace
 
-std::optional<result<std::vector<archived>>> archived_in(const std::string& place) {
-    const fs::path path = place;
-    const bool one = path.parent_path().filename() == "manifest";
+std::optional<result<std::vector<archived_snapshot>>> list_archive(const std::string& location) {
+    const fs::path path = location;
+    const bool is_manifest = path.parent_path().filename() == "manifest";
     const std::string above = path.parent_path().parent_path().string();
-    const paths pasts = histories_in(!one ? place : above.empty() ? "." : above);
-    if (pasts.empty()) return std::nullopt;
-    std::vector<archived> all;
-    for (const std::string& each : pasts) {
+    const paths histories = find_histories(!is_manifest ? location : above.empty() ? "." : above);
+    if (histories.empty()) return std::nullopt;
+    std::vector<archived_snapshot> all;
+    for (const std::string& each : histories) {
         if (const error why = read_history(each, all)) return why;
     }
-    if (!one) return all;
-    std::erase_if(all, [&](const archived& each) {
+    if (!is_manifest) return all;
+    std::erase_if(all, [&](const archived_snapshot& each) {
         return fs::path(each.path).filename() != path.filename();
     });
     if (all.empty())
-        return refuse(place + " is not in the archive: inspect list shows the archive's contents");
+        return refuse(location +
+                      " is not in the archive: inspect list shows the archive's contents");
     return all;
 }
 
-bool is_piece_of_log(const snapshot_manifest& of) {
-    return (of.meta.id.nonce & archived_log_nonce) != 0;
+bool is_log_chunk(const snapshot_manifest& manifest) {
+    return (manifest.meta.id.nonce & archived_log_nonce) != 0;
 }
 
 }  // namespace inspect

@@ -13,17 +13,17 @@
 
 namespace inspect {
 
-struct archived {
+struct archived_snapshot {
     std::string path;
     /// The reader of the stored data, which it does not decrypt. Holds an error if the snapshot is
     /// corrupt.
     result<snapshot_reader_t> stored;
 };
 
-/// Lists the snapshots and log chunks in or below `place`, which may be a bucket, a prefix, a
+/// Lists the snapshots and log chunks in or below `location`, which may be a bucket, a prefix, a
 /// backup history or a manifest. The result is grouped by history, newest first. Returns nothing if
-/// `place` is not part of an archive.
-std::optional<result<std::vector<archived>>> archived_in(const std::string& place);
-bool is_piece_of_log(const snapshot_manifest& of);
+/// `location` is not part of an archive.
+std::optional<result<std::vector<archived_snapshot>>> list_archive(const std::string& location);
+bool is_log_chunk(const snapshot_manifest& manifest);
 
 }  // namespace inspect

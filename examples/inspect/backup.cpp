@@ -140,7 +140,7 @@ private:
 }  // namespace
 
 error extract(const request& asked) {
-    auto from = unsealed(open_snapshot(asked.words[0]));
+    auto from = decrypt(open_snapshot(asked.words[0]));
     if (!from) return from.why();
     posix_files files;
     const std::string& folder = asked.words[1];
@@ -229,9 +229,9 @@ error write_file(snapshot_reader_t& from, const std::string& path, const request
 error take_out(const request& asked) {
     auto from = open_snapshot(asked.words[0]);
     // Who only carries a snapshot elsewhere needs no key.
-    if (has_keys() || asked.level_1) from = unsealed(std::move(from));
+    if (has_keys() || asked.level_1) from = decrypt(std::move(from));
     if (!from) return from.why();
-    if (const auto key = key_of(from->manifest())) {
+    if (const auto key = key_id_of(from->manifest())) {
         remark("the export stays encrypted with key " + std::to_string(*key) +
                ". Add --key-file to export the decrypted state");
     }

@@ -117,8 +117,8 @@ u32 find_section(const snapshot_reader_t& in, const std::string& name) {
 }  // namespace
 
 error diff(const request& asked) {
-    auto before = unsealed(open_snapshot(asked.words[0]));
-    auto after = unsealed(open_snapshot(asked.words[1]));
+    auto before = decrypt(open_snapshot(asked.words[0]));
+    auto after = decrypt(open_snapshot(asked.words[1]));
     if (!before) return before.why();
     if (!after) return after.why();
     print_place("from", *before);

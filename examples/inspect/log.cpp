@@ -189,7 +189,7 @@ error show(const request& asked) {
     const auto names = files.list(place);
     if (!names && names.why().os != ENOTDIR) return names.why();
     const bool of_node = names && std::any_of(names->begin(), names->end(), is_of_log);
-    if (!of_node && archived_in(place)) return list(asked);
+    if (!of_node && list_archive(place)) return list(asked);
     if (!names) {
         print_file(files, place, asked);
         return {};

@@ -14,27 +14,30 @@
 
 namespace inspect {
 
-using places = std::vector<std::string>;
+using path_list = std::vector<std::string>;
 
 struct log_state {
-    std::optional<damage> refused;  ///< The corruption that would prevent a start, if any.
+    std::optional<damage> corruption;  ///< The corruption that would prevent a start, if any.
     identity owner;
     bool joined = false;  ///< Whether the node has contacted all of its initial members.
     core::recovered log;
-    std::vector<u64> stale;     ///< The numbers of the obsolete log segments, which recovery skips.
-    std::string contradicts{};  ///< The path of a snapshot that contradicts the log, if any.
+    std::vector<u64>
+        stale_segments;  ///< The numbers of the obsolete log segments, which recovery skips.
+    std::string
+        conflicting_snapshot{};  ///< The path of a snapshot that contradicts the log, if any.
 };
 
 /// Examines the log in `directory`. `names` are the files in that directory.
 result<log_state> examine_log(posix_files& files, const std::string& directory,
-                              const places& names);
+                              const path_list& names);
 /// Prints why the node would fail to start, if it would. If the state machine keeps its own files
 /// and no snapshot covers the compacted log, prints the log index that those files must have
 /// reached. Returns false if the node would fail to start.
-bool report_start(const log_state& seen, const request& asked);
+bool report_startup_problems(const log_state& state, const request& req);
 /// Returns a segment's header, or nothing if it is invalid.
-std::optional<wal_disk::segment_header> head_of(posix_files& files, const std::string& segment);
+std::optional<wal_disk::segment_header> read_segment_header(posix_files& files,
+                                                            const std::string& segment);
 /// Returns the snapshots' paths, newest first. The list is empty if the directory does not exist.
-places snapshots_of(posix_files& files, const std::string& place);
+path_list list_snapshots(posix_files& files, const std::string& path);
 
 }  // namespace inspect

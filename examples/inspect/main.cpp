@@ -119,7 +119,7 @@ bool take_word(request& into, int count, char** words, int& at) {
 }
 
 int exit_code_of(error (*command)(const request&), const request& asked) {
-    if (const error bad = asked.key_file.empty() ? error{} : use_key_file(asked.key_file))
+    if (const error bad = asked.key_file.empty() ? error{} : load_key_file(asked.key_file))
         return remark(words_of(bad)), 3;
     const error why = command(asked);
     std::fflush(stdout);

@@ -10,18 +10,18 @@
 namespace inspect {
 
 /// Loads the keys that the other functions in this file use.
-error use_key_file(const std::string& path);
+error load_key_file(const std::string& path);
 bool has_keys();
 
 /// Returns the id of the snapshot's key, or nothing if it is not encrypted. Needs no key file.
-std::optional<u64> key_of(const snapshot_manifest& stored);
+std::optional<u64> key_id_of(const snapshot_manifest& stored);
 /// Returns whether the snapshot is the partial data of an interrupted InstallSnapshot transfer. An
 /// encrypting store keeps such data among its complete snapshots.
-bool is_unfinished(const snapshot_manifest& stored);
+bool is_partial_install(const snapshot_manifest& stored);
 
 /// Decrypts a manifest or a reader, or returns it unchanged if it is not encrypted. Fails with
 /// `unauthentic` if the key is missing or wrong.
-result<snapshot_manifest> unsealed(const snapshot_manifest& stored);
-result<snapshot_reader_t> unsealed(result<snapshot_reader_t> stored);
+result<snapshot_manifest> decrypt(const snapshot_manifest& stored);
+result<snapshot_reader_t> decrypt(result<snapshot_reader_t> stored);
 
 }  // namespace inspect

@@ -22,7 +22,7 @@ const char* origin_name(snapshot_origin origin) {
 // With the keys what it is, else what can be seen from outside.
 snapshot_manifest as_far_as_known(const std::string& path, const snapshot_manifest& stored) {
     if (!has_keys()) return stored;
-    result<snapshot_manifest> plain = unsealed(stored);
+    result<snapshot_manifest> plain = decrypt(stored);
     if (plain) return std::move(*plain);
     complain(path, plain.why());
     return stored;
@@ -39,9 +39,9 @@ result<std::vector<row>> rows_in(const std::string& place) {
         rows.push_back({path, one ? result<snapshot_manifest>(one->manifest()) : one.why()});
     };
     const auto all = published_in(posix_files(), store_of(place));
-    if (const auto archive = all && !all->empty() ? std::nullopt : archived_in(place)) {
+    if (const auto archive = all && !all->empty() ? std::nullopt : list_archive(place)) {
         if (!*archive) return archive->why();
-        for (const archived& each : **archive) add(each.path, each.stored);
+        for (const archived_snapshot& each : **archive) add(each.path, each.stored);
         return rows;
     }
     if (!all) return all.why();
@@ -56,7 +56,7 @@ void print_manifest(posix_files& files, const std::string& path) {
     if (!bytes) return complain(path, bytes.why());
     auto manifest = decode_manifest(*bytes);
     if (!manifest) return complain(path, manifest.why());
-    const auto key = key_of(*manifest);
+    const auto key = key_id_of(*manifest);
     *manifest = as_far_as_known(path, *manifest);
     const snapshot_meta& meta = manifest->meta;
     std::printf(
@@ -68,7 +68,7 @@ void print_manifest(posix_files& files, const std::string& path) {
     std::printf("    saved=%s took=%.3fs\n", time_of(manifest->created_at_unix_ms).c_str(),
                 static_cast<double>(manifest->took.ns) / 1e9);
     std::printf("    %s\n", text_of(meta.members).c_str());
-    const bool shut = key_of(*manifest).has_value();
+    const bool shut = key_id_of(*manifest).has_value();
     if (key)
         std::printf("    encrypted with key %llu%s\n", n(*key),
                     shut ? ": add --key-file to see its sections" : "");
@@ -83,7 +83,7 @@ error list(const request& asked) {
     const auto rows = rows_in(asked.words[0]);
     if (!rows) return rows.why();
     const bool any_sealed = std::any_of(rows->begin(), rows->end(), [](const row& each) {
-        return each.stored && key_of(*each.stored);
+        return each.stored && key_id_of(*each.stored);
     });
     const auto end_line = [&](const std::string& key, const std::string& path) {
         if (any_sealed) std::printf(" %10s", key.c_str());
@@ -97,12 +97,12 @@ error list(const request& asked) {
             continue;
         }
         const snapshot_manifest what = as_far_as_known(path, *stored);
-        const bool log = is_piece_of_log(what);
+        const bool log = is_log_chunk(what);
         std::printf("%12llu %8llu %14llu %-20s %-9s", n(what.meta.id.at.index.value),
                     n(what.meta.id.at.term.value), n(what.meta.bytes),
                     log ? "-" : time_of(what.created_at_unix_ms).c_str(),
                     log ? "log" : origin_name(what.meta.origin));
-        const auto key = key_of(*stored);
+        const auto key = key_id_of(*stored);
         end_line(key ? std::to_string(*key) : "-", path);
     }
     return {};

@@ -13,24 +13,24 @@ namespace inspect {
 
 namespace {
 
-bool has_log(const places& names) { return std::any_of(names.begin(), names.end(), is_of_log); }
-bool is_snapshot(const std::string& place, const places& names) {
+bool has_log(const path_list& names) { return std::any_of(names.begin(), names.end(), is_of_log); }
+bool is_snapshot(const std::string& place, const path_list& names) {
     const bool named = snapshot_disk::published_id(place.substr(place.rfind('/') + 1)).has_value();
     return named ||
            std::find(names.begin(), names.end(), snapshot_disk::manifest_name) != names.end();
 }
 
-void verify_log(posix_files& files, const std::string& directory, const places& names,
+void verify_log(posix_files& files, const std::string& directory, const path_list& names,
                 const request& asked) {
     const auto seen = examine_log(files, directory, names);
     if (!seen) return complain(directory, seen.why());
     // A start removes them. One that can't be read may have been more than a remainder.
-    for (const u64 each : seen->stale) {
+    for (const u64 each : seen->stale_segments) {
         const std::string path = wal_disk::path_of(directory, {wal_disk::file_kind::segment, each});
-        if (!head_of(files, path) && files.open(path, {}))
+        if (!read_segment_header(files, path) && files.open(path, {}))
             complain(path, 0, "no valid segment header");
     }
-    if (!report_start(*seen, asked)) return;
+    if (!report_startup_problems(*seen, asked)) return;
     std::printf("  %s: the log of node %llu is intact, entries %llu to %llu\n", directory.c_str(),
                 n(seen->owner.self.value), n(seen->log.base.at.index.next().value),
                 n(seen->log.last.index.value));
@@ -54,10 +54,10 @@ std::string broken_file(posix_files& files, const std::string& place) {
 // Every chunk of it: `at` is where that failed. Without its key the checksums can still be
 // compared, and stderr says what was left out.
 error read_all(const std::string& place, snapshot_reader_t stored, read_place& at) {
-    const bool whole = !is_unfinished(stored.manifest());
-    const error shut = whole ? unsealed(stored.manifest()).why() : error{};
+    const bool whole = !is_partial_install(stored.manifest());
+    const error shut = whole ? decrypt(stored.manifest()).why() : error{};
     result<snapshot_reader_t> one = std::move(stored);
-    if (whole && !shut) one = unsealed(std::move(one));
+    if (whole && !shut) one = decrypt(std::move(one));
     if (!one) return one.why();
     if (const error why = one->read_from_disk().why()) return why;
     progress bar("reading");
@@ -79,14 +79,14 @@ void verify_snapshot(posix_files& files, const std::string& place) {
         if (files.list(place)) complain(path, one.why());
         return;  // else a node that runs has removed it
     }
-    const bool sealed = key_of(one->manifest()).has_value();  // its files are not its sections
+    const bool sealed = key_id_of(one->manifest()).has_value();  // its files are not its sections
     read_place at;
     const error why = read_all(place, std::move(*one), at);
     if (why && files.list(place))
         complain(sealed ? place : place + "/" + snapshot_disk::section_file_name(at.section), why);
 }
 
-error verify_archive(posix_files& files, result<std::vector<archived>>& all) {
+error verify_archive(posix_files& files, result<std::vector<archived_snapshot>>& all) {
     if (!all) return all.why();
     for (auto& [path, stored] : *all) {
         read_place at;
@@ -103,7 +103,7 @@ error verify(const request& asked) {
     std::string place = asked.words[0];
     while (place.size() > 1 && place.ends_with('/')) place.pop_back();
     const auto names = files.list(place);
-    if (auto archive = names && has_log(*names) ? std::nullopt : archived_in(place))
+    if (auto archive = names && has_log(*names) ? std::nullopt : list_archive(place))
         return verify_archive(files, *archive);
     if (!names) return names.why();
     if (is_snapshot(place, *names)) return verify_snapshot(files, place), error{};

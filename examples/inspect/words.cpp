@@ -8,7 +8,7 @@
 #include <ctime>
 
 #include <raftkit/server_tools.hpp>
-#include <serving/damage_place.hpp>
+#include <serving/corruption_location.hpp>
 
 namespace inspect {
 
@@ -22,7 +22,7 @@ bool is_damage(const error& why) {
 }  // namespace
 
 void complain(const std::string& path, u64 offset, const char* what) {
-    std::printf("  DAMAGED %s: %s\n", serving::damage_place(path, offset, what).c_str(),
+    std::printf("  DAMAGED %s: %s\n", serving::corruption_location(path, offset, what).c_str(),
                 server_tools::corruption_text(what).c_str());
     damaged = true;
 }

@@ -22,30 +22,30 @@ address session::address_of(raftkit::node_id member) const {
 
 std::string session::own_port() const {
     if (link_.secured()) return std::to_string(server_->values().protection.tls_port);
-    return split_address(serving::address_for(link_.socket(), server_->values().client)).port;
+    return split_address(serving::redirect_address(link_.socket(), server_->values().client)).port;
 }
 
 std::string session::moved(raftkit::node_id leader, unsigned slot) const {
     if (!leader || leader == server_->values().id) {
         if (server_->removed()) return "CLUSTERDOWN " + server_->removal_text();
         const raftkit::node_status now = server_->status();
-        const bool joins = now.readiness == raftkit::node_readiness::state::not_added;
-        return (joins ? "CLUSTERDOWN this node is not a member yet"
-                      : "CLUSTERDOWN no leader elected") +
-               serving::first_start_note(server_->values(), now);
+        const bool joining = now.readiness == raftkit::node_readiness::state::not_added;
+        return (joining ? "CLUSTERDOWN this node is not a member yet"
+                        : "CLUSTERDOWN no leader elected") +
+               serving::first_start_suffix(server_->values(), now);
     }
-    const address there = address_of(leader);
-    if (!there.known()) return "CLUSTERDOWN " + unknown_address(*server_, leader);
-    return "MOVED " + std::to_string(slot) + " " + there.text();
+    const address leader_address = address_of(leader);
+    if (!leader_address.known()) return "CLUSTERDOWN " + unknown_address(*server_, leader);
+    return "MOVED " + std::to_string(slot) + " " + leader_address.text();
 }
 
-std::string unknown_address(const server& here, raftkit::node_id leader) {
+std::string unknown_address(const server& host, raftkit::node_id leader) {
     const std::string id = std::to_string(leader.value);
     return "node " + id +
            " is the leader, but this node does not know the leader's client address: add " + id +
            "=HOST:PORT to this node's --client-peers, or set the list with CONFIG SET "
            "client-peers" +
-           serving::cluster_note(here.values(), leader, here.peer_address(leader));
+           serving::cluster_option_hint(host.values(), leader, host.peer_address(leader));
 }
 
 }  // namespace kvd

@@ -14,9 +14,9 @@ namespace kvd {
 
 namespace {
 
-std::int64_t port_number(const shown_member& of) {
+std::int64_t port_number(const member_info& of) {
     std::int64_t port = 0;
-    parse_integer(of.at.port, port);
+    parse_integer(of.endpoint.port, port);
     return port;
 }
 
@@ -25,14 +25,14 @@ void slots(session& self, raftkit::node_id leader) {
         return self.answer().error("CLUSTERDOWN " + unknown_address(self.host(), leader));
     reply_writer reply = self.answer();
     if (!leader) return reply.array(0);
-    const std::vector<shown_member> all = usable_members(self);  // clients read from any of them
+    const std::vector<member_info> all = reachable_members(self);  // clients read from any of them
     reply.array(1);
     reply.array(2 + all.size());
     reply.integer(0);
     reply.integer(16383);
-    for (const shown_member& each : all) {
+    for (const member_info& each : all) {
         reply.array(4);
-        reply.bulk(each.at.host);
+        reply.bulk(each.endpoint.host);
         reply.integer(port_number(each));
         reply.bulk(each.name);
         reply.array(0);
@@ -43,8 +43,8 @@ void shards(session& self, raftkit::node_id leader) {
     if (leader && !self.address_of(leader).known())
         return self.answer().error("CLUSTERDOWN " + unknown_address(self.host(), leader));
     reply_writer reply = self.answer();
-    std::vector<shown_member> all = all_members(self);
-    std::erase_if(all, [](const auto& each) { return !each.at.known(); });
+    std::vector<member_info> all = all_members(self);
+    std::erase_if(all, [](const auto& each) { return !each.endpoint.known(); });
     reply.array(1);
     reply.map(2);
     reply.bulk("slots");
@@ -55,37 +55,37 @@ void shards(session& self, raftkit::node_id leader) {
     }
     reply.bulk("nodes");
     reply.array(all.size());
-    for (const shown_member& each : all) {
+    for (const member_info& each : all) {
         reply.map(7);
         reply.bulk("id");
         reply.bulk(each.name);
         reply.bulk("port");
         reply.integer(port_number(each));
         reply.bulk("ip");
-        reply.bulk(each.at.host);
+        reply.bulk(each.endpoint.host);
         reply.bulk("endpoint");
-        reply.bulk(each.at.host);
+        reply.bulk(each.endpoint.host);
         reply.bulk("role");
-        reply.bulk(each.leads ? "master" : "replica");
+        reply.bulk(each.is_leader ? "master" : "replica");
         reply.bulk("replication-offset");
         reply.integer(0);
         reply.bulk("health");
-        reply.bulk(each.silent ? "failed" : "online");
+        reply.bulk(each.unresponsive ? "failed" : "online");
     }
 }
 
 void node_lines(session& self, raftkit::node_id leader) {
     std::string text;
-    for (const shown_member& each : all_members(self)) {
+    for (const member_info& each : all_members(self)) {
         const bool me = each.id == self.host().values().id;
         std::string bus = split_address(self.host().peer_address(each.id)).port;
-        const bool known = each.at.known();
-        text += each.name + " " + (known ? each.at.text() : ":0") + "@" + bus + " " +
-                (me ? "myself," : "") + (each.leads ? "master" : "slave") +
-                (each.silent ? ",fail" : "") + (known ? " " : ",noaddr ") +
-                (each.leads || !leader ? std::string("-") : node_name(leader)) + " " + "0 0 1 " +
-                (each.silent ? "disconnected" : "connected") + (each.leads ? " 0-16383" : "") +
-                "\n";
+        const bool known = each.endpoint.known();
+        text += each.name + " " + (known ? each.endpoint.text() : ":0") + "@" + bus + " " +
+                (me ? "myself," : "") + (each.is_leader ? "master" : "slave") +
+                (each.unresponsive ? ",fail" : "") + (known ? " " : ",noaddr ") +
+                (each.is_leader || !leader ? std::string("-") : node_name(leader)) + " " +
+                "0 0 1 " + (each.unresponsive ? "disconnected" : "connected") +
+                (each.is_leader ? " 0-16383" : "") + "\n";
     }
     self.answer().verbatim(text);
 }

@@ -16,8 +16,8 @@ struct subcommand_row {
     std::string_view container, name;
     // The number of arguments, counting the command and the subcommand. -N means at least N.
     int arity;
-    role needs;
-    const char *arguments, *what;
+    role required_role;
+    const char *arguments, *description;
 };
 constexpr subcommand_row subcommands[] = {
     {"acl", "whoami", 2, role::read, "",
@@ -88,11 +88,11 @@ constexpr subcommand_row subcommands[] = {
 
 // Redis commands that kvd does not support. They are never treated as misspellings, so HGET does
 // not suggest GET.
-struct missing_row {
+struct unsupported_row {
     std::string_view names;
-    const char* instead;
+    const char* alternative;
 };
-constexpr missing_row missing[] = {
+constexpr unsupported_row unsupported_commands[] = {
     {" expire expireat expiretime getex persist pexpire pexpireat pexpiretime psetex pttl setex "
      "ttl ",
      "kvd does not support key expiry: remove keys with DEL"},
@@ -134,62 +134,62 @@ constexpr missing_row missing[] = {
 };
 
 std::string upper(std::string_view name) {
-    std::string made(name);
-    for (char& c : made) {
+    std::string out(name);
+    for (char& c : out) {
         if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
     }
-    return made;
+    return out;
 }
 
 // Returns the edit distance, counting substitutions, insertions, deletions and adjacent swaps.
-std::size_t edit_distance(std::string_view typed, std::string_view meant) {
+std::size_t edit_distance(std::string_view typed, std::string_view candidate) {
     constexpr std::size_t longest = 32;  // exceeds the length of every name in the tables
-    if (typed.size() >= longest || meant.size() >= longest) return longest;
+    if (typed.size() >= longest || candidate.size() >= longest) return longest;
     std::array<std::array<std::size_t, longest>, longest> best{};
     for (std::size_t a = 0; a <= typed.size(); ++a) {
-        for (std::size_t b = 0; b <= meant.size(); ++b) {
+        for (std::size_t b = 0; b <= candidate.size(); ++b) {
             if (a == 0 || b == 0) {
                 best[a][b] = a + b;
                 continue;
             }
-            const std::size_t other = typed[a - 1] == meant[b - 1] ? 0 : 1;
+            const std::size_t other = typed[a - 1] == candidate[b - 1] ? 0 : 1;
             best[a][b] =
                 std::min({best[a - 1][b] + 1, best[a][b - 1] + 1, best[a - 1][b - 1] + other});
-            const bool swapped =
-                a > 1 && b > 1 && typed[a - 1] == meant[b - 2] && typed[a - 2] == meant[b - 1];
+            const bool swapped = a > 1 && b > 1 && typed[a - 1] == candidate[b - 2] &&
+                                 typed[a - 2] == candidate[b - 1];
             if (swapped) best[a][b] = std::min(best[a][b], best[a - 2][b - 2] + 1);
         }
     }
-    return best[typed.size()][meant.size()];
+    return best[typed.size()][candidate.size()];
 }
 
 // Finds the most similar name, if one is close enough to be a plausible correction.
 class nearest_name {
 public:
     explicit nearest_name(std::string_view typed) : typed_(lower(typed)) {
-        if (typed_.size() > 2) fewest_ = typed_.size() < 6 ? 2 : 3;
+        if (typed_.size() > 2) best_distance_ = typed_.size() < 6 ? 2 : 3;
     }
-    void look_at(std::string_view name) {
-        const std::size_t mistakes = edit_distance(typed_, name);
-        if (mistakes >= fewest_) return;
-        fewest_ = mistakes;
+    void consider(std::string_view name) {
+        const std::size_t distance = edit_distance(typed_, name);
+        if (distance >= best_distance_) return;
+        best_distance_ = distance;
         found_ = name;
     }
     std::string found() const { return upper(found_); }
 
 private:
     std::string typed_;
-    std::size_t fewest_ = 0;
+    std::size_t best_distance_ = 0;
     std::string_view found_;
 };
 
 std::string hint_for(std::string_view command) {
     const std::string name = ' ' + lower(command) + ' ';
-    for (const missing_row& each : missing) {
-        if (each.names.find(name) != each.names.npos) return each.instead;
+    for (const unsupported_row& each : unsupported_commands) {
+        if (each.names.find(name) != each.names.npos) return each.alternative;
     }
     nearest_name near(command);
-    for (const command_row& row : command_table()) near.look_at(row.name);
+    for (const command_row& row : command_table()) near.consider(row.name);
     return near.found().empty() ? "" : "did you mean " + near.found() + "?";
 }
 
@@ -197,17 +197,17 @@ std::string hint_for(std::string_view command) {
 
 std::string subcommand_error(const command_row& row, words args, bool hints) {
     if (args.size() < 2) return "";
-    bool contains = false;
+    bool has_subcommands = false;
     nearest_name near(args[1]);
     for (const subcommand_row& each : subcommands) {
         if (each.container != row.name) continue;
-        contains = true;
-        if (hints) near.look_at(each.name);
+        has_subcommands = true;
+        if (hints) near.consider(each.name);
         if (!same_text(each.name, args[1])) continue;
         const std::string name = std::string(each.container) + "|" + std::string(each.name);
         return arity_fits(each.arity, args.size()) ? "" : wrong_arity(name);
     }
-    if (!contains) return "";
+    if (!has_subcommands) return "";
     if (same_text(args[1], "help"))
         return args.size() == 2 ? "" : wrong_arity(std::string(row.name) + "|help");
     return "ERR unknown subcommand '" + std::string(args[1].substr(0, 128)) + "'. " +
@@ -219,7 +219,7 @@ permission permission_for(const command_row& row, words args) {
     if (row.local == nullptr || args.size() < 2) return {row.needs, row.name, {}};
     for (const subcommand_row& each : subcommands) {
         if (each.container == row.name && same_text(each.name, args[1]))
-            return {each.needs, row.name, each.name};
+            return {each.required_role, row.name, each.name};
     }
     return {row.needs, row.name, {}};
 }
@@ -237,7 +237,7 @@ std::string help_of(const command_row& row, words args, int protocol) {
     for (const subcommand_row& each : subcommands) {
         if (each.container != row.name) continue;
         reply.status(upper(each.name) + each.arguments);
-        reply.status("    " + std::string(each.what));
+        reply.status("    " + std::string(each.description));
     }
     reply.status("HELP");
     reply.status("    Print this help.");

@@ -12,49 +12,49 @@ namespace kvd {
 
 namespace {
 
-using serving::http_text;
+using serving::http_response;
 
 constexpr std::size_t headers_max = 64 * 1024;
 
-std::string plain_answer(const server& of, std::string_view path) {
-    if (path == "/readyz") return serving::ready_text(of.readiness());
+std::string monitoring_response(const server& host, std::string_view path) {
+    if (path == "/readyz") return serving::readiness_response(host.readiness());
     if (path != "/metrics") {
-        return http_text(
+        return http_response(
             "404 Not Found", "text/plain",
             "not found; the status page is at /overview, and the metrics are at /metrics\n");
     }
-    return http_text("200 OK", "text/plain; version=0.0.4", of.metrics());
+    return http_response("200 OK", "text/plain; version=0.0.4", host.metrics());
 }
 
-bool is_page(std::string_view path) {
+bool is_status_page(std::string_view path) {
     const std::string_view wanted = path.substr(0, path.find('?'));
     return wanted == serving::overview_path || wanted == serving::overview_data_path;
 }
 
-std::string page_answer(const server& of, const serving::channel& asks, std::string_view path,
-                        const serving::sender& by) {
+std::string status_page_response(const server& host, const serving::channel& link,
+                                 std::string_view path, const serving::sender_headers& headers) {
     path = path.substr(0, path.find('?'));
-    const serving::refusal why =
-        serving::refusal_of(by, path == serving::overview_path, of.values().allowed_hosts);
+    const serving::rejection why = serving::check_browser_request(
+        headers, path == serving::overview_path, host.values().allowed_hosts);
     if (why.status != 0) {
         const char* const status = why.status == 400   ? "400 Bad Request"
                                    : why.status == 403 ? "403 Forbidden"
                                                        : "421 Misdirected Request";
-        return http_text(status, "text/plain; charset=utf-8", why.why + "\n");
+        return http_response(status, "text/plain; charset=utf-8", why.reason + "\n");
     }
-    const serving::web_answer made = serving::answer_overview(of.overview(asks), path);
-    return http_text("200 OK", made.type, made.body, made.headers);
+    const serving::web_response response = serving::overview_response(host.overview(link), path);
+    return http_response("200 OK", response.type, response.body, response.headers);
 }
 
 }  // namespace
 
 session::flow session::answer_http(std::string_view path) {
-    if (is_page(path) || (who.needs_login() && path != "/readyz")) {
+    if (is_status_page(path) || (who.needs_login() && path != "/readyz")) {
         page_ = std::make_unique<page_request>();
         page_->path = path;
         return flow::on;
     }
-    answer().raw(plain_answer(*server_, path));
+    answer().raw(monitoring_response(*server_, path));
     close_after_replies();
     return flow::on;
 }
@@ -76,31 +76,32 @@ bool session::take_headers() {
     if (!line.empty()) {
         const std::size_t colon = std::min(line.find(':'), line.size());
         const std::string_view value = line.substr(std::min(colon + 1, line.size()));
-        page_->by.note(line.substr(0, colon), value.substr(0, serving::header_bytes_kept));
+        page_->by.record_header(line.substr(0, colon),
+                                value.substr(0, serving::header_value_bytes_max));
         if (same_text(line.substr(0, colon), "authorization"))
             page_->authorization = serving::secret(value);
         return true;
     }
-    const bool known = who.log_in_by(page_->authorization.reveal(), [this] {
+    const bool checked = who.log_in_with_header(page_->authorization.reveal(), [this] {
         answer_page();
         finished();
     });
-    if (known) answer_page();
+    if (checked) answer_page();
     return true;
 }
 
 void session::answer_page() {
-    const std::unique_ptr<page_request> asked = std::move(page_);
-    if (who.may() < serving::role::read) {
+    const std::unique_ptr<page_request> http_request = std::move(page_);
+    if (who.current_role() < serving::role::read) {
         answer().raw(
-            http_text("401 Unauthorized", "text/plain",
-                      "log in as a user of the --users-file (curl -u NAME); --metrics opens a "
-                      "port for Prometheus that needs no login\n",
-                      "WWW-Authenticate: Basic realm=\"kvd\", charset=\"UTF-8\"\r\n"));
-    } else if (is_page(asked->path)) {
-        answer().raw(page_answer(*server_, link_, asked->path, asked->by));
+            http_response("401 Unauthorized", "text/plain",
+                          "log in as a user of the --users-file (curl -u NAME); --metrics opens a "
+                          "port for Prometheus that needs no login\n",
+                          "WWW-Authenticate: Basic realm=\"kvd\", charset=\"UTF-8\"\r\n"));
+    } else if (is_status_page(http_request->path)) {
+        answer().raw(status_page_response(*server_, link_, http_request->path, http_request->by));
     } else {
-        answer().raw(plain_answer(*server_, asked->path));
+        answer().raw(monitoring_response(*server_, http_request->path));
     }
     close_after_replies();
 }

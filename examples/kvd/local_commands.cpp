@@ -154,7 +154,7 @@ void do_hello(session& self, words args) {
         hello_reply(self);
     };
     if (!login.empty()) return self.log_in(login[0], login[1], greet);
-    if (self.who.may() != serving::role::none) return greet();
+    if (self.who.current_role() != serving::role::none) return greet();
     self.answer().error(
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
         "AUTH <user> <pass> option can be used to authenticate the client and select the RESP "
@@ -255,16 +255,17 @@ void do_role(session& self, words) {
     const raftkit::node_status now = self.host().status();
     reply_writer reply = self.answer();
     if (now.role == raftkit::role_kind::leader) {
-        std::vector<shown_member> replicas = all_members(self);
-        std::erase_if(replicas, [](const auto& each) { return each.leads || each.silent; });
+        std::vector<member_info> replicas = all_members(self);
+        std::erase_if(replicas,
+                      [](const auto& each) { return each.is_leader || each.unresponsive; });
         reply.array(3);
         reply.bulk("master");
         reply.integer(static_cast<std::int64_t>(now.commit.value));
         reply.array(replicas.size());
-        for (const shown_member& each : replicas) {
+        for (const member_info& each : replicas) {
             reply.array(3);
-            reply.bulk(each.at.host);
-            reply.bulk(each.at.port);
+            reply.bulk(each.endpoint.host);
+            reply.bulk(each.endpoint.port);
             reply.bulk(std::to_string(self.host().match_of(each.id)));
         }
         return;
@@ -365,7 +366,7 @@ void do_raft(session& self, words args) {
 
 void do_subscribe(session& self, words args) {
     reply_writer reply = self.answer();
-    self.subscribed.change(args, reply);
+    self.subscribed.execute(args, reply);
 }
 
 void do_snapshot(session& self, words) { self.begin_snapshot(); }

@@ -21,17 +21,16 @@ void do_auth(session& self, words args) {
 void do_acl(session& self, words) { self.answer().bulk(self.who.name()); }  // ACL WHOAMI
 
 void session::log_in(std::string_view user, std::string_view password,
-                     std::function<void()> when_right) {
-    const auto decide = [this, when_right = std::move(when_right)](bool right) {
-        right ? when_right()
-              : fail("WRONGPASS invalid username-password pair or user is disabled.");
+                     std::function<void()> on_success) {
+    const auto complete = [this, on_success = std::move(on_success)](bool ok) {
+        ok ? on_success() : fail("WRONGPASS invalid username-password pair or user is disabled.");
     };
-    serving::login given{std::string(user), serving::secret(password)};
+    serving::login credentials{std::string(user), serving::secret(password)};
     raftkit::server_tools::wipe(const_cast<char*>(password.data()),
                                 password.size());  // erases the password from the input buffer
-    if (!who.needs_login()) return decide(user == "default");
-    who.log_in(std::move(given), [this, decide](bool right) {
-        decide(right);
+    if (!who.needs_login()) return complete(user == "default");
+    who.log_in(std::move(credentials), [this, complete](bool ok) {
+        complete(ok);
         finished();
     });
 }
@@ -40,11 +39,12 @@ void session::log_in(std::string_view user, std::string_view password,
 // Returns true for an unknown subcommand or a wrong number of arguments, so that the client
 // receives that more specific error later.
 bool session::permits(const command_row& row, words args) {
-    if (who.may() == serving::role::admin) return true;
+    if (who.current_role() == serving::role::admin) return true;
     const permission needed = permission_for(row, args);
-    if (who.may() >= needed.role || !subcommand_error(row, args, false).empty()) return true;
+    if (who.current_role() >= needed.role || !subcommand_error(row, args, false).empty())
+        return true;
     const std::string why =
-        who.may() == serving::role::none
+        who.current_role() == serving::role::none
             ? "NOAUTH Authentication required."
             : "NOPERM this user has no permissions to run the '" + needed.name() + "' command";
     transaction_failed_ = true;
@@ -58,8 +58,8 @@ bool session::permits(const command_row& row, words args) {
 // until the reload completes, which keeps the replies in order.
 void session::begin_reload() {
     reloading_ = std::make_shared<bool>();
-    server_->reload([this, lives = std::weak_ptr(reloading_)](const std::string& why) {
-        if (lives.expired() || gone_) return;
+    server_->reload([this, alive = std::weak_ptr(reloading_)](const std::string& why) {
+        if (alive.expired() || gone_) return;
         reloading_ = nullptr;
         why.empty() ? answer().status("OK") : fail("ERR reload refused, " + why);
         finished();

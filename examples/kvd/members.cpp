@@ -15,21 +15,23 @@ std::string node_name(raftkit::node_id id) {
     return name;
 }
 
-std::vector<shown_member> all_members(session& by) {
-    const raftkit::node_id leader = by.host().status().leader;
-    std::vector<shown_member> made;
-    for (const auto& [id, role] : by.host().members()) {
-        made.push_back(
-            {id, node_name(id), by.address_of(id), id == leader, by.host().is_silent(id)});
+std::vector<member_info> all_members(session& client) {
+    const raftkit::node_id leader = client.host().status().leader;
+    std::vector<member_info> members;
+    for (const auto& [id, role] : client.host().members()) {
+        members.push_back(
+            {id, node_name(id), client.address_of(id), id == leader, client.host().is_silent(id)});
     }
-    std::stable_partition(made.begin(), made.end(), [](const auto& each) { return each.leads; });
-    return made;
+    std::stable_partition(members.begin(), members.end(),
+                          [](const auto& each) { return each.is_leader; });
+    return members;
 }
 
-std::vector<shown_member> usable_members(session& by) {
-    std::vector<shown_member> made = all_members(by);
-    std::erase_if(made, [](const auto& each) { return each.silent || !each.at.known(); });
-    return made;
+std::vector<member_info> reachable_members(session& client) {
+    std::vector<member_info> members = all_members(client);
+    std::erase_if(members,
+                  [](const auto& each) { return each.unresponsive || !each.endpoint.known(); });
+    return members;
 }
 
 }  // namespace kvd

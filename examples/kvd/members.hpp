@@ -12,17 +12,17 @@ namespace kvd {
 
 class session;
 
-struct shown_member {
+struct member_info {
     raftkit::node_id id;
     std::string name;  ///< The node id as 40 hexadecimal digits, the form that Redis uses.
-    address at;
-    bool leads = false, silent = false;
+    address endpoint;
+    bool is_leader = false, unresponsive = false;
 };
 
 std::string node_name(raftkit::node_id id);
 /// Returns all members, with the leader first.
-std::vector<shown_member> all_members(session& by);
+std::vector<member_info> all_members(session& client);
 /// Returns the responsive members whose client address is known.
-std::vector<shown_member> usable_members(session& by);
+std::vector<member_info> reachable_members(session& client);
 
 }  // namespace kvd

@@ -16,19 +16,19 @@ namespace {
 using raftkit::errc;
 
 struct once_request : raftkit::any_member::write {
-    request* of = nullptr;
-    once_key named;
+    request* client_request = nullptr;
+    once_key id;
     std::string entry;
     // The error for a request that this node rejected. The client receives it only if no earlier
     // attempt of the request was executed.
-    std::string refusal;
+    std::string rejection;
 };
 
 // Returns the error reply for a failure that is specific to ONCE. Returns "" for any other failure,
 // which the caller reports like that of an ordinary write.
-std::string once_error_text(const once_request& asked, raftkit::error why) {
+std::string once_error_text(const once_request& op, raftkit::error why) {
     const auto cause = static_cast<errc>(why.detail);
-    if (why.code == errc::stale_session && !asked.refusal.empty()) return asked.refusal;
+    if (why.code == errc::stale_session && !op.rejection.empty()) return op.rejection;
     if (why.code == errc::stale_session) {
         return "NEVER the request was not executed and never will be, because SETTLE cancelled it "
                "or its session expired. To execute the command, send it in a new session";
@@ -36,7 +36,7 @@ std::string once_error_text(const once_request& asked, raftkit::error why) {
     if (why.code == errc::reply_lost) return "EXECUTED " + to_string(why);
     if (why.code == errc::outcome_unknown && cause == errc::stale_session)
         return "FORGOTTEN " + to_string(why);
-    if (why.code == errc::busy && !asked.of->host->status().keyed) {
+    if (why.code == errc::busy && !op.client_request->host->status().keyed) {
         return "ERR ONCE needs feature level 2: when every member runs this version, send RAFT "
                "LEVEL 2. Nodes of version 0.1 cannot be members afterwards";
     }
@@ -44,33 +44,35 @@ std::string once_error_text(const once_request& asked, raftkit::error why) {
     return {};
 }
 
-void end_once(raftkit::operation& self, raftkit::error why, raftkit::byte_span reply) noexcept {
+void complete_once(raftkit::operation& self, raftkit::error why,
+                   raftkit::byte_span reply) noexcept {
     const std::unique_ptr<once_request> done(static_cast<once_request*>(&self));
-    request& one = *done->of;
+    request& req = *done->client_request;
     const std::string text = why ? once_error_text(*done, why) : std::string();
-    if (text.empty()) return one.finish(one, why, reply);
+    if (text.empty()) return req.finish(req, why, reply);
     std::string answer;
-    reply_writer(answer, one.protocol).error(text);
-    one.finish(one, {}, raftkit::as_bytes(answer));
+    reply_writer(answer, req.protocol).error(text);
+    req.finish(req, {}, raftkit::as_bytes(answer));
 }
 
 struct begin_request : raftkit::any_member::read {
-    request* of = nullptr;
+    request* client_request = nullptr;
 };
 
-void end_begin(raftkit::operation& self, raftkit::error why, raftkit::byte_span) noexcept {
+void complete_once_begin(raftkit::operation& self, raftkit::error why,
+                         raftkit::byte_span) noexcept {
     const std::unique_ptr<begin_request> done(static_cast<begin_request*>(&self));
-    request& one = *done->of;
-    if (why && why.code != errc::busy) return one.finish(one, why, {});
+    request& req = *done->client_request;
+    if (why && why.code != errc::busy) return req.finish(req, why, {});
     std::string answer;
-    reply_writer reply(answer, one.protocol);
+    reply_writer reply(answer, req.protocol);
     if (why) {
         reply.error("TRYAGAIN " + to_string(why));
     } else {
-        reply.bulk(once_session_name(one.host->cluster_id(), one.host->latest_until(),
+        reply.bulk(once_session_name(req.host->cluster_id(), req.host->latest_until(),
                                      raftkit::os_random(), raftkit::os_random()));
     }
-    one.finish(one, {}, raftkit::as_bytes(answer));
+    req.finish(req, {}, raftkit::as_bytes(answer));
 }
 
 std::string check_once_command(words command) {
@@ -112,12 +114,12 @@ void do_once(session& self, words args) {
 // entry, so a session from a lagging member could expire immediately. A linearizable read therefore
 // brings this node up to date first.
 void session::begin_once_session() {
-    auto asked = std::make_unique<begin_request>();
-    asked->of = &add_request(request::what_for::once_begin);
-    asked->deadline = server_->deadline();
-    asked->waits_for_leader = true;
-    asked->finish = &end_begin;
-    server_->read_anywhere(*asked.release());
+    auto op = std::make_unique<begin_request>();
+    op->client_request = &add_request(request::what_for::once_begin);
+    op->deadline = server_->deadline();
+    op->waits_for_leader = true;
+    op->finish = &complete_once_begin;
+    server_->read_anywhere(*op.release());
 }
 
 // Encodes the commands into `entry_`. Returns an error if they exceed a size limit, or else "".
@@ -134,21 +136,22 @@ std::string session::write_once_entry(const std::vector<queued_command>& command
 }
 
 session::flow session::dispatch_once(words args) {
-    once_line line;
-    std::string why = read_once_line(args, server_->cluster_id(), line);
-    const bool alone = line.command.size() == 1;
-    const bool exec = alone && same_text(line.command[0], "exec");
+    once_args line;
+    std::string why = parse_once_args(args, server_->cluster_id(), line);
+    const bool has_no_arguments = line.command.size() == 1;
+    const bool exec = has_no_arguments && same_text(line.command[0], "exec");
     // ONCE ... EXEC outside a transaction is a retry, and an earlier attempt may have been
     // executed. Like SETTLE, it executes nothing: it returns the earlier reply, or cancels the
     // request.
-    const bool settles = exec ? !transaction_ : alone && same_text(line.command[0], "settle");
+    const bool settles =
+        exec ? !transaction_ : has_no_arguments && same_text(line.command[0], "settle");
     if (transaction_ && !exec) {
         transaction_failed_ = true;
         fail(why.empty() ? "ERR inside a transaction, ONCE accepts only EXEC" : why);
         return flow::on;
     }
     if (why.empty() && !exec && !settles) why = check_once_command(line.command);
-    const bool in_order = why.empty() && once_run_.take(line.key);
+    const bool in_order = why.empty() && once_run_.record(line.key);
     if (why.empty() && !server_->serving()) why = loading;
     if (!why.empty()) {
         if (exec) drop_transaction();
@@ -165,33 +168,33 @@ session::flow session::dispatch_once(words args) {
     if (newest != nullptr && (!follows || settles)) return flow::wait;
     last_once_ = line.key;
 
-    auto asked = std::make_unique<once_request>();
+    auto op = std::make_unique<once_request>();
     std::vector<queued_command> commands = std::move(transaction_commands_);
     if (exec && !settles && transaction_failed_)
-        asked->refusal = "EXECABORT Transaction discarded because of previous errors.";
+        op->rejection = "EXECABORT Transaction discarded because of previous errors.";
     drop_transaction();
     if (!exec && !settles)
         commands.push_back(queue_of(*find_command(line.command[0]), line.command));
-    request& made = add_request(request::what_for::once);
-    if (!settles && asked->refusal.empty())
-        asked->refusal = write_once_entry(commands, exec, made.appends);
-    asked->named = line.key;
-    asked->key = asked->named.for_node();
-    asked->key.in_order = in_order;
+    request& req = add_request(request::what_for::once);
+    if (!settles && op->rejection.empty())
+        op->rejection = write_once_entry(commands, exec, req.appends);
+    op->id = line.key;
+    op->key = op->id.to_request_key();
+    op->key.in_order = in_order;
     // A request that this node rejects is still proposed, but without its command. If an earlier
     // attempt was executed, the client then receives that attempt's reply instead of the rejection.
-    asked->key.settles = settles || !asked->refusal.empty();
-    if (!asked->key.settles) asked->entry = raftkit::as_text(entry_.bytes());
-    if (entry_.memory() > serving::buffer_kept) entry_.release();
-    if (!commands.empty()) made.slot = slot_of(*commands[0].row, views(commands[0].args));
-    made.bytes = asked->entry.size();
-    server_->bytes_under_way += made.bytes;
-    asked->of = &made;
-    asked->command = raftkit::as_bytes(asked->entry);
-    asked->deadline = server_->deadline();
-    asked->waits_for_leader = true;
-    asked->finish = &end_once;
-    server_->propose_once(*asked.release());
+    op->key.settles = settles || !op->rejection.empty();
+    if (!op->key.settles) op->entry = raftkit::as_text(entry_.bytes());
+    if (entry_.memory() > serving::idle_buffer_bytes_max) entry_.release();
+    if (!commands.empty()) req.slot = slot_of(*commands[0].row, views(commands[0].args));
+    req.bytes = op->entry.size();
+    server_->bytes_under_way += req.bytes;
+    op->client_request = &req;
+    op->command = raftkit::as_bytes(op->entry);
+    op->deadline = server_->deadline();
+    op->waits_for_leader = true;
+    op->finish = &complete_once;
+    server_->propose_once(*op.release());
     return flow::on;
 }
 

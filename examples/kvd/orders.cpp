@@ -99,8 +99,8 @@ void session::begin_change(raftkit::configuration next, bool force) {
         if (why.where == raftkit::core::no_majority_answers) {
             std::string refusal;
             reply_writer(refusal, done->of->protocol)
-                .error("ERR " + serving::no_majority_text(why.detail, "RAFT STATUS",
-                                                          "FORCE at the end of the command"));
+                .error("ERR " + serving::no_quorum_text(why.detail, "RAFT STATUS",
+                                                        "FORCE at the end of the command"));
             return answer_by(*done->of, {}, refusal);
         }
         answer_by(*done->of, why, "+OK\r\n");

@@ -86,7 +86,7 @@ session::flow session::start_write(request::what_for use, std::vector<queued_com
     made.deadline = server_->deadline();
     server_->bytes_under_way += made.bytes;
     server_->propose(entry_.bytes(), made);
-    if (entry_.memory() > serving::buffer_kept) entry_.release();
+    if (entry_.memory() > serving::idle_buffer_bytes_max) entry_.release();
     return flow::on;
 }
 
@@ -159,7 +159,7 @@ bool session::carry_out(request& read) {
         server_->data().run(*each.row, views(each.args), reply);
     }
     // How long a reply is shows when it is there. Short ones always leave.
-    read.done = !server_->crowded() || read.reply.size() <= serving::buffer_kept;
+    read.done = !server_->crowded() || read.reply.size() <= serving::idle_buffer_bytes_max;
     if (!read.done) serving::release(read.reply);
     return read.done;
 }

@@ -80,12 +80,12 @@ bool server::removed() const { return host_->removed; }
 bool server::serving() const { return host_->serving; }
 bool server::leading() const { return host_->leading; }
 serving::readiness_report server::readiness() const { return host_->readiness(); }
-serving::gate& server::door() { return host_->guard.door; }
+serving::auth_state& server::door() { return host_->guard.auth; }
 void server::reload(std::function<void(const std::string& why)> then) {
     host_->guard.reload(std::move(then));
 }
 std::vector<std::pair<std::string, std::string>> server::protection() const {
-    return host_->guard.facts(host_->node.transport());
+    return host_->guard.status_fields(host_->node.transport());
 }
 raftkit::u64 server::connections() const { return host_->connections(); }
 raftkit::u64 server::connections_seen() const { return host_->connections_seen; }
@@ -150,7 +150,7 @@ std::size_t server::voters() const {
 }
 
 bool server::is_silent(raftkit::node_id member) const {
-    return host_->view().is_silent(member, status());
+    return host_->view().is_unresponsive(member, status());
 }
 
 raftkit::u64 server::match_of(raftkit::node_id member) const {
@@ -174,7 +174,7 @@ std::string server::change_client_peers(const std::string& list, bool tls) {
                : serving::change_client_peers(options_, list);
 }
 
-bool server::crowded() const { return host_->memory().crowded(); }
+bool server::crowded() const { return host_->memory().over_limit(); }
 void server::park(session& who) { host_->park(who); }
 void server::count_bytes(session& who) { host_->count_bytes(who); }
 raftkit::u64 server::client_bytes() const { return host_->memory().bytes(); }

@@ -13,9 +13,9 @@
 #include <raftkit/node/status.hpp>
 #include <raftkit/port/operation.hpp>
 #include <serving/channel.hpp>
+#include <serving/client_auth.hpp>
 #include <serving/overview.hpp>
 #include <serving/readiness.hpp>
-#include <serving/visitor.hpp>
 
 #include "growth.hpp"
 #include "keyspace.hpp"
@@ -58,7 +58,7 @@ public:
     bool serving() const;
     bool leading() const;
     serving::readiness_report readiness() const;
-    serving::gate& door();
+    serving::auth_state& door();
     void reload(std::function<void(const std::string& why)> then);
     std::vector<std::pair<std::string, std::string>> protection() const;
     const keyspace& data() const;

@@ -51,7 +51,7 @@ void session::on_ready(raftkit::u32 events) {
 void session::take_input() {
     if ((interest_ & raftkit::poll_in) == 0) return;
     if (no_room()) return update_interest(false);
-    if (who.is_stranger() && !server_->has_time()) return;  // the poller tells again
+    if (who.is_unauthenticated() && !server_->has_time()) return;  // the poller tells again
     // All share it: thousands of clients with a short request each need no more than that.
     static thread_local std::array<char, read_bytes> piece;
     const raftkit::result<raftkit::u64> got =
@@ -65,8 +65,8 @@ void session::take_input() {
         const auto size = static_cast<std::size_t>(*got);
         if (!who.count_input(size)) return leave();
         parser_.add({piece.data(), size});
-        end_of_input_ |= link_.ended();
-        if (who.is_stranger()) raftkit::server_tools::wipe(piece.data(), size);
+        end_of_input_ |= link_.at_end_of_stream();
+        if (who.is_unauthenticated()) raftkit::server_tools::wipe(piece.data(), size);
     }
     process();
     server_->count_bytes(*this);
@@ -84,7 +84,7 @@ void session::process() {
         }
         if (!parsed_) {
             if (requests_.size() >= requests_max || full() || server_->busy()) break;
-            parser_.for_stranger = who.is_stranger();
+            parser_.for_stranger = who.is_unauthenticated();
             if (parser_.for_stranger && requests_.size() >= stranger_requests_max) break;
             const request_parser::step step = parser_.next();
             if (step == request_parser::step::more) {
@@ -143,7 +143,7 @@ session::flow session::dispatch(words args) {
         return flow::on;
     }
     if (row == nullptr) {
-        fail(unknown_command(args, !who.is_stranger()));
+        fail(unknown_command(args, !who.is_unauthenticated()));
         return flow::on;
     }
     if (!fits) {
@@ -173,7 +173,8 @@ session::flow session::dispatch(words args) {
     if (row->data != nullptr) return dispatch_data(*row, args);
     // It may be a write or a read: everything before it ends first.
     if (same_text(row->name, "exec") && transaction_ && !requests_.empty()) return flow::wait;
-    if (const std::string why = subcommand_error(*row, args, !who.is_stranger()); !why.empty()) {
+    if (const std::string why = subcommand_error(*row, args, !who.is_unauthenticated());
+        !why.empty()) {
         fail(why);
         return flow::on;
     }
@@ -247,7 +248,7 @@ void session::finished() {
 }
 
 bool session::full() const {
-    return out_.size() - out_at_ > (who.is_stranger() ? stranger_out_pause : out_pause);
+    return out_.size() - out_at_ > (who.is_unauthenticated() ? stranger_out_pause : out_pause);
 }
 
 // Replies leave in the order of their requests.
@@ -306,7 +307,7 @@ void session::flush() {
         if (!send_out()) return leave();
     } while (out_.empty() && next_read() && server_->has_time());
     if (next_read()) server_->next_turn(*this, served);
-    if (out_.empty() && !link_.unsent() && closing_ && requests_.empty()) return leave();
+    if (out_.empty() && !link_.has_unsent_output() && closing_ && requests_.empty()) return leave();
     process();
     server_->count_bytes(*this);
     if (sent_away_ && idle() && !serving::has_input(link_.socket())) return leave();
@@ -352,11 +353,12 @@ void session::update_interest(bool flush_follows) {
 
 bool session::idle() const {
     return requests_.empty() && out_.empty() && !parsed_ && !transaction_ && page_ == nullptr &&
-           parser_.held() == 0 && !link_.unsent() && !asked_apart();
+           parser_.held() == 0 && !link_.has_unsent_output() && !asked_apart();
 }
 
 std::size_t session::held() const {
-    return parser_.memory() + entry_.memory() + out_.capacity() + reply_bytes_ + link_.memory();
+    return parser_.memory() + entry_.memory() + out_.capacity() + reply_bytes_ +
+           link_.buffer_bytes();
 }
 
 void session::release_buffers() {
@@ -377,8 +379,8 @@ void session::leader_changed(raftkit::node_id from, raftkit::node_id to) {
         const auto apart = [](const address& of) { return of.host + " " + of.port; };
         std::string news;
         reply_writer writer(news, protocol);
-        subscribed.tell("+switch-master", cluster + " " + apart(old) + " " + apart(now), writer);
-        subscribed.tell(
+        subscribed.publish("+switch-master", cluster + " " + apart(old) + " " + apart(now), writer);
+        subscribed.publish(
             "+slave", "slave " + old.text() + " " + apart(old) + " @ " + cluster + " " + apart(now),
             writer);
         if (!news.empty()) answer().raw(news);

@@ -13,12 +13,12 @@
 #include <raftkit/port/operation.hpp>
 #include <serving/browser_rules.hpp>
 #include <serving/channel.hpp>
+#include <serving/client_auth.hpp>
 #include <serving/client_sockets.hpp>
-#include <serving/visitor.hpp>
 
 #include "addresses.hpp"
 #include "commands.hpp"
-#include "once_line.hpp"
+#include "once_args.hpp"
 #include "server.hpp"
 #include "subscriptions.hpp"
 
@@ -93,7 +93,7 @@ public:
     }
     void release_buffers();
     std::size_t held() const;
-    bool has_output() const { return out_at_ < out_.size() || link_.unsent(); }
+    bool has_output() const { return out_at_ < out_.size() || link_.has_unsent_output(); }
     bool active = true;
     raftkit::u64 counted = 0;  // both the server's
     raftkit::instant idle_since = raftkit::monotonic_now();
@@ -102,7 +102,7 @@ public:
     bool flush_queued = false;  // the server's
     raftkit::u64 id() const { return id_; }
     serving::channel& link() { return link_; }
-    serving::visitor who;
+    serving::client_auth who;
 
     // For local commands.
     server& host() { return *server_; }
@@ -121,8 +121,8 @@ public:
     void begin_transaction();
     void drop_transaction();
     void run_transaction();
-    // Answers WRONGPASS, or calls `when_right`. Commands behind it wait.
-    void log_in(std::string_view user, std::string_view password, std::function<void()> when_right);
+    // Answers WRONGPASS, or calls `on_success`. Commands behind it wait.
+    void log_in(std::string_view user, std::string_view password, std::function<void()> on_success);
     void begin_reload();
     void begin_snapshot();
     void begin_transfer(raftkit::node_id to);
@@ -137,7 +137,7 @@ private:
     void take_input();
     flow dispatch(words args);
     bool permits(const command_row& row, words args);
-    bool asked_apart() const { return who.is_checked() || reloading_ != nullptr; }
+    bool asked_apart() const { return who.is_checking_password() || reloading_ != nullptr; }
     flow answer_http(std::string_view path);
     void answer_page();
     bool take_headers();  // false: more have to come
@@ -166,7 +166,7 @@ private:
     bool idle() const;  // all that it asked is answered, and the answers have left
     bool ignores_redirects();
     bool no_room() const {
-        return server_->busy() || (server_->crowded() && held() > serving::buffer_kept);
+        return server_->busy() || (server_->crowded() && held() > serving::idle_buffer_bytes_max);
     }
 
     server* server_;
@@ -187,10 +187,10 @@ private:
     std::size_t reply_bytes_ = 0;        // of those that wait for their turn
     entry_writer entry_;
     once_key last_once_;
-    once_run once_run_;
+    once_sequence once_run_;
     struct page_request {
         std::string path;
-        serving::sender by;
+        serving::sender_headers by;
         serving::secret authorization;
         std::size_t bytes = 0;  // of the headers
     };

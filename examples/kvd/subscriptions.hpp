@@ -17,9 +17,9 @@ public:
     std::size_t count() const { return channels_.size() + patterns_.size(); }
 
     /// Executes (P)SUBSCRIBE or (P)UNSUBSCRIBE, and writes one reply per channel or pattern.
-    void change(std::span<const std::string_view> args, reply_writer& reply);
-    /// Writes the message `what` once for each subscription that matches `channel`.
-    void tell(std::string_view channel, std::string_view what, reply_writer& reply) const;
+    void execute(std::span<const std::string_view> args, reply_writer& reply);
+    /// Writes the message `message` once for each subscription that matches `channel`.
+    void publish(std::string_view channel, std::string_view message, reply_writer& reply) const;
 
 private:
     std::vector<std::string> channels_, patterns_;

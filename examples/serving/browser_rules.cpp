@@ -9,14 +9,14 @@ namespace serving {
 namespace {
 
 std::string lower(std::string_view text) {
-    std::string made(text);
-    for (char& each : made) {
+    std::string out(text);
+    for (char& each : out) {
         if (each >= 'A' && each <= 'Z') each = static_cast<char>(each | 0x20);
     }
-    return made;
+    return out;
 }
 
-std::string_view without_blanks(std::string_view text) {
+std::string_view trim_blanks(std::string_view text) {
     while (!text.empty() && (text.back() == ' ' || text.back() == '\t')) text.remove_suffix(1);
     while (!text.empty() && (text.front() == ' ' || text.front() == '\t')) text.remove_prefix(1);
     return text;
@@ -46,71 +46,75 @@ bool is_ip_address(const std::string& host) {
 }
 
 // Names under these suffixes, like names without a dot, cannot be registered in the public DNS.
-constexpr std::string_view private_names[] = {".local", ".lan", ".internal", ".svc",
-                                              ".cluster.local"};
+constexpr std::string_view private_suffixes[] = {".local", ".lan", ".internal", ".svc",
+                                                 ".cluster.local"};
 
-bool is_known(const std::string& host, const std::vector<std::string>& names) {
+bool is_allowed_host(const std::string& host, const std::vector<std::string>& allowed_hosts) {
     if (host.empty()) return false;
     if (is_ip_address(host) || host.find('.') == std::string::npos) return true;
-    const auto below = [&](std::string_view name) { return host.ends_with(name); };
-    if (std::any_of(std::begin(private_names), std::end(private_names), below)) return true;
-    return std::any_of(names.begin(), names.end(), [&](std::string_view name) {
-        return host == name || (name.starts_with('.') && (below(name) || host == name.substr(1)));
+    const auto has_suffix = [&](std::string_view name) { return host.ends_with(name); };
+    if (std::any_of(std::begin(private_suffixes), std::end(private_suffixes), has_suffix))
+        return true;
+    return std::any_of(allowed_hosts.begin(), allowed_hosts.end(), [&](std::string_view name) {
+        return host == name ||
+               (name.starts_with('.') && (has_suffix(name) || host == name.substr(1)));
     });
 }
 
 // Returns whether the request's headers look like those of a browser. Browsers send Sec-Fetch-Mode
 // and Sec-Fetch-Site together or not at all. A request with only Sec-Fetch-Mode comes from a
 // program such as Node.js, even if it also has Accept-Language.
-bool is_browser(const sender& by) {
-    if (by.has_origin || !by.site.empty()) return true;
-    return !by.has_mode && (by.has_language || by.has_mozilla);
+bool is_browser(const sender_headers& headers) {
+    if (headers.has_origin || !headers.site.empty()) return true;
+    return !headers.has_mode && (headers.has_language || headers.has_mozilla);
 }
 
 }  // namespace
 
-void sender::note(std::string_view name, std::string_view value) {
-    const std::string known = lower(name);
-    value = without_blanks(value);
-    if (known == "host") {
+void sender_headers::record_header(std::string_view name, std::string_view value) {
+    const std::string lower_name = lower(name);
+    value = trim_blanks(value);
+    if (lower_name == "host") {
         host = value;
-        ++hosts;
-    } else if (known == "origin") {
+        ++host_count;
+    } else if (lower_name == "origin") {
         // A browser sends at most one Origin, so a repeated header is treated as a foreign origin.
         origin = has_origin ? "several" : std::string(value);
         has_origin = true;
-    } else if (known == "sec-fetch-site") {
+    } else if (lower_name == "sec-fetch-site") {
         site = lower(value);
-    } else if (known.starts_with("sec-fetch-")) {
+    } else if (lower_name.starts_with("sec-fetch-")) {
         has_mode = true;
-    } else if (known == "accept-language") {
+    } else if (lower_name == "accept-language") {
         has_language = true;
-    } else if (known == "user-agent") {
+    } else if (lower_name == "user-agent") {
         has_mozilla = value.starts_with("Mozilla/");
     }
 }
 
-refusal refusal_of(const sender& by, bool asks_for_status, const std::vector<std::string>& names) {
-    if (!is_browser(by)) return {};
-    const std::string host = host_of_authority(by.host);
-    if (by.hosts != 1 || host.empty())
+rejection check_browser_request(const sender_headers& headers, bool is_status_page,
+                                const std::vector<std::string>& allowed_hosts) {
+    if (!is_browser(headers)) return {};
+    const std::string host = host_of_authority(headers.host);
+    if (headers.host_count != 1 || host.empty())
         return {400, "a request from a browser must have exactly one Host header"};
     const char* const advice =
         ": cross-site browser requests are rejected (use curl or another client; a proxy must "
         "forward the Host header unchanged)";
-    if (by.has_origin && host_of_origin(by.origin) != host)
+    if (headers.has_origin && host_of_origin(headers.origin) != host)
+        return {403, "a web page from '" + headers.origin + "' sent a request to '" + headers.host +
+                         "'" + advice};
+    if (headers.site == "cross-site" && !is_status_page)
         return {403,
-                "a web page from '" + by.origin + "' sent a request to '" + by.host + "'" + advice};
-    if (by.site == "cross-site" && !asks_for_status)
-        return {403, "a web page from another site sent a request to '" + by.host + "'" + advice};
-    if (is_known(host, names)) return {};
-    return {421, "the browser requested the host '" + by.host +
+                "a web page from another site sent a request to '" + headers.host + "'" + advice};
+    if (is_allowed_host(host, allowed_hosts)) return {};
+    return {421, "the browser requested the host '" + headers.host +
                      "', which is not a known name of this server: use the server's IP address or, "
                      "if the name is correct, add " +
                      host + " to --allowed-hosts and restart the server"};
 }
 
-std::string known_name(std::string_view text) {
+std::string normalize_host_name(std::string_view text) {
     constexpr std::string_view allowed = "abcdefghijklmnopqrstuvwxyz0123456789-_.";
     std::string name = lower(text);
     if (name.ends_with('.')) name.pop_back();

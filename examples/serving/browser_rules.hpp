@@ -16,28 +16,29 @@
 namespace serving {
 
 /// The headers of a request that identify its sender.
-struct sender {
+struct sender_headers {
     std::string host, origin, site;  // Host, Origin, Sec-Fetch-Site
-    int hosts = 0;                   // the number of Host headers
+    int host_count = 0;              // the number of Host headers
     bool has_origin = false, has_mode = false, has_language = false, has_mozilla = false;
 
-    /// Records one header. The caller may truncate `value` to `header_bytes_kept`.
-    void note(std::string_view name, std::string_view value);
+    /// Records one header. The caller may truncate `value` to `header_value_bytes_max`.
+    void record_header(std::string_view name, std::string_view value);
 };
 /// An upper bound on the length of the relevant header names and of a host name.
-inline constexpr std::size_t header_bytes_kept = 512;
+inline constexpr std::size_t header_value_bytes_max = 512;
 
-struct refusal {
+struct rejection {
     int status = 0;  ///< The HTTP status, or 0 if the request is accepted.
-    std::string why;
+    std::string reason;
 };
 /// Checks whether a request is a cross-site request from a browser, or uses an unknown host name.
-/// `names` are the allowed hosts, normalized by known_name(). `asks_for_status` allows a link from
+/// `allowed_hosts` must be normalized by normalize_host_name(). `is_status_page` allows a link from
 /// another site, which is harmless for a status page.
-refusal refusal_of(const sender& by, bool asks_for_status, const std::vector<std::string>& names);
+rejection check_browser_request(const sender_headers& headers, bool is_status_page,
+                                const std::vector<std::string>& allowed_hosts);
 
 /// Normalizes an allowed host name, or returns "" if it is invalid. A leading dot allows the domain
 /// and all of its subdomains.
-std::string known_name(std::string_view text);
+std::string normalize_host_name(std::string_view text);
 
 }  // namespace serving

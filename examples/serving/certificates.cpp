@@ -26,68 +26,71 @@ tls::secret take_passphrase() {
     return kept;
 }
 
-tls::files client_files(const protection_options& of, const tls::secret& passphrase) {
-    return {.cert_file = of.cert_file,
-            .key_file = of.key_file,
-            .ca_file = of.ca_file,
+tls::files client_files(const protection_options& security, const tls::secret& passphrase) {
+    return {.cert_file = security.cert_file,
+            .key_file = security.key_file,
+            .ca_file = security.ca_file,
             .passphrase = passphrase,
             .for_clients = true,
-            .auth_clients = of.auth_clients == "yes"  ? tls::client_certificates::yes
-                            : of.auth_clients == "no" ? tls::client_certificates::no
-                                                      : tls::client_certificates::optional,
+            .auth_clients = security.auth_clients == "yes"  ? tls::client_certificates::yes
+                            : security.auth_clients == "no" ? tls::client_certificates::no
+                                                            : tls::client_certificates::optional,
             .names = {"--tls-cert-file", "--tls-key-file", "--tls-ca-cert-file",
                       "--tls-cluster-secret-file", "TLS_KEY_FILE_PASS", "--tls-expected-peer-name",
                       "--tls-cluster yes"}};
 }
 
-tls::files peer_files(const protection_options& of, const tls::secret& passphrase) {
-    tls::files made = client_files(of, passphrase);
-    made.for_clients = false;
-    made.secret_file = of.cluster_secret_file;
-    if (!made.secret_file.empty()) made.cert_file = made.key_file = made.ca_file = "";
+tls::files peer_files(const protection_options& security, const tls::secret& passphrase) {
+    tls::files files = client_files(security, passphrase);
+    files.for_clients = false;
+    files.secret_file = security.cluster_secret_file;
+    if (!files.secret_file.empty()) files.cert_file = files.key_file = files.ca_file = "";
     const auto prefer = [](const std::string& own, const char* option, std::string& path,
                            const char*& name) {
         if (own.empty()) return;
         path = own;
         name = option;
     };
-    prefer(of.cluster_cert_file, "--tls-cluster-cert-file", made.cert_file, made.names.cert_file);
-    prefer(of.cluster_key_file, "--tls-cluster-key-file", made.key_file, made.names.key_file);
-    prefer(of.cluster_ca_file, "--tls-cluster-ca-cert-file", made.ca_file, made.names.ca_file);
-    return made;
+    prefer(security.cluster_cert_file, "--tls-cluster-cert-file", files.cert_file,
+           files.names.cert_file);
+    prefer(security.cluster_key_file, "--tls-cluster-key-file", files.key_file,
+           files.names.key_file);
+    prefer(security.cluster_ca_file, "--tls-cluster-ca-cert-file", files.ca_file,
+           files.names.ca_file);
+    return files;
 }
 
 }  // namespace
 
 struct certificates::state {
-    state(const options& told, const tls::secret& passphrase)
-        : of(&told),
-          peers(peer_files(told.protection, passphrase)),
-          clients(client_files(told.protection, passphrase)),
-          callers(clients) {
-        if (told.protection.tls_cluster != "no") used.push_back(peers);
-        if (told.protection.tls_port != 0) used.push_back(clients);
+    state(const options& opts, const tls::secret& passphrase)
+        : config(&opts),
+          peers(peer_files(opts.protection, passphrase)),
+          clients(client_files(opts.protection, passphrase)),
+          client_handshakes(clients) {
+        if (opts.protection.tls_cluster != "no") in_use.push_back(peers);
+        if (opts.protection.tls_port != 0) in_use.push_back(clients);
     }
-    const options* of;
+    const options* config;
     tls::credentials peers, clients;
-    std::vector<tls::credentials> used;
-    handshakes callers;
+    std::vector<tls::credentials> in_use;
+    handshakes client_handshakes;
 };
 
-certificates::certificates(const options& of)
-    : state_(std::make_unique<state>(of, take_passphrase())) {}
+certificates::certificates(const options& opts)
+    : state_(std::make_unique<state>(opts, take_passphrase())) {}
 certificates::~certificates() = default;
 
 const tls::credentials& certificates::for_clients() const { return state_->clients; }
 
-peer_transport certificates::transport(const raftkit::tcp_options& numbers) const {
-    const protection_options& of = state_->of->protection;
-    const tls::mode how = of.tls_cluster == "yes"    ? tls::mode::secure
-                          : of.tls_cluster == "both" ? tls::mode::both
-                                                     : tls::mode::plain;
-    tls::peers setup(state_->peers, of.peer_name, how);
-    setup.try_again = raftkit::seconds(static_cast<raftkit::i64>(of.reload_seconds));
-    return peer_transport(numbers, setup);
+peer_transport certificates::transport(const raftkit::tcp_options& tcp) const {
+    const protection_options& security = state_->config->protection;
+    const tls::mode how = security.tls_cluster == "yes"    ? tls::mode::secure
+                          : security.tls_cluster == "both" ? tls::mode::both
+                                                           : tls::mode::plain;
+    tls::peers setup(state_->peers, security.peer_name, how);
+    setup.try_again = raftkit::seconds(static_cast<raftkit::i64>(security.reload_seconds));
+    return peer_transport(tcp, setup);
 }
 
 // If peers and clients share a certificate file that is invalid for peers, the file is not loaded
@@ -95,23 +98,23 @@ peer_transport certificates::transport(const raftkit::tcp_options& numbers) cons
 // reject.
 std::string certificates::load() {
     std::string why;
-    const protection_options& of = state_->of->protection;
-    const bool named = of.tls_cluster != "no" && of.cluster_secret_file.empty();
-    if (named && !tls::is_name_pattern(of.peer_name)) {
+    const protection_options& security = state_->config->protection;
+    const bool named = security.tls_cluster != "no" && security.cluster_secret_file.empty();
+    if (named && !tls::is_name_pattern(security.peer_name)) {
         return "--tls-expected-peer-name: give a DNS name that contains {id}, such as "
                "node-{id}.orders, " +
-               not_this(of.peer_name);
+               not_this(security.peer_name);
     }
-    for (tls::credentials& each : state_->used) {
-        if (!why.empty() && why.find(of.cert_file) != why.npos) break;
+    for (tls::credentials& each : state_->in_use) {
+        if (!why.empty() && why.find(security.cert_file) != why.npos) break;
         const std::string next = each.load();
         if (next.empty() || !why.empty()) continue;
         why = next;
-        const auto stays = each.in_force();
-        if (stays != nullptr && stays->leaf() != nullptr) {
+        const auto previous = each.in_force();
+        if (previous != nullptr && previous->leaf() != nullptr) {
             why = "keeping the old certificate, which expires at " +
-                  tls::time_text(stays->endings().front().not_after) + ": " + why;
-        } else if (stays != nullptr) {
+                  tls::time_text(previous->endings().front().not_after) + ": " + why;
+        } else if (previous != nullptr) {
             why = "keeping the old secrets: " + why;
         }
     }
@@ -122,68 +125,73 @@ raftkit::u64 certificates::generation() const {
     return state_->peers.generation() + state_->clients.generation();
 }
 
-std::vector<certificates::concern> certificates::concerns() const {
-    std::vector<concern> all;
+std::vector<certificates::warning> certificates::warnings() const {
+    std::vector<warning> all;
     const raftkit::i64 now = tls::seconds_now();
-    for (const tls::credentials& each : state_->used) {
-        const auto used = each.in_force();
+    for (const tls::credentials& each : state_->in_use) {
+        const auto in_use = each.in_force();
         for (const std::string& text : each.warnings(now)) {
-            bool pressing = text.starts_with("others will refuse");
-            for (const tls::ending& one : used->endings())
-                pressing |=
+            bool urgent = text.starts_with("others will refuse");
+            for (const tls::ending& one : in_use->endings())
+                urgent |=
                     one.not_after - now < 7 * day && text.starts_with("certificate " + one.file);
-            if (std::ranges::find(all, text, &concern::text) == all.end())
-                all.push_back({text, pressing});
+            if (std::ranges::find(all, text, &warning::text) == all.end())
+                all.push_back({text, urgent});
         }
     }
-    const auto shown = state_->clients.in_force();
+    const auto presented = state_->clients.in_force();
     const std::string host =
-        shown != nullptr ? host_in(tls_address_of(*state_->of, state_->of->id)) : "";
-    if (!host.empty() && host != "0.0.0.0" && host != "::" && !tls::covers(shown->leaf(), host)) {
+        presented != nullptr ? host_of_address(tls_address_of(*state_->config, state_->config->id))
+                             : "";
+    if (!host.empty() && host != "0.0.0.0" && host != "::" &&
+        !tls::covers(presented->leaf(), host)) {
         const bool numeric =
             host.find_first_not_of("0123456789.") == host.npos || host.find(':') != host.npos;
         all.push_back({"clients are redirected to " + host +
-                       ", which is not a name in the certificate " + shown->source().cert_file +
+                       ", which is not a name in the certificate " + presented->source().cert_file +
                        ", so they will reject the certificate (add " + (numeric ? "IP:" : "DNS:") +
                        host + ")"});
     }
     return all;
 }
 
-certificate_facts certificates::facts(const peer_transport& wire) const {
-    certificate_facts made;
-    wire.each_stream([&](raftkit::node_id id, const tls::stream& each) {
-        auto known = std::ranges::find(made.peers, id, &certificate_facts::peer::id);
-        if (known == made.peers.end()) known = made.peers.insert(known, {id});
+tls_status certificates::status(const peer_transport& link) const {
+    tls_status report;
+    link.each_stream([&](raftkit::node_id id, const tls::stream& each) {
+        auto known = std::ranges::find(report.peers, id, &tls_status::peer::id);
+        if (known == report.peers.end()) known = report.peers.insert(known, {id});
         known->secured &= each.secured();
         known->not_after = std::max(known->not_after, each.peer_not_after());
     });
-    std::ranges::sort(made.peers, {}, &certificate_facts::peer::id);
-    for (const tls::credentials& each : state_->used) {
+    std::ranges::sort(report.peers, {}, &tls_status::peer::id);
+    for (const tls::credentials& each : state_->in_use) {
         for (const tls::ending& one : each.in_force()->endings()) {
             const auto same = [&](const auto& file) { return file.first == one.file; };
-            const auto known = std::ranges::find_if(made.files, same);
-            if (known == made.files.end()) {
-                made.files.emplace_back(one.file, one.not_after);
+            const auto known = std::ranges::find_if(report.files, same);
+            if (known == report.files.end()) {
+                report.files.emplace_back(one.file, one.not_after);
             } else {  // the file's chains for peers and for clients can expire at different times
                 known->second = std::min(known->second, one.not_after);
             }
         }
     }
-    for (std::size_t at = 1; !state_->used.empty() && at < std::size(tls::fault_names); ++at) {
+    for (std::size_t at = 1; !state_->in_use.empty() && at < std::size(tls::fault_names); ++at) {
         const auto why = static_cast<tls::fault>(at);
-        made.refused.emplace_back(tls::fault_names[at],
-                                  state_->peers.refused(why) + state_->clients.refused(why));
+        report.rejections.emplace_back(tls::fault_names[at],
+                                       state_->peers.refused(why) + state_->clients.refused(why));
     }
-    return made;
+    return report;
 }
 
-bool certificates::open(const loop_calls& loop, strangers& among, const char* when_plain,
-                        const std::function<void(channel)>& welcome) {
-    return state_->of->protection.tls_port == 0 ||
-           state_->callers.open(loop, among, when_plain, welcome);
+bool certificates::open(const loop_handle& loop, unauthenticated_slots& slots,
+                        const char* plain_tcp_reply,
+                        const std::function<void(channel)>& on_established) {
+    return state_->config->protection.tls_port == 0 ||
+           state_->client_handshakes.open(loop, slots, plain_tcp_reply, on_established);
 }
-void certificates::shake_hands(raftkit::tcp_socket with) { state_->callers.begin(std::move(with)); }
-void certificates::turn_end() { state_->callers.turn_end(); }
+void certificates::start_handshake(raftkit::tcp_socket socket) {
+    state_->client_handshakes.begin(std::move(socket));
+}
+void certificates::after_iteration() { state_->client_handshakes.after_iteration(); }
 
 }  // namespace serving

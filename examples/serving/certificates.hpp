@@ -10,14 +10,14 @@
 #include <vector>
 
 #include "channel.hpp"
-#include "loop_calls.hpp"
+#include "loop_handle.hpp"
 #include "options.hpp"
-#include "strangers.hpp"
 #include "tls.hpp"
+#include "unauthenticated_slots.hpp"
 
 namespace serving {
 
-struct certificate_facts {
+struct tls_status {
     struct peer {
         raftkit::node_id id;
         bool secured = true;  ///< Whether all connections with the peer use TLS.
@@ -27,34 +27,35 @@ struct certificate_facts {
     std::vector<peer> peers;  ///< The connected peers.
     /// Each certificate file and its expiry.
     std::vector<std::pair<std::string, raftkit::i64>> files;
-    std::vector<std::pair<const char*, raftkit::u64>> refused;
+    std::vector<std::pair<const char*, raftkit::u64>> rejections;
 };
 
 class certificates {
 public:
-    explicit certificates(const options& of);
+    explicit certificates(const options& opts);
     ~certificates();
 
-    peer_transport transport(const raftkit::tcp_options& numbers) const;
+    peer_transport transport(const raftkit::tcp_options& tcp) const;
     /// Loads or reloads the certificate, key and secret files. Blocks, and may be called on any
     /// thread. Returns why a file was rejected, or "".
     std::string load();
     /// Returns a number that increases whenever reloaded certificates or keys take effect.
     raftkit::u64 generation() const;
 
-    struct concern {
+    struct warning {
         std::string text;
-        bool pressing = false;
+        bool urgent = false;
     };
-    std::vector<concern> concerns() const;
-    certificate_facts facts(const peer_transport& wire) const;
+    std::vector<warning> warnings() const;
+    tls_status status(const peer_transport& link) const;
 
-    /// Prepares for TLS clients. `welcome` receives each client whose handshake succeeds. A client
-    /// that uses plain TCP receives the text `when_plain`. Returns false on a system error.
-    bool open(const loop_calls& loop, strangers& among, const char* when_plain,
-              const std::function<void(channel)>& welcome);
-    void shake_hands(raftkit::tcp_socket with);
-    void turn_end();
+    /// Prepares for TLS clients. `on_established` receives each client whose handshake succeeds. A
+    /// client that uses plain TCP receives the text `plain_tcp_reply`. Returns false on a system
+    /// error.
+    bool open(const loop_handle& loop, unauthenticated_slots& slots, const char* plain_tcp_reply,
+              const std::function<void(channel)>& on_established);
+    void start_handshake(raftkit::tcp_socket socket);
+    void after_iteration();
 
 #if defined(SERVING_TLS)
     /// Returns the credentials for clients, which are loaded only if --tls-port is set.

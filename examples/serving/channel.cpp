@@ -22,13 +22,13 @@ result<u64> channel::read(raftkit::mutable_byte_span into) {
 result<u64> channel::write(raftkit::byte_span bytes) {
     return secured() ? tls_->write(socket_, {&bytes, 1}) : send_some(socket_, {&bytes, 1});
 }
-bool channel::ended() const { return secured() && tls_->unread(); }
-bool channel::unsent() const { return secured() && tls_->unsent(); }
-std::size_t channel::memory() const { return secured() ? tls_->memory() : 0; }
+bool channel::at_end_of_stream() const { return secured() && tls_->unread(); }
+bool channel::has_unsent_output() const { return secured() && tls_->unsent(); }
+std::size_t channel::buffer_bytes() const { return secured() ? tls_->memory() : 0; }
 bool channel::still_trusted() {
     if (!secured()) return true;
     const u64 now = tls_->keys.generation();
-    return std::exchange(tls_->judged, now) == now || tls_->still_trusted();
+    return std::exchange(tls_->verified_generation, now) == now || tls_->still_trusted();
 }
 
 #else
@@ -36,9 +36,9 @@ bool channel::still_trusted() {
 channel::~channel() = default;
 result<u64> channel::read(raftkit::mutable_byte_span into) { return receive_some(socket_, into); }
 result<u64> channel::write(raftkit::byte_span bytes) { return send_some(socket_, {&bytes, 1}); }
-bool channel::ended() const { return false; }
-bool channel::unsent() const { return false; }
-std::size_t channel::memory() const { return 0; }
+bool channel::at_end_of_stream() const { return false; }
+bool channel::has_unsent_output() const { return false; }
+std::size_t channel::buffer_bytes() const { return 0; }
 bool channel::still_trusted() { return true; }
 
 #endif

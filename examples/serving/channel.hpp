@@ -26,14 +26,14 @@ public:
     raftkit::result<raftkit::u64> read(raftkit::mutable_byte_span into);
     /// Returns whether the last read() also reached the end of the TLS stream. Check this after
     /// each read, because the poller might not report another event for the socket.
-    bool ended() const;
+    bool at_end_of_stream() const;
     raftkit::result<raftkit::u64> write(raftkit::byte_span bytes);
     /// Returns whether TLS holds output that the socket has not accepted. To send that output, call
     /// write() with an empty span when the socket is writable.
-    bool unsent() const;
+    bool has_unsent_output() const;
 
     /// Returns the bytes allocated for the TLS send and receive buffers, or 0 without TLS.
-    std::size_t memory() const;
+    std::size_t buffer_bytes() const;
     /// Returns whether the client's certificate is still valid under the current CA certificates.
     bool still_trusted();
 

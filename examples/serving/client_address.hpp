@@ -11,15 +11,15 @@
 
 namespace serving {
 
-/// Returns the configured address `listed`, with a wildcard host or port 0 replaced by the local
+/// Returns the address `configured`, with a wildcard host or port 0 replaced by the local
 /// host or port of the connection `client`.
-std::string address_for(const raftkit::tcp_socket& client, const std::string& listed);
+std::string redirect_address(const raftkit::tcp_socket& client, const std::string& configured);
 
 /// Returns the configured address of `member` for TLS clients, or "" if the options have none.
-std::string tls_address_of(const options& told, raftkit::node_id member);
+std::string tls_address_of(const options& opts, raftkit::node_id member);
 /// Returns the address on which this node listens for TLS clients.
-std::string tls_listen_address(const options& told);
+std::string tls_listen_address(const options& opts);
 /// Returns the host of HOST:PORT, without the brackets of an IPv6 address.
-std::string host_in(const std::string& address);
+std::string host_of_address(const std::string& address);
 
 }  // namespace serving

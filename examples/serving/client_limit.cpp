@@ -14,7 +14,7 @@ namespace {
 // The maximum number of file descriptors that clients cannot use, an eighth of the usual limit of
 // 1024. Unauthenticated connections on the peer port can take up to 64 of them. The rest are for
 // log files and snapshot transfers.
-constexpr int kept_max = 128;
+constexpr int reserved_max = 128;
 
 // Linux doubles a process's descriptor table when it is full. In a multi-threaded process, the
 // system call that triggers this blocks for about 10 ms. That would stall the event loop just when
@@ -37,16 +37,17 @@ void client_limit::open() noexcept {
     constexpr rlim_t most = std::numeric_limits<int>::max();
     limit_ = static_cast<int>(std::min(files.rlim_cur, most));
     grow_descriptor_table(std::min(limit_, 65'536));
-    const int kept = std::min(kept_max, limit_ / 8);
-    end_ = limit_ - kept;
-    places_ = static_cast<std::size_t>(std::clamp(kept / 8, 1, static_cast<int>(refused_.size())));
+    const int reserved = std::min(reserved_max, limit_ / 8);
+    first_reserved_ = limit_ - reserved;
+    slot_count_ =
+        static_cast<std::size_t>(std::clamp(reserved / 8, 1, static_cast<int>(rejected_.size())));
 }
 
-void client_limit::refuse(raftkit::tcp_socket client, std::string_view words) noexcept {
-    const raftkit::byte_span text = raftkit::as_bytes(words);
+void client_limit::reject(raftkit::tcp_socket client, std::string_view message) noexcept {
+    const raftkit::byte_span text = raftkit::as_bytes(message);
     (void)raftkit::send_some(client, {&text, 1});
     ::shutdown(client.fd(), SHUT_WR);
-    refused_[next_++ % places_] = std::move(client);
+    rejected_[next_slot_++ % slot_count_] = std::move(client);
 }
 
 }  // namespace serving

@@ -19,21 +19,21 @@ public:
 
     /// Returns whether `client` has a reserved descriptor and must be rejected.
     bool is_exceeded_by(const raftkit::tcp_socket& client) const noexcept {
-        return client.fd() >= end_;
+        return client.fd() >= first_reserved_;
     }
-    /// Sends the error message `words` and shuts down the sending side. The most recently rejected
+    /// Sends the error `message` and shuts down the sending side. The most recently rejected
     /// sockets stay open, because closing a socket on which a request still arrives would reset the
     /// connection and discard the message.
-    void refuse(raftkit::tcp_socket client, std::string_view words) noexcept;
+    void reject(raftkit::tcp_socket client, std::string_view message) noexcept;
 
     /// Returns the process's limit on open files.
     int limit() const noexcept { return limit_; }
-    int clients_max() const noexcept { return end_; }
+    int clients_max() const noexcept { return first_reserved_; }
 
 private:
-    int limit_ = 0, end_ = 0;
-    std::size_t next_ = 0, places_ = 1;
-    std::array<raftkit::tcp_socket, 16> refused_;
+    int limit_ = 0, first_reserved_ = 0;
+    std::size_t next_slot_ = 0, slot_count_ = 1;
+    std::array<raftkit::tcp_socket, 16> rejected_;
 };
 
 }  // namespace serving

@@ -17,9 +17,9 @@ public:
 
     raftkit::u64 bytes() const noexcept { return bytes_; }
     /// Returns whether the total exceeds the limit. A limit of 0 means no limit.
-    bool crowded() const noexcept { return limit_ != 0 && bytes_ > limit_; }
+    bool over_limit() const noexcept { return limit_ != 0 && bytes_ > limit_; }
     /// Changes one client's share of the total from `counted` to `now`, and updates `counted`.
-    void change(raftkit::u64& counted, raftkit::u64 now) noexcept {
+    void update(raftkit::u64& counted, raftkit::u64 now) noexcept {
         bytes_ += now - counted;
         if (now < counted) freed_ += counted - now;
         counted = now;
@@ -28,21 +28,21 @@ public:
     /// Returns whether the caller should release idle buffers now. That is expensive with many
     /// clients, so it is requested at most every 100 ms.
     bool should_release_buffers(raftkit::instant now) noexcept {
-        if (!crowded() || now < next_look_) return false;
-        next_look_ = now + raftkit::milliseconds(100);
+        if (!over_limit() || now < next_release_) return false;
+        next_release_ = now + raftkit::milliseconds(100);
         return true;
     }
     /// Returns whether the total has exceeded the limit for `time`. Call it periodically.
-    bool is_stuck(raftkit::instant now, raftkit::duration time) noexcept {
-        if (!crowded()) crowded_since_ = raftkit::never;
-        if (crowded() && crowded_since_ == raftkit::never) crowded_since_ = now;
-        return crowded() && now - crowded_since_ >= time;
+    bool over_limit_for(raftkit::instant now, raftkit::duration time) noexcept {
+        if (!over_limit()) over_limit_since_ = raftkit::never;
+        if (over_limit() && over_limit_since_ == raftkit::never) over_limit_since_ = now;
+        return over_limit() && now - over_limit_since_ >= time;
     }
     /// Returns freed memory to the operating system. The C library would otherwise keep it.
     void trim_heap(raftkit::instant now) noexcept {
-        if (freed_ < (64u << 20) || now < next_) return;
+        if (freed_ < (64u << 20) || now < next_trim_) return;
         freed_ = 0;
-        next_ = now + raftkit::seconds(2);
+        next_trim_ = now + raftkit::seconds(2);
 #if defined(__GLIBC__)
         ::malloc_trim(0);
 #endif
@@ -50,7 +50,7 @@ public:
 
 private:
     raftkit::u64 limit_, bytes_ = 0, freed_ = 0;
-    raftkit::instant crowded_since_ = raftkit::never, next_{}, next_look_{};
+    raftkit::instant over_limit_since_ = raftkit::never, next_trim_{}, next_release_{};
 };
 
 }  // namespace serving

@@ -11,7 +11,7 @@ namespace serving {
 /// starts after `seconds` of silence, and three unanswered probes break the connection. If
 /// `seconds` is 0, keepalive stays off. Unlike set_silence_limit(), keepalive does not affect a
 /// live client that does not read its replies.
-inline void keep_alive(const raftkit::tcp_socket& client, raftkit::u64 seconds) noexcept {
+inline void enable_keepalive(const raftkit::tcp_socket& client, raftkit::u64 seconds) noexcept {
     if (seconds == 0) return;
     const auto set = [&](int level, int name, int value) {
         (void)::setsockopt(client.fd(), level, name, &value, sizeof value);
@@ -33,7 +33,7 @@ inline bool has_input(const raftkit::tcp_socket& client) noexcept {
 
 /// Returns whether the peer has closed or reset the connection. A close is not detected while the
 /// socket still has unread input.
-inline bool has_hung_up(const raftkit::tcp_socket& peer) noexcept {
+inline bool is_closed_by_peer(const raftkit::tcp_socket& peer) noexcept {
     char first = 0;
     const auto got = ::recv(peer.fd(), &first, 1, MSG_PEEK | MSG_DONTWAIT);
     return got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR);
@@ -41,15 +41,15 @@ inline bool has_hung_up(const raftkit::tcp_socket& peer) noexcept {
 
 /// Frees a buffer's memory, which assigning an empty string or vector would not do.
 template <class Buffer>
-void release(Buffer& what) noexcept {
-    Buffer().swap(what);
+void release(Buffer& buffer) noexcept {
+    Buffer().swap(buffer);
 }
 
 /// The capacity that an empty buffer may keep for the next request.
-inline constexpr std::size_t buffer_kept = 64 * 1024;
+inline constexpr std::size_t idle_buffer_bytes_max = 64 * 1024;
 template <class Buffer>
-void release_if_large(Buffer& what) noexcept {
-    if (what.empty() && what.capacity() > buffer_kept) release(what);
+void release_if_large(Buffer& buffer) noexcept {
+    if (buffer.empty() && buffer.capacity() > idle_buffer_bytes_max) release(buffer);
 }
 
 }  // namespace serving

@@ -10,7 +10,7 @@ struct config_line {
     int number = 0;  ///< The line number, starting at 1.
     std::string name, value;
     /// The value including its quotes, as earlier versions of the servers read it.
-    std::string as_written;
+    std::string raw_value;
     std::string why;  ///< Why the value is invalid, or empty.
 };
 

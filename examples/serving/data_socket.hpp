@@ -24,11 +24,11 @@ inline constexpr std::size_t request_bytes_max = 64, answer_bytes_max = 512;
 /// Listens on the Unix socket in `directory`. The caller must ensure that no other server is using
 /// the directory. A socket left by a dead process is replaced. Any other file of that name is kept
 /// and causes an error.
-raftkit::result<raftkit::tcp_socket> listen_in(const std::string& directory);
+raftkit::result<raftkit::tcp_socket> listen_on_data_socket(const std::string& directory);
 /// Removes the Unix socket from `directory`. The caller must ensure that no other server is using
 /// the directory.
-void remove_socket(const std::string& directory);
+void remove_data_socket(const std::string& directory);
 /// Returns a connected, non-blocking socket. Fails with `not_found` if no server is listening.
-raftkit::result<raftkit::tcp_socket> connect_in(const std::string& directory);
+raftkit::result<raftkit::tcp_socket> connect_to_data_socket(const std::string& directory);
 
 }  // namespace serving

@@ -9,9 +9,9 @@
 #include <raftkit/io/timer.hpp>
 
 #include "channel.hpp"
-#include "loop_calls.hpp"
-#include "strangers.hpp"
+#include "loop_handle.hpp"
 #include "tls.hpp"
+#include "unauthenticated_slots.hpp"
 
 namespace serving {
 
@@ -19,48 +19,48 @@ class handshakes {
 public:
     explicit handshakes(raftkit::tls::credentials keys) : keys_(std::move(keys)) {}
 
-    bool open(const loop_calls& loop, strangers& among, const char* when_plain,
-              std::function<void(channel)> welcome);
-    void begin(raftkit::tcp_socket with);
-    void turn_end() { over_.clear(); }
+    bool open(const loop_handle& loop, unauthenticated_slots& slots, const char* plain_tcp_reply,
+              std::function<void(channel)> on_established);
+    void begin(raftkit::tcp_socket socket);
+    void after_iteration() { finished_.clear(); }
 
 private:
-    struct caller : calling_watcher {
+    struct handshake : callback_watcher {
         raftkit::tcp_socket socket;
         std::string host;  // saved, because a reset socket no longer reports its peer
         std::unique_ptr<client_tls> tls;
-        strangers::place place;
-        std::list<caller>::iterator at;
+        unauthenticated_slots::slot slot;
+        std::list<handshake>::iterator position;
     };
-    struct told {
-        raftkit::instant at{};
-        raftkit::u64 held_back = 0;
+    struct warning_state {
+        raftkit::instant logged_at{};
+        raftkit::u64 suppressed = 0;
     };
 
     // Returns the earliest time at which the next handshake step is allowed to run. The margin lets
     // up to 100 us of work, which is charged as 200 us, run without a pause.
     raftkit::instant next_step_at() const { return charged_until_ - raftkit::microseconds(200); }
-    void on_ready(caller& who);
-    void step(caller& who);
+    void on_ready(handshake& client);
+    void step(handshake& client);
     void resume();
-    void refuse(caller& who);
-    void end(caller& who);
+    void report_failure(handshake& client);
+    void finish(handshake& client);
 
     raftkit::tls::credentials keys_;
-    const loop_calls* loop_ = nullptr;
-    strangers* among_ = nullptr;
-    const char* when_plain_ = "";
-    std::function<void(channel)> welcome_;
-    // Finished handshakes stay in `over_` until the event-loop iteration ends, because their
+    const loop_handle* loop_ = nullptr;
+    unauthenticated_slots* slots_ = nullptr;
+    const char* plain_tcp_reply_ = "";
+    std::function<void(channel)> on_established_;
+    // Finished handshakes stay in `finished_` until the event-loop iteration ends, because their
     // callbacks may still be on the stack.
-    std::list<caller> going_, over_;
-    std::deque<caller*> paused_;
+    std::list<handshake> running_, finished_;
+    std::deque<handshake*> paused_;
     // Each handshake step advances `charged_until_` by twice the CPU time that it used, and later
     // steps wait for that time. This limits handshakes to half of the event loop's time.
     raftkit::instant charged_until_{};
     raftkit::timer timer_;
-    calling_watcher alarm_;
-    std::map<raftkit::tls::fault, told> told_;
+    callback_watcher timer_watcher_;
+    std::map<raftkit::tls::fault, warning_state> warnings_;
 };
 
 }  // namespace serving

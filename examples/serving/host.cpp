@@ -4,7 +4,7 @@
 
 #include <raftkit/server_tools.hpp>
 
-#include "damage_place.hpp"
+#include "corruption_location.hpp"
 
 namespace serving {
 
@@ -40,7 +40,7 @@ void set_level(raftkit::presets::log_lines& lines, log_level wanted) {
 
 int say_damaged(const char* program, const std::string& file, raftkit::u64 offset,
                 const char* what) {
-    const std::string place = damage_place(file, offset, what);
+    const std::string place = corruption_location(file, offset, what);
     say("%s: data directory damaged: %s: %s. Keep the directory, and check the disk. Start the "
         "other members, and ask their leader to remove this node. Only after the removal has "
         "succeeded, start this node with a new --data and --join, and add it again. If half or "

@@ -14,7 +14,7 @@
 //   active     set when something came or left; waits() for an answer, or for news
 //   when_full: what a client is told in its protocol when there are too many
 //   when_plain: and when it speaks without TLS where that is wanted
-//   who: its visitor; link(): its channel
+//   who: its client_auth; link(): its channel
 
 #include <algorithm>
 #include <cstring>
@@ -39,26 +39,26 @@
 #include "client_memory.hpp"
 #include "client_sockets.hpp"
 #include "cluster_view.hpp"
+#include "library_options.hpp"
 #include "member_changes.hpp"
 #include "metrics_port.hpp"
-#include "numbers.hpp"
 #include "options.hpp"
 #include "overview.hpp"
 #include "protection.hpp"
 #include "readiness.hpp"
-#include "recent_lines.hpp"
-#include "save_trigger.hpp"
-#include "server_lines.hpp"
+#include "recent_warnings.hpp"
+#include "server_log.hpp"
 #include "signals.hpp"
 #include "snapshot_port.hpp"
 #include "snapshot_sends.hpp"
+#include "snapshot_trigger.hpp"
 
 namespace serving {
 
 struct policies : raftkit::default_policies {
-    save_trigger trigger{};
+    snapshot_trigger trigger{};
     raftkit::compaction::trailing compaction{};
-    raftkit::tee<server_lines, raftkit::prometheus, cluster_view, snapshot_sends> observer{};
+    raftkit::tee<server_log, raftkit::prometheus, cluster_view, snapshot_sends> observer{};
 };
 
 // The loop serves clients while a thread waits for the disk: reading and answering them takes as
@@ -87,12 +87,12 @@ public:
         : server_(&server),
           program_(program),
           options_(&of),
-          numbers_(node_numbers(of, command_bytes_max)),
+          numbers_(make_node_options(of, command_bytes_max)),
           memory_(of.client_memory),
           guard(of),
-          node(numbers_, log(log_numbers(of)), guard.tls.transport(wire_numbers(of, numbers_)),
-               std::move(machine), raftkit::file_snapshots(of.data + "/snap"),
-               with_options(std::move(rules))),
+          node(numbers_, log(make_wal_options(of)),
+               guard.tls.transport(make_tcp_options(of, numbers_)), std::move(machine),
+               raftkit::file_snapshots(of.data + "/snap"), with_options(std::move(rules))),
           loop(node) {}
 
     int open();
@@ -128,9 +128,9 @@ public:
     readiness_report readiness() {
         const raftkit::node_status now = status();
         return {now.ready(), name_of(now.readiness),
-                why_not_ready(now) + first_start_note(*options_, now)};
+                why_not_ready(now) + first_start_suffix(*options_, now)};
     }
-    const loop_calls& calls() const { return calls_; }
+    const loop_handle& calls() const { return calls_; }
 
     overview overview_for(const channel& asks);  // for one of the clients
 
@@ -160,7 +160,7 @@ public:
     // For one that there is no room for now.
     void park(Session& who) { parked_.push_back(&who); }
     void count_bytes(Session& who) {
-        if (!who.gone()) memory_.change(who.counted, who.held());
+        if (!who.gone()) memory_.update(who.counted, who.held());
     }
     const client_memory& memory() const { return memory_; }
     void next_turn(Session& who, bool served) { left_[served ? 1 : 0].push_back(&who); }
@@ -175,7 +175,7 @@ private:
     };
     typename Node::policies_type with_options(typename Node::policies_type rules);
     raftkit::presets::log_lines& lines() { return std::get<0>(node.policies().observer.observers); }
-    struct client_port : calling_watcher {
+    struct client_port : callback_watcher {
         raftkit::tcp_socket listener;
         bool secured = false, listening = false;
     };
@@ -199,10 +199,10 @@ private:
     raftkit::node_options numbers_;
     client_memory memory_;
     raftkit::damage first_damage_;
-    recent_lines problems_;
+    recent_warnings problems_;
     const raftkit::instant begun_ = raftkit::monotonic_now();
     snapshot_port<Node> snapshots_;  // before the node, which may still finish what was asked there
-    loop_calls calls_;
+    loop_handle calls_;
 
 public:
     protection guard;
@@ -231,7 +231,7 @@ private:
 template <class Node, class Server, class Session>
 typename Node::policies_type host<Node, Server, Session>::with_options(
     typename Node::policies_type rules) {
-    rules.trigger.by_option.count =
+    rules.trigger.by_entries.count =
         options_->snapshot_entries != 0 ? options_->snapshot_entries : raftkit::trigger::by_hand;
     rules.compaction.entries = options_->trailing;
     if (options_->trailing_given) rules.compaction.bytes = raftkit::compaction::trailing::unlimited;
@@ -240,10 +240,10 @@ typename Node::policies_type host<Node, Server, Session>::with_options(
     lines.id = options_->id;
     set_level(lines, options_->log);
     lines.first_damage = &first_damage_;
-    lines.keep = &recent_lines::take;
+    lines.keep = &recent_warnings::append;
     lines.keep_with = &problems_;
     metrics.self = {.self = options_->id};
-    view.patience = options_->election_max;
+    view.election_timeout = options_->election_max;
     return rules;
 }
 
@@ -318,7 +318,7 @@ void host<Node, Server, Session>::bind_calls() {
     calls_.change = [this](watcher& who, u32 events) { (void)loop.change(who, events); };
     calls_.unwatch = [this](watcher& who) { loop.unwatch(who); };
     calls_.warn = [this](const std::string& text) { lines().line("%s", text.c_str()); };
-    calls_.tell = [this](const std::string& text) {
+    calls_.info = [this](const std::string& text) {
         const auto keep = std::exchange(lines().keep, nullptr);
         if (options_->log == log_level::all) lines().line("%s", text.c_str());
         lines().keep = keep;
@@ -343,7 +343,7 @@ int host<Node, Server, Session>::listen_for_clients() {
         if (!made) return failed("--client", options_->client, made.why());
         each.listener = std::move(*made);
         each.fd = each.listener.fd();
-        each.call = [this, &each](raftkit::u32) { accept(each); };
+        each.callback = [this, &each](raftkit::u32) { accept(each); };
         listen(each, true);
     }
     if (!told.metrics.empty()) {
@@ -353,11 +353,11 @@ int host<Node, Server, Session>::listen_for_clients() {
     }
     const auto users_changed = [this] {
         each_session([](Session& each) {
-            if (!each.who.is_still_a_user()) each.end();
+            if (!each.who.is_user_still_valid()) each.end();
         });
     };
     if (guard.open(calls_, users_changed) &&
-        guard.tls.open(calls_, guard.door.waiting, Session::when_plain,
+        guard.tls.open(calls_, guard.auth.slots, Session::when_plain,
                        [this](channel client) { welcome(std::move(client)); }))
         return 0;
     say("%s: can't start: %s\n", program_, std::strerror(errno));
@@ -401,11 +401,12 @@ std::string host<Node, Server, Session>::client_address(raftkit::node_id of,
                                                         const channel& asks) const {
     if (asks.secured()) {
         const std::string listed = tls_address_of(*options_, of);
-        return listed.empty() ? "" : address_for(asks.socket(), listed);
+        return listed.empty() ? "" : redirect_address(asks.socket(), listed);
     }
     const auto found = options_->client_peers.find(of);
-    if (found != options_->client_peers.end()) return address_for(asks.socket(), found->second);
-    return of == options_->id ? address_for(asks.socket(), options_->client) : "";
+    if (found != options_->client_peers.end())
+        return redirect_address(asks.socket(), found->second);
+    return of == options_->id ? redirect_address(asks.socket(), options_->client) : "";
 }
 
 template <class Node, class Server, class Session>
@@ -415,10 +416,10 @@ overview host<Node, Server, Session>::overview_for(const channel& asks) {
     made.program = program_;
     made.cluster_name = options_->cluster_name;
     made.directory = options_->data;
-    made.now = status();
+    made.status = status();
     made.free_bytes = metrics.counted.free_bytes.value();
     made.uptime = raftkit::monotonic_now() - begun_;
-    made.without_leader = view.since_leader_changed();
+    made.since_leader_changed = view.since_leader_changed();
     made.unix_ms = raftkit::unix_ms();
     made.removed = removed;
     made.join = first_start_.how;
@@ -432,7 +433,7 @@ overview host<Node, Server, Session>::overview_for(const channel& asks) {
         who.address = peer_address(each.id);
         who.client_address = client_address(each.id, asks);
         who.voter = each.role == raftkit::member_role::voter;
-        who.silent = view.is_silent(each.id, made.now);
+        who.unresponsive = view.is_unresponsive(each.id, made.status);
     }
     made.add_progress(sends);
     guard.describe(node.transport(), made);
@@ -443,7 +444,8 @@ template <class Node, class Server, class Session>
 void host<Node, Server, Session>::stop_now() {
     stop_asked_.drain();
     if (std::exchange(stopping_, true)) return;
-    lines().line("stopping by=%s", stopped_by.empty() ? ending_signal_name() : stopped_by.c_str());
+    lines().line("stopping by=%s",
+                 stopped_by.empty() ? terminating_signal_name() : stopped_by.c_str());
     loop.stop(raftkit::milliseconds(3900));
 }
 
@@ -451,11 +453,11 @@ void host<Node, Server, Session>::stop_now() {
 template <class Node, class Server, class Session>
 void host<Node, Server, Session>::forget(Session& who) {
     loop.unwatch(who);
-    who.who.leave();
+    who.who.on_disconnect();
     const auto found = std::find_if(sessions_.begin(), sessions_.end(),
                                     [&](const auto& each) { return each.get() == &who; });
     if (found == sessions_.end()) return;
-    memory_.change(who.counted, 0);
+    memory_.update(who.counted, 0);
     std::erase(to_flush_, &who);
     std::erase(parked_, &who);
     gone_.push_back(std::move(*found));
@@ -477,10 +479,10 @@ void host<Node, Server, Session>::welcome(channel client) {
 
 template <class Node, class Server, class Session>
 void host<Node, Server, Session>::accept(client_port& at) {
-    const bool strange = at.secured || guard.door.passwords.known() != nullptr;
+    const bool strange = at.secured || guard.auth.passwords.current_users() != nullptr;
     // Each stranger brings work with it, and those who are served go on in between.
     for (int burst = 0; burst < (strange ? 4 : 64); ++burst) {
-        if (strange && !guard.door.waiting.has_room(raftkit::monotonic_now()))
+        if (strange && !guard.auth.slots.can_admit(raftkit::monotonic_now()))
             return listen(at, false);
         auto next = raftkit::accept_tcp(at.listener);
         if (!next) {
@@ -493,14 +495,14 @@ void host<Node, Server, Session>::accept(client_port& at) {
         }
         if (!next->is_open()) return;
         if (limit_.is_exceeded_by(*next)) {
-            limit_.refuse(std::move(*next), at.secured ? "" : Session::when_full);
+            limit_.reject(std::move(*next), at.secured ? "" : Session::when_full);
             tell_refused(0);
             continue;
         }
         (void)raftkit::set_nodelay(*next);
-        keep_alive(*next, options_->keepalive_seconds);
+        enable_keepalive(*next, options_->keepalive_seconds);
         if (at.secured) {
-            guard.tls.shake_hands(std::move(*next));
+            guard.tls.start_handshake(std::move(*next));
         } else {
             welcome(channel(std::move(*next)));
         }
@@ -590,7 +592,7 @@ void host<Node, Server, Session>::look_after_clients(raftkit::instant now) {
             count_bytes(each);
         });
     }
-    if (memory_.is_stuck(now, raftkit::seconds(5))) evict(now);
+    if (memory_.over_limit_for(now, raftkit::seconds(5))) evict(now);
     memory_.trim_heap(now);
 }
 
@@ -607,12 +609,12 @@ void host<Node, Server, Session>::evict(raftkit::instant now) {
         if (!each.has_output()) held_without_output += each.counted;
     });
     const bool deadlocked = held_without_output > options_->client_memory ||
-                            memory_.is_stuck(now, raftkit::seconds(15));
+                            memory_.over_limit_for(now, raftkit::seconds(15));
     std::vector<Session*> stalled;
     each_session([&](Session& each) {
         // `idle_since` is updated only once a second. `active` covers the time since then.
         if (each.active || now - each.idle_since < raftkit::seconds(3)) return;
-        if (each.counted > buffer_kept && (each.has_output() || deadlocked))
+        if (each.counted > idle_buffer_bytes_max && (each.has_output() || deadlocked))
             stalled.push_back(&each);
     });
     std::sort(stalled.begin(), stalled.end(), [](const Session* one, const Session* other) {
@@ -656,7 +658,7 @@ void host<Node, Server, Session>::turn_end() {
     const bool held_up = waits && raftkit::monotonic_now() - begun_ > raftkit::seconds(1);
     if (held_up || waits_) waits_ = first_start_.look(now);
     if constexpr (requires(raftkit::node_id who) { server_->way_back_of(who); }) {
-        const raftkit::node_id lost = view().take_lost_member(options_->id);
+        const raftkit::node_id lost = view().take_wiped_member(options_->id);
         if (lost == now.self && now.role == raftkit::role_kind::leader && now.peer_count == 0) {
             lines().line(
                 "this node leads a single-node cluster, but another node remembers it with a "
@@ -677,12 +679,12 @@ void host<Node, Server, Session>::turn_end() {
             lines().line("%s", server_->removal_text().c_str());
     }
     if constexpr (requires(raftkit::node_id who) { server_->way_on_of(who); }) {
-        const raftkit::node_id small = view().take_small_limit();
+        const raftkit::node_id small = view().take_member_with_small_limit();
         if (small) lines().line("%s", server_->way_on_of(small).c_str());
     }
     const auto care = std::pair(now.care.waits_for, now.care.id);
     if (std::exchange(care_, care) != care && needs_operator(now.care))
-        lines().line("%s", care_text(now).c_str());
+        lines().line("%s", autopilot_text(now).c_str());
     serving = now.phase == raftkit::node_phase::serving;
     leading = now.role == raftkit::role_kind::leader;
     note_leader(now.leader);
@@ -698,7 +700,7 @@ void host<Node, Server, Session>::turn_end() {
     }
     work_until_ = {};
     gone_.clear();
-    if (!parked_.empty() && !server_->busy() && !memory_.crowded()) {
+    if (!parked_.empty() && !server_->busy() && !memory_.over_limit()) {
         unparking_.swap(parked_);
         for (Session* each : unparking_) {
             if (!each->gone()) each->unpark();
@@ -706,15 +708,15 @@ void host<Node, Server, Session>::turn_end() {
         unparking_.clear();
     }
     const raftkit::instant clock = raftkit::monotonic_now();
-    guard.door.waiting.end_late_ones(clock);
-    guard.tls.turn_end();
-    metrics_.turn_end(clock);
+    guard.auth.slots.evict_expired(clock);
+    guard.tls.after_iteration();
+    metrics_.after_iteration(clock);
     for (client_port& each : ports_) {
-        if (!each.listening && clock >= accept_again_ && guard.door.waiting.has_room(clock))
+        if (!each.listening && clock >= accept_again_ && guard.auth.slots.can_admit(clock))
             listen(each, true);
     }
     look_after_clients(clock);
-    snapshots_.turn_end();
+    snapshots_.after_iteration();
 }
 
 }  // namespace serving

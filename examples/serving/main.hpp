@@ -12,7 +12,7 @@
 #include <raftkit/io/clock.hpp>
 #include <raftkit/server_tools.hpp>
 
-#include "data_place.hpp"
+#include "data_directory.hpp"
 #include "new_user.hpp"
 #include "options.hpp"
 #include "signals.hpp"
@@ -40,7 +40,7 @@ int main_of(const program& of, const parsed& asked, const Options& values) {
             return print_new_user(name, asked.message, asked.want == wish::new_token);
         case wish::run: break;
     }
-    if (const std::string why = why_no_data_directory(values.data); !why.empty()) {
+    if (const std::string why = check_data_directory(values.data); !why.empty()) {
         std::fprintf(stderr, "%s %s: --data %s: %s\n",
                      raftkit::server_tools::utc_text(raftkit::unix_ms()).data(), name,
                      values.data.c_str(), why.c_str());
@@ -53,11 +53,11 @@ int main_of(const program& of, const parsed& asked, const Options& values) {
     // A start may take long, and nothing was promised yet: it ends as by a crash, which it is made
     // for.
     static std::atomic<bool> ending{false};
-    set_signals([](int signal) {
+    install_signal_handlers([](int signal) {
         Server* const to_stop = running.load();
         if (to_stop == nullptr) std::_Exit(0);
         if (ending.exchange(true)) return;
-        last_ending_signal = signal;
+        last_terminating_signal = signal;
         to_stop->ask_to_stop();
     });
     Server server(values);

@@ -5,31 +5,32 @@
 namespace serving {
 
 struct certificates::state {
-    bool asked_for;
+    bool tls_requested;
 };
 
-certificates::certificates(const options& of)
-    : state_(new state{of.protection.tls_port != 0 || of.protection.tls_cluster != "no" ||
-                       of.protection.names_tls_files()}) {}
+certificates::certificates(const options& opts)
+    : state_(new state{opts.protection.tls_port != 0 || opts.protection.tls_cluster != "no" ||
+                       opts.protection.names_tls_files()}) {}
 certificates::~certificates() = default;
 
-peer_transport certificates::transport(const raftkit::tcp_options& numbers) const {
-    return peer_transport(numbers);
+peer_transport certificates::transport(const raftkit::tcp_options& tcp) const {
+    return peer_transport(tcp);
 }
 std::string certificates::load() {
-    return state_->asked_for ? "--tls-*: this program was built without OpenSSL; install OpenSSL "
-                               "(apt install libssl-dev) and rebuild the program"
-                             : "";
+    return state_->tls_requested
+               ? "--tls-*: this program was built without OpenSSL; install OpenSSL "
+                 "(apt install libssl-dev) and rebuild the program"
+               : "";
 }
 raftkit::u64 certificates::generation() const { return 0; }
-std::vector<certificates::concern> certificates::concerns() const { return {}; }
-certificate_facts certificates::facts(const peer_transport&) const { return {}; }
+std::vector<certificates::warning> certificates::warnings() const { return {}; }
+tls_status certificates::status(const peer_transport&) const { return {}; }
 
-bool certificates::open(const loop_calls&, strangers&, const char*,
+bool certificates::open(const loop_handle&, unauthenticated_slots&, const char*,
                         const std::function<void(channel)>&) {
     return true;
 }
-void certificates::shake_hands(raftkit::tcp_socket) {}
-void certificates::turn_end() {}
+void certificates::start_handshake(raftkit::tcp_socket) {}
+void certificates::after_iteration() {}
 
 }  // namespace serving

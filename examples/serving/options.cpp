@@ -12,8 +12,8 @@
 #include "browser_rules.hpp"
 #include "config_file.hpp"
 #include "help_text.hpp"
-#include "numbers.hpp"
-#include "typed_text.hpp"
+#include "library_options.hpp"
+#include "pasted_text.hpp"
 
 namespace serving {
 
@@ -41,8 +41,9 @@ std::string without_blanks_around(const std::string& text) {
 }
 
 std::string not_this(const std::string& text) {
-    const std::string looks = misleading(text);
-    return "not '" + shown(text) + "'" + (looks.empty() ? "" : ", which contains " + looks);
+    const std::string looks = describe_lookalike(text);
+    return "not '" + escape_for_message(text) + "'" +
+           (looks.empty() ? "" : ", which contains " + looks);
 }
 
 std::string take_number(const std::string& text, u64 low, u64 high, u64& into) {
@@ -113,7 +114,8 @@ std::string take_milliseconds(const std::string& text, u64 low, raftkit::duratio
 }
 
 std::string take_range(options& into, const std::string& given) {
-    const std::string text = plain(given);  // a dash that a word processor made longer
+    const std::string text =
+        normalize_punctuation(given);  // a dash that a word processor made longer
     const std::size_t dash = text.find('-');
     if (dash == std::string::npos) return "expected MIN-MAX in milliseconds, " + not_this(text);
     raftkit::duration low, high;
@@ -152,16 +154,16 @@ std::string take_directory(const std::string& text, std::string& into) {
     if (!is_directory(text)) {
         const std::string end = " (if that really is the name, create the directory first)";
         if (const std::string left = left_by_shell(text); !left.empty())
-            return "the " + left + " in '" + shown(text) +
+            return "the " + left + " in '" + escape_for_message(text) +
                    "' was not expanded by a shell: write the full path" + end;
-        const std::vector<letter> all = letters_of(text);
-        for (const letter& each : {all.front(), all.back()}) {
+        const std::vector<character> all = split_characters(text);
+        for (const character& each : {all.front(), all.back()}) {
             if (each.is_space() && each.bytes.size() > 1)
-                return "the path '" + shown(text) + "' begins or ends with " +
-                       misleading(each.bytes) + end;
+                return "the path '" + escape_for_message(text) + "' begins or ends with " +
+                       describe_lookalike(each.bytes) + end;
         }
         if (all[0].is_quote())
-            return "the quotes in " + shown(text) +
+            return "the quotes in " + escape_for_message(text) +
                    " would become part of the directory name: leave them out" + end;
     }
     into = text;
@@ -173,7 +175,7 @@ std::string take_names(const std::string& text, std::vector<std::string>& into) 
     for (std::size_t at = 0; at <= text.size();) {
         const std::size_t comma = std::min(text.find(',', at), text.size());
         const std::string one = without_blanks_around(text.substr(at, comma - at));
-        into.push_back(known_name(one));
+        into.push_back(normalize_host_name(one));
         if (into.back().empty()) {
             return "expected host names without a port, such as db.example.com, or .example.com to "
                    "include all subdomains, " +
@@ -381,8 +383,8 @@ std::string take(const option_row& row, options& into, const std::string& value)
         return (each >= 0 && each < ' ' && each != '\t') || each == '\x7f';
     });
     if (control && !is_directory(value) && row.name != std::string_view("requirepass")) {
-        const std::string what = misleading(value);
-        return "the value '" + shown(value) + "' contains " +
+        const std::string what = describe_lookalike(value);
+        return "the value '" + escape_for_message(value) + "' contains " +
                (what.empty() ? "a control character: remove it" : what);
     }
     return row.take(into, value);
@@ -401,21 +403,22 @@ bool has_node(const std::string& directory) {
 // one must not begin without it; empty: it has none.
 std::string take_older_directory(const config_line& line, options& into, bool& taken) {
     taken = false;
-    const bool differs = line.as_written != line.value;
-    if (line.name != "data" || (!differs && line.why.empty()) || !has_node(line.as_written))
+    const bool differs = line.raw_value != line.value;
+    if (line.name != "data" || (!differs && line.why.empty()) || !has_node(line.raw_value))
         return {};
     if (line.why.empty() && has_node(line.value)) {
-        return "both " + shown(line.value) + " and " + shown(line.as_written) +
+        return "both " + escape_for_message(line.value) + " and " +
+               escape_for_message(line.raw_value) +
                " hold a node's data. Earlier versions used the second directory, whose name "
                "includes quotes or spaces. Rename the directory that does not belong to this node";
     }
     taken = true;
-    into.data = line.as_written;
+    into.data = line.raw_value;
     if (!line.why.empty()) return {};
-    advise(into, "data: using the directory " + shown(line.as_written) +
+    advise(into, "data: using the directory " + escape_for_message(line.raw_value) +
                      ", whose name includes the quotes or spaces from the configuration file; to "
                      "fix the name, stop the node and rename the directory to " +
-                     shown(line.value));
+                     escape_for_message(line.value));
     return {};
 }
 
@@ -425,12 +428,13 @@ void take_cluster_name(const option_row& row, options& into, const config_line& 
     const std::string why = line.why.empty() ? take(row, into, line.value) : line.why;
     into.cluster_name_given = true;
     into.cluster_name_refused = why.empty() ? "" : where + why;
-    const bool same = why.empty() && line.as_written == line.value;
-    into.older_cluster_name = same ? "" : line.as_written;
+    const bool same = why.empty() && line.raw_value == line.value;
+    into.older_cluster_name = same ? "" : line.raw_value;
 }
 
 std::string settle_cluster_name(options& values) {
-    if (!values.older_cluster_name.empty() && belongs_to(values, values.older_cluster_name)) {
+    if (!values.older_cluster_name.empty() &&
+        belongs_to_cluster(values, values.older_cluster_name)) {
         values.cluster_name = values.older_cluster_name;
         return {};
     }
@@ -453,7 +457,8 @@ std::string read_file(const program& of, const std::string& path,
     for (const config_line& line : file.lines) {
         const option_row* known = find(of, line.name);
         if (known == nullptr)
-            return where(line) + "unknown option '" + shown(line.name) + "'; see --help";
+            return where(line) + "unknown option '" + escape_for_message(line.name) +
+                   "'; see --help";
         const int before = std::exchange(last[known], line.number);
         if (before != 0 && given.count(line.name) == 0) {
             advise(into, path + ": " + line.name + " appears twice; line " +
@@ -532,8 +537,9 @@ std::string check(options& values) {
 }
 
 std::string unknown_word(const char* what, const std::string& word) {
-    const std::string looks = misleading(word);
-    return what + shown(word) + "'" + (looks.empty() ? "; see --help" : " contains " + looks);
+    const std::string looks = describe_lookalike(word);
+    return what + escape_for_message(word) + "'" +
+           (looks.empty() ? "; see --help" : " contains " + looks);
 }
 
 }  // namespace

@@ -7,9 +7,9 @@
 #include <raftkit/config.hpp>
 #include <raftkit/server_tools.hpp>
 
+#include "pasted_text.hpp"
 #include "readiness.hpp"
 #include "size_text.hpp"
-#include "typed_text.hpp"
 
 namespace serving {
 
@@ -18,11 +18,13 @@ using raftkit::u64;
 
 namespace {
 
-std::string json_number(u64 of) { return std::to_string(of); }
-std::string or_null(u64 of) { return of == raftkit::unmeasured ? "null" : json_number(of); }
-const char* or_false(bool of) { return of ? "true" : "false"; }
+std::string json_number(u64 value) { return std::to_string(value); }
+std::string json_number_or_null(u64 value) {
+    return value == raftkit::unmeasured ? "null" : json_number(value);
+}
+const char* json_bool(bool value) { return value ? "true" : "false"; }
 
-std::string list_of(const std::vector<u64>& ids) {
+std::string node_list_text(const std::vector<u64>& ids) {
     std::string text = ids.size() == 1 ? "Node " : "Nodes ";
     for (std::size_t at = 0; at < ids.size(); ++at)
         text += (at == 0 ? "" : at + 1 == ids.size() ? " and " : ", ") + json_number(ids[at]);
@@ -31,19 +33,19 @@ std::string list_of(const std::vector<u64>& ids) {
 
 // Uses the same threshold as the Prometheus alert in alerts.yml: the disk must have free space for
 // two snapshots and the log, plus 1 GB.
-bool disk_is_nearly_full(const overview& of) {
-    return of.free_bytes != raftkit::unmeasured &&
-           of.free_bytes < 2 * of.now.snapshot_bytes + of.now.log_bytes + 1'000'000'000;
+bool disk_is_nearly_full(const overview& view) {
+    return view.free_bytes != raftkit::unmeasured &&
+           view.free_bytes < 2 * view.status.snapshot_bytes + view.status.log_bytes + 1'000'000'000;
 }
 
-std::string start_text(const raftkit::node_status& now) {
+std::string startup_text(const raftkit::node_status& now) {
     if (now.phase == node_phase::needs_install)
         return "This node has no data yet and is waiting for a snapshot from the leader. ";
     std::string text = "This node is starting (" + std::string(name_of(now.phase)) + "). ";
-    const raftkit::recovery_progress& so_far = now.recovery;
-    if (so_far.entries_total != 0) {
-        text += "Log entries applied: " + json_number(so_far.entries) + " of " +
-                json_number(so_far.entries_total) + ". ";
+    const raftkit::recovery_progress& progress = now.recovery;
+    if (progress.entries_total != 0) {
+        text += "Log entries applied: " + json_number(progress.entries) + " of " +
+                json_number(progress.entries_total) + ". ";
     }
     return text;
 }
@@ -51,8 +53,8 @@ std::string start_text(const raftkit::node_status& now) {
 // Describes which members a new cluster is waiting for before it can bootstrap. A member that was
 // started with a different initial configuration is reported separately, because it does respond
 // and waiting for it would not help.
-std::string founding_text(const overview& of) {
-    const raftkit::node_status& now = of.now;
+std::string bootstrap_wait_text(const overview& view) {
+    const raftkit::node_status& now = view.status;
     std::vector<u64> missing;
     for (raftkit::u32 at = 0; at < now.waits_for_count; ++at) {
         if (now.waits_for[at] != now.differs) missing.push_back(now.waits_for[at].value);
@@ -60,50 +62,50 @@ std::string founding_text(const overview& of) {
     std::string text =
         "This node has no data yet. A new cluster starts only after every member has responded. ";
     if (!missing.empty()) {
-        text +=
-            list_of(missing) + (missing.size() == 1 ? " has" : " have") + " not responded yet. ";
+        text += node_list_text(missing) + (missing.size() == 1 ? " has" : " have") +
+                " not responded yet. ";
     }
     if (!now.differs) {
         return text +
                "If the cluster already exists, its members may be rejecting this node: see the "
                "warnings below. ";
     }
-    return text + raftkit::server_tools::other_cluster_text(now, of.join) + ". ";
+    return text + raftkit::server_tools::other_cluster_text(now, view.join) + ". ";
 }
 
 // Describes why the node cannot take part in the cluster at all. Returns "" if it can take part.
-std::string isolation_text(const overview& of) {
-    const raftkit::node_status& now = of.now;
-    if (now.waits_for_count != 0 && !now.leader) return founding_text(of);
+std::string isolation_text(const overview& view) {
+    const raftkit::node_status& now = view.status;
+    if (now.waits_for_count != 0 && !now.leader) return bootstrap_wait_text(view);
     if (now.awaits_founding && !now.leader) {
         return "This node is waiting for the command to bootstrap a cluster. If the cluster is "
                "new, " +
-               of.join.found +
+               view.join.found +
                " one node. If the cluster already exists, start its other members instead. ";
     }
-    if (of.removed) {
+    if (view.removed) {
         return "Node " + json_number(now.self.value) +
                " was removed from the cluster and receives no updates. See its log for the next "
                "steps. ";
     }
     if (now.care.waits_for == raftkit::member_care::wait::taken_back) return {};
     if (now.readiness == raftkit::node_readiness::state::not_added)
-        return "This node is waiting to be added to the cluster: " + of.join.add + ". ";
+        return "This node is waiting to be added to the cluster: " + view.join.add + ". ";
     if (now.leader) return {};
     return "This node has had no leader for " +
-           json_number(static_cast<u64>(of.without_leader.ns) / 1'000'000'000) +
+           json_number(static_cast<u64>(view.since_leader_changed.ns) / 1'000'000'000) +
            " s, so it cannot accept writes. ";
 }
 
 // Describes how many more voter failures the cluster can tolerate. Only a leader knows this.
-std::string spare_text(const raftkit::node_status& now) {
+std::string fault_tolerance_text(const raftkit::node_status& now) {
     if (now.spare_voters == 0) return "If one more voter fails, writes will stop. ";
     return "The cluster can tolerate " + json_number(now.spare_voters) +
            (now.spare_voters == 1 ? " more voter failure. " : " more voter failures. ");
 }
 
 // Names the members that still run version 0.1. Only a leader knows them.
-std::string release_text(const raftkit::node_status& now) {
+std::string old_version_text(const raftkit::node_status& now) {
     std::string ids;
     u64 count = 0;
     for (raftkit::u32 at = 0; at < now.peer_count; ++at) {
@@ -111,8 +113,8 @@ std::string release_text(const raftkit::node_status& now) {
             ids += (count++ == 0 ? "" : ", ") + json_number(now.peers[at].id.value);
     }
     if (count == 0) return {};
-    const std::string who = count == 1 ? "Node " + ids + " runs" : "Nodes " + ids + " run";
-    return who + " version 0.1" +
+    const std::string node = count == 1 ? "Node " + ids + " runs" : "Nodes " + ids + " run";
+    return node + " version 0.1" +
            (now.level > 1 ? ", which does not support feature level " + json_number(now.level) +
                                 " and must be upgraded. "
                           : ", so the feature level stays at 1 until all members are upgraded. ");
@@ -129,14 +131,14 @@ public:
         text += bracket;
         return *this;
     }
-    // `plain` is a JSON literal, such as a number, true or null.
-    json_writer& add(const char* name, const std::string& plain) {
+    // `literal` is a JSON literal, such as a number, true or null.
+    json_writer& add(const char* name, const std::string& literal) {
         begin(name);
-        text += plain;
+        text += literal;
         return *this;
     }
-    json_writer& say(const char* name, std::string_view of) {
-        return add(name, '"' + json_text(of) + '"');
+    json_writer& add_string(const char* name, std::string_view value) {
+        return add(name, '"' + json_text(value) + '"');
     }
     std::string text;
 
@@ -157,21 +159,22 @@ const overview::member* overview::find(raftkit::node_id id) const {
 
 void overview::add_progress(const snapshot_sends& sends) {
     for (member& each : members) {
-        if (each.id != now.self) continue;
-        each.match = now.last.value;
-        if (now.role == raftkit::role_kind::leader) each.lag = 0;
+        if (each.id != status.self) continue;
+        each.match = status.last.value;
+        if (status.role == raftkit::role_kind::leader) each.lag = 0;
     }
-    const raftkit::snapshot_activity& here = now.snapshot_work;
-    if (here.phase != raftkit::snapshot_phase::idle) {
-        const char* const what = here.phase == raftkit::snapshot_phase::waiting     ? "wait"
-                                 : here.phase == raftkit::snapshot_phase::saving    ? "save"
-                                 : here.phase == raftkit::snapshot_phase::receiving ? "receive"
-                                                                                    : "restore";
-        transfers.push_back(
-            {what, here.source, here.id.at.index.value, here.bytes, here.bytes_total});
+    const raftkit::snapshot_activity& local_work = status.snapshot_work;
+    if (local_work.phase != raftkit::snapshot_phase::idle) {
+        const char* const what = local_work.phase == raftkit::snapshot_phase::waiting  ? "wait"
+                                 : local_work.phase == raftkit::snapshot_phase::saving ? "save"
+                                 : local_work.phase == raftkit::snapshot_phase::receiving
+                                     ? "receive"
+                                     : "restore";
+        transfers.push_back({what, local_work.source, local_work.id.at.index.value,
+                             local_work.bytes, local_work.bytes_total});
     }
-    for (raftkit::u32 at = 0; at < now.peer_count; ++at) {
-        const raftkit::core::peer_status& peer = now.peers[at];
+    for (raftkit::u32 at = 0; at < status.peer_count; ++at) {
+        const raftkit::core::peer_status& peer = status.peers[at];
         const auto known = std::find_if(members.begin(), members.end(),
                                         [&](const member& each) { return each.id == peer.id; });
         if (known != members.end()) {
@@ -179,34 +182,34 @@ void overview::add_progress(const snapshot_sends& sends) {
             known->lag = peer.lag;
         }
         if (peer.mode != raftkit::core::peer_mode::snapshotting) continue;
-        if (const raftkit::snapshot_progress* so_far = sends.find(peer.id)) {
-            transfers.push_back({"send", peer.id, so_far->id.at.index.value, so_far->bytes,
-                                 so_far->bytes_total, so_far->waits});
+        if (const raftkit::snapshot_progress* progress = sends.find(peer.id)) {
+            transfers.push_back({"send", peer.id, progress->id.at.index.value, progress->bytes,
+                                 progress->bytes_total, progress->waits});
         } else {  // no progress report yet; assume that the newest snapshot is being sent
             transfers.push_back(
-                {"send", peer.id, now.newest_snapshot.at.index.value, 0, now.snapshot_bytes});
+                {"send", peer.id, status.newest_snapshot.at.index.value, 0, status.snapshot_bytes});
         }
     }
 }
 
-std::string care_text(const raftkit::node_status& now) {
+std::string autopilot_text(const raftkit::node_status& now) {
     using enum raftkit::member_care::wait;
-    const std::string node = list_of({now.care.id.value});
-    const std::string emptied = node + " has a wiped data directory and is asking to rejoin";
+    const std::string node = node_list_text({now.care.id.value});
+    const std::string wiped = node + " has a wiped data directory and is asking to rejoin";
     switch (now.care.waits_for) {
         case nothing: return {};
         case majority:
             return "Automatic membership changes are paused until a quorum of voters responds.";
         case option:
-            return emptied +
+            return wiped +
                    ", but the leader runs without --heal yes. Restart the leader with --heal yes, "
                    "or remove the wiped node and add it again after the removal has succeeded.";
         case level:
-            return emptied +
+            return wiped +
                    ", but automatic rejoining needs feature level 2. Remove the wiped node and add "
                    "it again, then raise the feature level.";
         case silence:
-            return emptied +
+            return wiped +
                    ". The leader will re-add it once no node with the old data directory has "
                    "responded for a while.";
         case removal:
@@ -224,41 +227,43 @@ std::string care_text(const raftkit::node_status& now) {
     return {};
 }
 
-bool needs_operator(const raftkit::member_care::status& care) {
+bool needs_operator(const raftkit::member_care::status& autopilot) {
     using enum raftkit::member_care::wait;
-    return care.waits_for == option || care.waits_for == level || care.waits_for == stand_by;
+    return autopilot.waits_for == option || autopilot.waits_for == level ||
+           autopilot.waits_for == stand_by;
 }
 
-verdict judge(const overview& of) {
-    verdict made;
-    const auto add = [&](health how, const std::string& text) {
-        made.how = std::max(made.how, how);
-        made.text += text;
+health_report assess_health(const overview& view) {
+    health_report report;
+    const auto add = [&](health severity, const std::string& text) {
+        report.severity = std::max(report.severity, severity);
+        report.text += text;
     };
-    const raftkit::node_status& now = of.now;
-    const bool leads = now.role == raftkit::role_kind::leader;
-    std::vector<u64> silent, late;
+    const raftkit::node_status& now = view.status;
+    const bool is_leader = now.role == raftkit::role_kind::leader;
+    std::vector<u64> unresponsive, receiving;
     std::string waiting;
     bool installs = false;
     // The autopilot (automatic membership management) has its own message about the member that it
     // is handling, so that member is not also listed as unresponsive. The exception is a member
     // that should be catching up, because it might never respond.
     const bool explained = now.care.waits_for != raftkit::member_care::wait::catching_up;
-    for (const overview::member& each : of.members) {
-        if (each.silent && !(explained && each.id == now.care.id)) silent.push_back(each.id.value);
+    for (const overview::member& each : view.members) {
+        if (each.unresponsive && !(explained && each.id == now.care.id))
+            unresponsive.push_back(each.id.value);
     }
-    for (const overview::transfer& each : of.transfers) {
-        const std::string_view what = each.what;
-        const overview::member* const peer = of.find(each.peer);
-        if (each.waits) {
-            waiting += list_of({each.peer.value}) +
-                       " is waiting for a snapshot: " + to_string(each.waits) + ". ";
-        } else if (what == "send" && peer != nullptr && !peer->silent) {
-            late.push_back(each.peer.value);
+    for (const overview::transfer& each : view.transfers) {
+        const std::string_view what = each.activity;
+        const overview::member* const peer = view.find(each.peer);
+        if (each.wait_reason) {
+            waiting += node_list_text({each.peer.value}) +
+                       " is waiting for a snapshot: " + to_string(each.wait_reason) + ". ";
+        } else if (what == "send" && peer != nullptr && !peer->unresponsive) {
+            receiving.push_back(each.peer.value);
         }
         installs |= what == "receive" || what == "restore";
     }
-    if (const std::string isolated = isolation_text(of); !isolated.empty()) {
+    if (const std::string isolated = isolation_text(view); !isolated.empty()) {
         add(health::problem, isolated);
     } else if (!now.ready() && now.phase == node_phase::serving) {
         add(health::warning, "This node is not ready: " + std::string(why_not_ready(now)) + ". ");
@@ -268,23 +273,24 @@ verdict judge(const overview& of) {
             "This node's state differs from the leader's. See this node's log for the next "
             "steps. ");
     }
-    if (now.phase != node_phase::serving) add(health::warning, start_text(now));
-    if (!silent.empty() && now.waits_for_count == 0) {
+    if (now.phase != node_phase::serving) add(health::warning, startup_text(now));
+    if (!unresponsive.empty() && now.waits_for_count == 0) {
         add(health::warning,
-            list_of(silent) + (silent.size() == 1
-                                   ? " is not responding. Check that it is running. "
-                                   : " are not responding. Check that they are running. "));
+            node_list_text(unresponsive) +
+                (unresponsive.size() == 1 ? " is not responding. Check that it is running. "
+                                          : " are not responding. Check that they are running. "));
     }
-    if (const std::string care = care_text(now); !care.empty()) add(health::warning, care + " ");
-    if (now.voters_away != 0 && now.ready() && !leads) {
+    if (const std::string autopilot = autopilot_text(now); !autopilot.empty())
+        add(health::warning, autopilot + " ");
+    if (now.voters_away != 0 && now.ready() && !is_leader) {
         add(health::warning,
             "A member is still waiting to be promoted to voter. See the leader's status page "
             "before you stop a voter. ");
     }
-    if (!late.empty()) {
-        add(health::warning, list_of(late) +
-                                 (late.size() == 1 ? " is receiving a snapshot and stores"
-                                                   : " are receiving a snapshot and store") +
+    if (!receiving.empty()) {
+        add(health::warning, node_list_text(receiving) +
+                                 (receiving.size() == 1 ? " is receiving a snapshot and stores"
+                                                        : " are receiving a snapshot and store") +
                                  " no new entries until the transfer completes. ");
     }
     if (!waiting.empty()) add(health::warning, waiting);
@@ -293,113 +299,121 @@ verdict judge(const overview& of) {
             "This node is installing a snapshot. Its data is stale until the installation "
             "completes. ");
     }
-    const std::string releases = release_text(now);
-    if (now.level > 1 && !releases.empty()) add(health::warning, releases);
-    if (made.how != health::ok && leads) add(health::warning, spare_text(now));
-    if (disk_is_nearly_full(of)) {
-        add(health::warning, "The disk is nearly full: " + size_text(of.free_bytes) +
+    const std::string old_versions = old_version_text(now);
+    if (now.level > 1 && !old_versions.empty()) add(health::warning, old_versions);
+    if (report.severity != health::ok && is_leader) add(health::warning, fault_tolerance_text(now));
+    if (disk_is_nearly_full(view)) {
+        add(health::warning, "The disk is nearly full: " + size_text(view.free_bytes) +
                                  " free, which may not be enough for the next snapshots. ");
     }
-    for (const std::string& each : of.protection.pressing)
+    for (const std::string& each : view.protection.urgent_warnings)
         add(health::warning, "Security: " + each + ". ");
-    if (made.how == health::ok) {
-        made.text =
-            of.members.size() < 2
+    if (report.severity == health::ok) {
+        report.text =
+            view.members.size() < 2
                 ? "This node is running. It is the only member, so its data is not replicated. "
-                : "All " + json_number(of.members.size()) + " members are responding. ";
-        if (leads && of.members.size() > 1 && now.spare_voters != 0)
-            made.text += "The cluster can tolerate " + json_number(now.spare_voters) +
-                         (now.spare_voters == 1 ? " voter failure. " : " voter failures. ");
+                : "All " + json_number(view.members.size()) + " members are responding. ";
+        if (is_leader && view.members.size() > 1 && now.spare_voters != 0)
+            report.text += "The cluster can tolerate " + json_number(now.spare_voters) +
+                           (now.spare_voters == 1 ? " voter failure. " : " voter failures. ");
     }
-    if (now.level == 1) made.text += releases;
+    if (now.level == 1) report.text += old_versions;
     if (now.holds_overwritten_raise) {
-        made.text +=
+        report.text +=
             "Version 0.1 cannot open this node's data directory until the log has been compacted. ";
     }
-    made.text.pop_back();
-    return made;
+    report.text.pop_back();
+    return report;
 }
 
-const char* role_of(const overview& of, const overview::member& who) {
-    if (who.id == of.now.leader) return "leader";
-    return who.voter ? "follower" : "learner";
+const char* role_of(const overview& view, const overview::member& node) {
+    if (node.id == view.status.leader) return "leader";
+    return node.voter ? "follower" : "learner";
 }
 
 std::string json_text(std::string_view text) {
-    std::string made;
-    for (const letter& each : letters_of(text)) {
+    std::string out;
+    for (const character& each : split_characters(text)) {
         const auto byte = static_cast<unsigned char>(each.bytes[0]);
-        if (each.kind == letter_kind::not_utf8) {
-            made += "\\ufffd";
+        if (each.kind == character_kind::not_utf8) {
+            out += "\\ufffd";
             // '<' is escaped too, so that the JSON can be embedded in HTML.
         } else if (byte < 0x20 || byte == 0x7f || byte == '<') {
             char code[8];
             std::snprintf(code, sizeof code, "\\u%04x", byte);
-            made += code;
+            out += code;
         } else {
-            if (byte == '"' || byte == '\\') made += '\\';
-            made += each.bytes;
+            if (byte == '"' || byte == '\\') out += '\\';
+            out += each.bytes;
         }
     }
-    return made;
+    return out;
 }
 
-std::string overview_json(const overview& of) {
-    const raftkit::node_status& now = of.now;
-    const verdict found = judge(of);
+std::string overview_json(const overview& view) {
+    const raftkit::node_status& now = view.status;
+    const health_report report = assess_health(view);
     char cluster[20];
     std::snprintf(cluster, sizeof cluster, "%016llx", static_cast<unsigned long long>(now.cluster));
     json_writer out;
     out.open();
-    out.say("state", name_of(found.how)).say("summary", found.text);
-    out.say("time", raftkit::server_tools::utc_text(of.unix_ms).data());
-    out.say("program", of.program).say("version", RAFTKIT_VERSION_STRING);
-    out.open("cluster").say("name", of.cluster_name).say("id", cluster).close();
-    out.open("node").add("id", json_number(now.self.value)).say("role", name_of(now.role));
-    out.say("phase", name_of(now.phase)).add("term", json_number(now.term.value));
+    out.add_string("state", name_of(report.severity)).add_string("summary", report.text);
+    out.add_string("time", raftkit::server_tools::utc_text(view.unix_ms).data());
+    out.add_string("program", view.program).add_string("version", RAFTKIT_VERSION_STRING);
+    out.open("cluster").add_string("name", view.cluster_name).add_string("id", cluster).close();
+    out.open("node").add("id", json_number(now.self.value)).add_string("role", name_of(now.role));
+    out.add_string("phase", name_of(now.phase)).add("term", json_number(now.term.value));
     out.add("leader", now.leader ? json_number(now.leader.value) : "null");
     out.add("first_log_index", json_number(now.first.value));
     out.add("last_log_index", json_number(now.last.value));
     out.add("commit_index", json_number(now.commit.value));
     out.add("applied_index", json_number(now.applied.value));
-    const bool leads = now.role == raftkit::role_kind::leader;
-    out.add("spare_voters", leads ? json_number(now.spare_voters) : "null");
-    out.add("level", json_number(now.level)).add("keyed_requests", or_false(now.keyed));
+    const bool is_leader = now.role == raftkit::role_kind::leader;
+    out.add("spare_voters", is_leader ? json_number(now.spare_voters) : "null");
+    out.add("level", json_number(now.level)).add("keyed_requests", json_bool(now.keyed));
     out.add("voters_away", json_number(now.voters_away));
-    out.say("care_waits_for", name_of(now.care.waits_for));
-    out.add("ready", or_false(now.ready())).say("readiness", name_of(now.readiness));
-    out.add("uptime_seconds", json_number(static_cast<u64>(of.uptime.ns) / 1'000'000'000)).close();
+    out.add_string("care_waits_for", name_of(now.care.waits_for));
+    out.add("ready", json_bool(now.ready())).add_string("readiness", name_of(now.readiness));
+    out.add("uptime_seconds", json_number(static_cast<u64>(view.uptime.ns) / 1'000'000'000))
+        .close();
     out.open("members", '[');
-    for (const overview::member& each : of.members) {
-        out.open().add("id", json_number(each.id.value)).say("role", role_of(of, each));
-        out.add("voter", or_false(each.voter)).add("silent", or_false(each.silent));
-        out.add("match_index", or_null(each.match)).add("lag", or_null(each.lag));
-        out.say("address", each.address).say("client_address", each.client_address).close();
+    for (const overview::member& each : view.members) {
+        out.open().add("id", json_number(each.id.value)).add_string("role", role_of(view, each));
+        out.add("voter", json_bool(each.voter)).add("silent", json_bool(each.unresponsive));
+        out.add("match_index", json_number_or_null(each.match))
+            .add("lag", json_number_or_null(each.lag));
+        out.add_string("address", each.address)
+            .add_string("client_address", each.client_address)
+            .close();
     }
     out.close(']').open("snapshots");
     out.add("index", json_number(now.newest_snapshot.at.index.value));
     out.add("bytes", json_number(now.snapshot_bytes)).add("kept", json_number(now.snapshots_kept));
     out.open("under_way", '[');
-    for (const overview::transfer& each : of.transfers) {
-        out.open().say("what", each.what);
+    for (const overview::transfer& each : view.transfers) {
+        out.open().add_string("what", each.activity);
         out.add("peer", each.peer ? json_number(each.peer.value) : "null");
         out.add("index", json_number(each.index)).add("bytes", json_number(each.bytes));
-        if (each.waits) out.say("waits", to_string(each.waits));
+        if (each.wait_reason) out.add_string("waits", to_string(each.wait_reason));
         out.add("bytes_total", each.bytes_total != 0 ? json_number(each.bytes_total) : "null")
             .close();
     }
     out.close(']').close();
-    out.open("disk").say("directory", of.directory).add("free_bytes", or_null(of.free_bytes));
+    out.open("disk")
+        .add_string("directory", view.directory)
+        .add("free_bytes", json_number_or_null(view.free_bytes));
     out.add("log_bytes", json_number(now.log_bytes)).close();
-    out.open("protection").say("peers", of.protection.peers).say("clients", of.protection.clients);
+    out.open("protection")
+        .add_string("peers", view.protection.peers)
+        .add_string("clients", view.protection.clients);
     out.open("certificates", '[');
-    for (const auto& [file, ends] : of.protection.certificates)
-        out.open().say("file", file).say("ends", ends).close();
+    for (const auto& [file, expiry] : view.protection.certificates)
+        out.open().add_string("file", file).add_string("ends", expiry).close();
     out.close(']').open("open_to_all", '[');
-    for (const std::string& each : of.protection.open) out.say(nullptr, each);
+    for (const std::string& each : view.protection.open_ports) out.add_string(nullptr, each);
     out.close(']').close();
     out.open("warnings", '[');
-    for (const std::string& each : of.warnings) out.say(nullptr, each);
+    for (const std::string& each : view.warnings) out.add_string(nullptr, each);
     return out.close(']').close().text + "\n";
 }
 

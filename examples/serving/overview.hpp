@@ -21,63 +21,65 @@ struct overview {
         /// `client_address` is empty if it is not configured.
         std::string address, client_address;
         bool voter = true;
-        bool silent = false;  ///< Whether the member is unresponsive, as far as this node can tell.
+        bool unresponsive =
+            false;  ///< Whether the member is unresponsive, as far as this node can tell.
         /// The match index and the lag in entries. Only a leader knows them for other members.
         raftkit::u64 match = raftkit::unmeasured, lag = raftkit::unmeasured;
     };
     /// A snapshot that is being saved, transferred or restored.
     struct transfer {
-        const char* what = "";
+        const char* activity = "";
         raftkit::node_id peer;  ///< The node that sends the snapshot to this one, or receives it.
         raftkit::u64 index = 0, bytes = 0;
         raftkit::u64 bytes_total = 0;  ///< The total size, or 0 if it is not known yet.
-        raftkit::error waits{};        ///< Why the transfer has not started, if it is waiting.
+        raftkit::error wait_reason{};  ///< Why the transfer has not started, if it is waiting.
     };
 
     std::string program, cluster_name, directory;
-    raftkit::node_status now;
+    raftkit::node_status status;
     std::vector<member> members;
     std::vector<transfer> transfers;
     raftkit::u64 free_bytes = raftkit::unmeasured;
-    raftkit::duration uptime{}, without_leader{};
+    raftkit::duration uptime{}, since_leader_changed{};
     raftkit::i64 unix_ms = 0;
     std::vector<std::string> warnings;  ///< Recent warnings from the node's log, newest first.
     bool removed = false;               ///< Whether this node was removed from the cluster.
     bool secured = false;               ///< Whether the requesting client uses TLS.
-    struct protected_by {
+    struct security_summary {
         std::string peers, clients;
         /// The path and the expiry time of each certificate file.
         std::vector<std::pair<std::string, std::string>> certificates;
-        std::vector<std::string> open;      ///< One sentence for each unprotected port.
-        std::vector<std::string> pressing;  ///< Problems that will soon lock out peers or clients.
+        std::vector<std::string> open_ports;  ///< One sentence for each unprotected port.
+        std::vector<std::string>
+            urgent_warnings;  ///< Problems that will soon lock out peers or clients.
     } protection;
     raftkit::server_tools::join_steps join;  ///< Instructions for adding this node to a cluster.
 
     const member* find(raftkit::node_id id) const;
-    /// Fills in the replication progress and `transfers`. Requires that `now` and `members` are
+    /// Fills in the replication progress and `transfers`. Requires that `status` and `members` are
     /// set.
     void add_progress(const snapshot_sends& sends);
 };
 
 enum class health : raftkit::u8 { ok, warning, problem };
-constexpr const char* name_of(health how) {
-    return how == health::ok ? "ok" : how == health::warning ? "warning" : "problem";
+constexpr const char* name_of(health severity) {
+    return severity == health::ok ? "ok" : severity == health::warning ? "warning" : "problem";
 }
-struct verdict {
-    health how = health::ok;
+struct health_report {
+    health severity = health::ok;
     std::string text;  ///< Sentences that describe the problems and their consequences.
 };
 /// Assesses the health of the node and its cluster.
-verdict judge(const overview& of);
+health_report assess_health(const overview& view);
 
 /// Describes what the autopilot (automatic membership management) is waiting for, or returns "" if
 /// it is not waiting.
-std::string care_text(const raftkit::node_status& now);
-bool needs_operator(const raftkit::member_care::status& care);
+std::string autopilot_text(const raftkit::node_status& now);
+bool needs_operator(const raftkit::member_care::status& autopilot);
 
-const char* role_of(const overview& of, const overview::member& who);
+const char* role_of(const overview& view, const overview::member& node);
 
-std::string overview_json(const overview& of);
+std::string overview_json(const overview& view);
 /// Escapes text for a JSON string, without adding quotes. Invalid UTF-8 becomes U+FFFD.
 std::string json_text(std::string_view text);
 

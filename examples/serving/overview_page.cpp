@@ -6,8 +6,8 @@
 #include <raftkit/server_tools.hpp>
 
 #include "member_changes.hpp"
+#include "pasted_text.hpp"
 #include "size_text.hpp"
-#include "typed_text.hpp"
 
 namespace serving {
 
@@ -125,8 +125,8 @@ setTimeout(again, seconds * 1000);
 )js";
 
 // The icon shows the health by its shape as well as by its colour.
-constexpr const char* icon_of(health how) {
-    switch (how) {
+constexpr const char* icon_of(health security) {
+    switch (security) {
         case health::ok: return "%3Ccircle cx='8' cy='8' r='6' fill='%232e9e4f'/%3E";
         case health::warning: return "%3Cpath d='M8 1l7 14H1z' fill='%23e08a00'/%3E";
         case health::problem: return "%3Cpath d='M2 2h12v12H2z' fill='%23d92b2b'/%3E";
@@ -134,8 +134,8 @@ constexpr const char* icon_of(health how) {
     return "";
 }
 
-std::string number(u64 of) { return std::to_string(of); }
-std::string or_dash(u64 of) { return of == raftkit::unmeasured ? "–" : number(of); }
+std::string number(u64 value) { return std::to_string(value); }
+std::string number_or_dash(u64 value) { return value == raftkit::unmeasured ? "–" : number(value); }
 
 std::string duration_text(u64 seconds) {
     const u64 days = seconds / 86400, hours = seconds / 3600, minutes = seconds / 60;
@@ -144,20 +144,20 @@ std::string duration_text(u64 seconds) {
     return minutes != 0 ? number(minutes) + " min" : number(seconds) + " s";
 }
 
-std::string fact(const char* name, const std::string& html, const char* kind = "") {
+std::string definition_item(const char* name, const std::string& html, const char* kind = "") {
     return "<div" + std::string(kind) + "><dt>" + name + "</dt><dd>" + html + "</dd></div>\n";
 }
 
 // Returns the member's name, as a link to its status page if its address is known.
-std::string link_to(const overview& of, const overview::member& who) {
-    std::string name = "node " + number(who.id.value);
-    if (who.id == of.now.self) return name + " (this node)";
-    if (who.client_address.empty()) return name;
-    return (of.secured ? "<a href=\"https://" : "<a href=\"http://") +
-           html_text(who.client_address) + std::string(overview_path) + "\">" + name + "</a>";
+std::string link_to(const overview& view, const overview::member& member) {
+    std::string name = "node " + number(member.id.value);
+    if (member.id == view.status.self) return name + " (this node)";
+    if (member.client_address.empty()) return name;
+    return (view.secured ? "<a href=\"https://" : "<a href=\"http://") +
+           escape_html(member.client_address) + std::string(overview_path) + "\">" + name + "</a>";
 }
 
-std::string members_part(const overview& of) {
+std::string members_section(const overview& view) {
     std::string text =
         "<h2 id=\"members\">Members</h2>\n<div class=\"wide\" tabindex=\"0\" role=\"region\" "
         "aria-labelledby=\"members\"><table>\n<thead><tr><th scope=\"col\">Node</th><th "
@@ -165,110 +165,123 @@ std::string members_part(const overview& of) {
         "class=\"number\">Lag</th><th scope=\"col\" class=\"number\">Match index</th><th "
         "scope=\"col\">Peer address</th><th scope=\"col\">Client "
         "address</th></tr></thead>\n<tbody>\n";
-    for (const overview::member& each : of.members) {
+    for (const overview::member& each : view.members) {
         // A pre-candidate is shown as "candidate", because the longer word is too wide for a phone.
-        const bool asks = of.now.role == raftkit::role_kind::candidate ||
-                          of.now.role == raftkit::role_kind::pre_candidate;
-        const char* const role = asks && each.id == of.now.self ? "candidate" : role_of(of, each);
-        text +=
-            "<tr><td>" + link_to(of, each) + "</td><td>" + (each.silent ? "<b>silent</b>" : "up") +
-            "</td><td>" + role + "</td><td class=\"number\">" + or_dash(each.lag) +
-            "</td><td class=\"number\" data-name=\"Match index\">" + or_dash(each.match) +
-            "</td><td data-name=\"Peer address\">" + html_text(each.address) +
-            "</td><td data-name=\"Client address\">" +
-            (each.client_address.empty() ? "–" : html_text(each.client_address)) + "</td></tr>\n";
+        const bool campaigning = view.status.role == raftkit::role_kind::candidate ||
+                                 view.status.role == raftkit::role_kind::pre_candidate;
+        const char* const role =
+            campaigning && each.id == view.status.self ? "candidate" : role_of(view, each);
+        text += "<tr><td>" + link_to(view, each) + "</td><td>" +
+                (each.unresponsive ? "<b>silent</b>" : "up") + "</td><td>" + role +
+                "</td><td class=\"number\">" + number_or_dash(each.lag) +
+                "</td><td class=\"number\" data-name=\"Match index\">" +
+                number_or_dash(each.match) + "</td><td data-name=\"Peer address\">" +
+                escape_html(each.address) + "</td><td data-name=\"Client address\">" +
+                (each.client_address.empty() ? "–" : escape_html(each.client_address)) +
+                "</td></tr>\n";
     }
     text += "</tbody></table></div>\n";
-    const overview::member* leader = of.find(of.now.leader);
-    if (leader != nullptr && leader->id != of.now.self) {
+    const overview::member* leader = view.find(view.status.leader);
+    if (leader != nullptr && leader->id != view.status.self) {
         text +=
             "<p class=\"quiet\">Only the leader knows the replication progress of the other "
             "members: see " +
-            link_to(of, *leader) + ".</p>\n";
+            link_to(view, *leader) + ".</p>\n";
     }
     return text;
 }
 
-std::string node_part(const overview& of) {
-    const raftkit::node_status& now = of.now;
-    return "<h2>This node</h2>\n<dl>\n" + fact("Role", name_of(now.role)) +
-           fact("Term", number(now.term.value)) +
-           fact("Leader", now.leader ? "node " + number(now.leader.value) : "unknown") +
-           fact("Phase", name_of(now.phase)) + fact("Commit index", number(now.commit.value)) +
-           fact("Applied index", number(now.applied.value)) +
-           fact("Log entries", now.last < now.first
-                                   ? "empty"
-                                   : number(now.first.value) + " to " + number(now.last.value)) +
-           fact("Uptime", duration_text(static_cast<u64>(of.uptime.ns) / 1'000'000'000)) +
-           fact("Feature level",
-                number(now.level) + (now.level == 1 && now.last ? " (compatible with 0.1)" : "")) +
-           fact("Cluster id", cluster_id_text(now.cluster)) + "</dl>\n";
+std::string node_section(const overview& view) {
+    const raftkit::node_status& now = view.status;
+    return "<h2>This node</h2>\n<dl>\n" + definition_item("Role", name_of(now.role)) +
+           definition_item("Term", number(now.term.value)) +
+           definition_item("Leader", now.leader ? "node " + number(now.leader.value) : "unknown") +
+           definition_item("Phase", name_of(now.phase)) +
+           definition_item("Commit index", number(now.commit.value)) +
+           definition_item("Applied index", number(now.applied.value)) +
+           definition_item("Log entries", now.last < now.first ? "empty"
+                                                               : number(now.first.value) + " to " +
+                                                                     number(now.last.value)) +
+           definition_item("Uptime",
+                           duration_text(static_cast<u64>(view.uptime.ns) / 1'000'000'000)) +
+           definition_item(
+               "Feature level",
+               number(now.level) + (now.level == 1 && now.last ? " (compatible with 0.1)" : "")) +
+           definition_item("Cluster id", cluster_id_text(now.cluster)) + "</dl>\n";
 }
 
-std::string words_of(const overview::transfer& of) {
-    const std::string_view what = of.what;
-    const std::string peer = "node " + number(of.peer.value);
-    if (what == "send") return (of.waits ? "waiting to be sent to " : "being sent to ") + peer;
+std::string activity_text(const overview::transfer& transfer) {
+    const std::string_view what = transfer.activity;
+    const std::string peer = "node " + number(transfer.peer.value);
+    if (what == "send")
+        return (transfer.wait_reason ? "waiting to be sent to " : "being sent to ") + peer;
     if (what == "receive") return "being received from " + peer;
     if (what == "restore") return "being restored on this node";
     return what == "wait" ? "waiting to be saved" : "being saved on this node";
 }
 
-std::string snapshots_part(const overview& of) {
+std::string snapshots_section(const overview& view) {
     std::string text = "<h2 id=\"snapshots\">Snapshots in progress</h2>\n";
-    if (of.transfers.empty()) return text + "<p class=\"quiet\">None.</p>\n";
+    if (view.transfers.empty()) return text + "<p class=\"quiet\">None.</p>\n";
     text +=
         "<div class=\"wide\" tabindex=\"0\" role=\"region\" "
         "aria-labelledby=\"snapshots\"><table>\n<thead><tr><th scope=\"col\">Activity</th><th "
         "scope=\"col\">Progress</th><th scope=\"col\" "
         "class=\"number\">Index</th></tr></thead>\n<tbody>\n";
-    for (const overview::transfer& each : of.transfers) {
-        const std::string words = words_of(each);
+    for (const overview::transfer& each : view.transfers) {
+        const std::string activity = activity_text(each);
         std::string done = size_text(each.bytes);
         if (each.bytes_total != 0) {
             const u64 percent = static_cast<u64>(
                 100.0 * static_cast<double>(std::min(each.bytes, each.bytes_total)) /
                 static_cast<double>(each.bytes_total));
-            done = "<progress max=\"100\" value=\"" + number(percent) + "\" aria-label=\"" + words +
-                   "\"></progress> " + number(percent) + " % of " + size_text(each.bytes_total);
+            done = "<progress max=\"100\" value=\"" + number(percent) + "\" aria-label=\"" +
+                   activity + "\"></progress> " + number(percent) + " % of " +
+                   size_text(each.bytes_total);
         }
-        text += "<tr><td>" + words + "</td><td>" + done +
+        text += "<tr><td>" + activity + "</td><td>" + done +
                 "</td><td class=\"number\" data-name=\"Index\">" + number(each.index) +
                 "</td></tr>\n";
     }
     return text + "</tbody></table></div>\n";
 }
 
-std::string disk_part(const overview& of) {
-    const raftkit::node_status& now = of.now;
+std::string disk_section(const overview& view) {
+    const raftkit::node_status& now = view.status;
     const u64 newest = now.newest_snapshot.at.index.value;
-    const std::string free = of.free_bytes == raftkit::unmeasured ? "–" : size_text(of.free_bytes);
-    return "<h2>Disk</h2>\n<dl>\n" + fact("Free space", free) +
-           fact("Log size", size_text(now.log_bytes)) +
-           fact("Newest snapshot", newest == 0 ? "none" : size_text(now.snapshot_bytes)) +
-           fact("Snapshot index", newest == 0 ? "–" : number(newest)) +
-           fact("Snapshots kept", number(now.snapshots_kept)) +
-           fact("Data directory", html_text(of.directory), " class=\"whole\"") + "</dl>\n";
+    const std::string free =
+        view.free_bytes == raftkit::unmeasured ? "–" : size_text(view.free_bytes);
+    return "<h2>Disk</h2>\n<dl>\n" + definition_item("Free space", free) +
+           definition_item("Log size", size_text(now.log_bytes)) +
+           definition_item("Newest snapshot",
+                           newest == 0 ? "none" : size_text(now.snapshot_bytes)) +
+           definition_item("Snapshot index", newest == 0 ? "–" : number(newest)) +
+           definition_item("Snapshots kept", number(now.snapshots_kept)) +
+           definition_item("Data directory", escape_html(view.directory), " class=\"whole\"") +
+           "</dl>\n";
 }
 
-std::string protection_part(const overview& of) {
-    const overview::protected_by& how = of.protection;
+std::string security_section(const overview& view) {
+    const overview::security_summary& security = view.protection;
     std::string text = "<h2>Security</h2>\n<dl>\n" +
-                       fact("Peer connections", html_text(how.peers)) +
-                       fact("Client connections", html_text(how.clients));
-    for (const auto& [file, ends] : how.certificates)
-        text += fact("Certificate", html_text(file) + " expires " + html_text(ends),
-                     " class=\"whole\"");
-    for (const std::string& each : how.open)
-        text += fact("Unprotected port", "<b>" + html_text(each) + "</b>", " class=\"whole\"");
+                       definition_item("Peer connections", escape_html(security.peers)) +
+                       definition_item("Client connections", escape_html(security.clients));
+    for (const auto& [file, expiry] : security.certificates)
+        text +=
+            definition_item("Certificate", escape_html(file) + " expires " + escape_html(expiry),
+                            " class=\"whole\"");
+    for (const std::string& each : security.open_ports)
+        text += definition_item("Unprotected port", "<b>" + escape_html(each) + "</b>",
+                                " class=\"whole\"");
     return text + "</dl>\n";
 }
 
-std::string warnings_part(const overview& of) {
+std::string warnings_section(const overview& view) {
     std::string text = "<h2>Recent warnings in this node's log</h2>\n";
-    if (of.warnings.empty()) return text + "<p class=\"quiet\">None since the node started.</p>\n";
+    if (view.warnings.empty())
+        return text + "<p class=\"quiet\">None since the node started.</p>\n";
     text += "<ol>\n";
-    for (const std::string& each : of.warnings) text += "<li>" + html_text(each) + "</li>\n";
+    for (const std::string& each : view.warnings) text += "<li>" + escape_html(each) + "</li>\n";
     return text + "</ol>\n";
 }
 
@@ -281,45 +294,45 @@ std::string upper(std::string text) {
 
 }  // namespace
 
-std::string html_text(std::string_view text) {
-    std::string made;
-    for (const letter& each : letters_of(text)) {
+std::string escape_html(std::string_view text) {
+    std::string out;
+    for (const character& each : split_characters(text)) {
         const auto byte = static_cast<unsigned char>(each.bytes[0]);
-        if (byte < 0x20 || byte == 0x7f || each.kind == letter_kind::not_utf8) {
+        if (byte < 0x20 || byte == 0x7f || each.kind == character_kind::not_utf8) {
             constexpr char digits[] = "0123456789abcdef";
-            made += std::string("\\x") + digits[byte >> 4] + digits[byte & 15];
+            out += std::string("\\x") + digits[byte >> 4] + digits[byte & 15];
         } else if (byte == '&' || byte == '<' || byte == '>' || byte == '"' || byte == '\'') {
-            made += "&#" + std::to_string(byte) + ";";
+            out += "&#" + std::to_string(byte) + ";";
         } else {
-            made += each.bytes;
+            out += each.bytes;
         }
     }
-    return made;
+    return out;
 }
 
-std::string overview_page(const overview& of, const std::string& nonce) {
-    const verdict found = judge(of);
-    const std::string state = name_of(found.how);
-    const std::string node = html_text(of.program) + " node " + number(of.now.self.value);
-    std::string time = raftkit::server_tools::utc_text(of.unix_ms).data();
+std::string overview_page(const overview& view, const std::string& nonce) {
+    const health_report report = assess_health(view);
+    const std::string state = name_of(report.severity);
+    const std::string node = escape_html(view.program) + " node " + number(view.status.self.value);
+    std::string time = raftkit::server_tools::utc_text(view.unix_ms).data();
     time = time.substr(0, 10) + " " + time.substr(11, 8) + " UTC";
-    const bool named = of.cluster_name != of.program;
-    const std::string cluster = named ? ", cluster " + html_text(of.cluster_name) : "";
+    const bool named = view.cluster_name != view.program;
+    const std::string cluster = named ? ", cluster " + escape_html(view.cluster_name) : "";
     std::string text = "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n";
     text += "<title>" + upper(state) + ": " + node + cluster + "</title>\n";
     text +=
         "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n"
         "<link rel=\"icon\" href=\"data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' "
         "viewBox='0 0 16 16'%3E";
-    text += std::string(icon_of(found.how)) + "%3C/svg%3E\">\n";
+    text += std::string(icon_of(report.severity)) + "%3C/svg%3E\">\n";
     text += "<noscript><meta http-equiv=\"refresh\" content=\"5\"></noscript>\n";
     text += "<style nonce=\"" + nonce + "\">" + std::string(style) + "</style>\n</head>\n<body>\n";
     text += "<main id=\"page\">\n<header><h1>" + node + "<span>" + cluster +
             "</span></h1><span class=\"quiet\">as of <time>" + time + "</time></span></header>\n";
     text += "<p class=\"state " + state + "\" role=\"status\"><b>" + state + "</b>" +
-            html_text(found.text) + "</p>\n";
-    text += members_part(of) + snapshots_part(of) + node_part(of) + disk_part(of) +
-            protection_part(of) + warnings_part(of);
+            escape_html(report.text) + "</p>\n";
+    text += members_section(view) + snapshots_section(view) + node_section(view) +
+            disk_section(view) + security_section(view) + warnings_section(view);
     text += "</main>\n<footer>";
     text +=
         "<label hidden><input type=\"checkbox\" id=\"goes\" checked> Refresh "
@@ -330,16 +343,16 @@ std::string overview_page(const overview& of, const std::string& nonce) {
            "</script>\n</body>\n</html>\n";
 }
 
-web_answer answer_overview(const overview& of, std::string_view path) {
+web_response overview_response(const overview& view, std::string_view path) {
     std::string headers = "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n";
-    if (path == overview_data_path) return {"application/json", headers, overview_json(of)};
+    if (path == overview_data_path) return {"application/json", headers, overview_json(view)};
     const std::string nonce = number(raftkit::os_random());
     headers +=
         "Referrer-Policy: no-referrer\r\nContent-Security-Policy: default-src 'none'; connect-src "
         "'self'; img-src data:; style-src 'nonce-" +
         nonce + "'; script-src 'nonce-" + nonce +
         "'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'\r\n";
-    return {"text/html; charset=utf-8", headers, overview_page(of, nonce)};
+    return {"text/html; charset=utf-8", headers, overview_page(view, nonce)};
 }
 
 }  // namespace serving

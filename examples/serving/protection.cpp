@@ -14,12 +14,12 @@ namespace {
 using raftkit::instant, raftkit::monotonic_now;
 
 std::string label(const char* name, std::string_view value) {
-    std::string made = std::string(",") + name + "=\"";
+    std::string out = std::string(",") + name + "=\"";
     for (const char each : value) {
-        if (each == '"' || each == '\\') made += '\\';
-        made += each;
+        if (each == '"' || each == '\\') out += '\\';
+        out += each;
     }
-    return made + '"';
+    return out + '"';
 }
 
 std::string time_text(raftkit::i64 seconds) {
@@ -28,72 +28,75 @@ std::string time_text(raftkit::i64 seconds) {
 
 }  // namespace
 
-protection::~protection() { hangup_wakes = nullptr; }
+protection::~protection() { sighup_waker = nullptr; }
 
-protection::findings protection::read_files() {
-    findings found{tls.load(), nullptr};
+protection::reload_result protection::read_files() {
+    reload_result loaded{tls.load(), nullptr};
     const std::string& path = options_->protection.users_file;
-    if (path.empty()) return found;
+    if (path.empty()) return loaded;
     std::string why =
         users_file_.read(path, raftkit::server_tools::readers::anybody, users::file_bytes_max);
-    const bool first = users_taken_.empty();
-    if (why.empty() && (first || users_file_.text() != users_taken_)) {
-        const auto people = std::make_shared<users>();
-        why = people->read(users_file_.text().reveal());
+    const bool first = loaded_users_text_.empty();
+    if (why.empty() && (first || users_file_.text() != loaded_users_text_)) {
+        const auto new_users = std::make_shared<users>();
+        why = new_users->parse(users_file_.text().reveal());
         if (why.empty()) {
-            found.people = people;
-            users_taken_ = users_file_.text();
+            loaded.new_users = new_users;
+            loaded_users_text_ = users_file_.text();
         } else {
             why = path + ": " + why;
         }
     }
-    if (why.empty()) return found;
-    found.why += std::string(found.why.empty() ? "" : "; ") +
-                 (first ? "" : "keeping the old users: ") + "--users-file: " + why;
-    return found;
+    if (why.empty()) return loaded;
+    loaded.why += std::string(loaded.why.empty() ? "" : "; ") +
+                  (first ? "" : "keeping the old users: ") + "--users-file: " + why;
+    return loaded;
 }
 
 std::string protection::load() {
-    const findings found = read_files();
-    if (found.people != nullptr) door.passwords.use(found.people);
+    const reload_result loaded = read_files();
+    if (loaded.new_users != nullptr) auth.passwords.set_users(loaded.new_users);
     generation_ = tls.generation();
-    return found.why;
+    return loaded.why;
 }
 
-bool protection::open(const loop_calls& loop, std::function<void()> users_changed) {
+bool protection::open(const loop_handle& loop, std::function<void()> users_changed) {
     loop_ = &loop;
     users_changed_ = std::move(users_changed);
-    const protection_options& of = options_->protection;
-    if (of.users_file.empty() && of.tls_port == 0 && of.tls_cluster == "no") return true;
-    if (!timer_.open() || !hangups_.open()) return false;
-    alarm_.fd = timer_.fd();
-    alarm_.call = [this](raftkit::u32) { tick(); };
-    hung_up_.fd = hangups_.fd();
-    hung_up_.call = [this](raftkit::u32) {
-        hangups_.drain();
-        failure_said_ = {};
+    const protection_options& security = options_->protection;
+    if (security.users_file.empty() && security.tls_port == 0 && security.tls_cluster == "no")
+        return true;
+    if (!timer_.open() || !sighup_waker_.open()) return false;
+    timer_watcher_.fd = timer_.fd();
+    timer_watcher_.callback = [this](raftkit::u32) { tick(); };
+    sighup_watcher_.fd = sighup_waker_.fd();
+    sighup_watcher_.callback = [this](raftkit::u32) {
+        sighup_waker_.drain();
+        failure_logged_at_ = {};
         reload([this](const std::string& why) {
-            if (why.empty()) loop_->tell("reloaded by=SIGHUP");
+            if (why.empty()) loop_->info("reloaded by=SIGHUP");
         });
     };
-    hangup_wakes = &hangups_;
-    reload_at_ = monotonic_now() + raftkit::seconds(static_cast<raftkit::i64>(of.reload_seconds));
+    sighup_waker = &sighup_waker_;
+    reload_at_ =
+        monotonic_now() + raftkit::seconds(static_cast<raftkit::i64>(security.reload_seconds));
     timer_.arm(monotonic_now());
-    return reading_.open(loop) && door.passwords.open(loop) &&
-           loop.watch(alarm_, raftkit::poll_in) && loop.watch(hung_up_, raftkit::poll_in);
+    return reload_worker_.open(loop) && auth.passwords.open(loop) &&
+           loop.watch(timer_watcher_, raftkit::poll_in) &&
+           loop.watch(sighup_watcher_, raftkit::poll_in);
 }
 
 void protection::log_startup_warnings() {
-    const protection_options& of = options_->protection;
+    const protection_options& security = options_->protection;
     const open_ports open = open_ports_of(*options_);
     for (const std::string& each : {open.peers, open.both, open.clients, open.passwords}) {
         if (!each.empty()) loop_->warn(each);
     }
-    if (of.tls_port == 0 && of.tls_cluster == "no" && of.names_tls_files())
+    if (security.tls_port == 0 && security.tls_cluster == "no" && security.names_tls_files())
         loop_->warn("TLS files are configured but not used: set --tls-cluster or --tls-port");
-    if (of.tls_cluster != "no" && of.cluster_secret_file.empty() &&
-        of.peer_name.find("{id}") == std::string::npos) {
-        loop_->warn("--tls-expected-peer-name " + of.peer_name +
+    if (security.tls_cluster != "no" && security.cluster_secret_file.empty() &&
+        security.peer_name.find("{id}") == std::string::npos) {
+        loop_->warn("--tls-expected-peer-name " + security.peer_name +
                     " does not contain {id}, so any member's certificate can be used to "
                     "impersonate any other member");
     }
@@ -104,13 +107,13 @@ void protection::log_startup_warnings() {
 // all of them now.
 void protection::log_certificate_warnings(bool all) {
     const instant now = monotonic_now();
-    concerns_ = tls.concerns();
-    all = all || now - all_said_ >= raftkit::minutes(24 * 60);
-    const bool pressing = all || now - pressing_said_ >= raftkit::minutes(60);
-    if (all) all_said_ = now;
-    if (pressing) pressing_said_ = now;
-    for (const certificates::concern& each : concerns_) {
-        if (all || (pressing && each.pressing)) loop_->warn(each.text);
+    warnings_ = tls.warnings();
+    all = all || now - all_logged_at_ >= raftkit::minutes(24 * 60);
+    const bool urgent = all || now - urgent_logged_at_ >= raftkit::minutes(60);
+    if (all) all_logged_at_ = now;
+    if (urgent) urgent_logged_at_ = now;
+    for (const certificates::warning& each : warnings_) {
+        if (all || (urgent && each.urgent)) loop_->warn(each.text);
     }
 }
 
@@ -123,43 +126,44 @@ void protection::tick() {
     if (now >= reload_at_) reload(nullptr);
 }
 
-void protection::reload(reloaded then) {
-    if (alarm_.fd < 0)
-        return then("there is nothing to reload: this node uses neither --users-file nor TLS");
-    if (then != nullptr) next_.push_back(std::move(then));
+void protection::reload(reload_callback on_done) {
+    if (timer_watcher_.fd < 0)
+        return on_done("there is nothing to reload: this node uses neither --users-file nor TLS");
+    if (on_done != nullptr) next_callbacks_.push_back(std::move(on_done));
     reload_at_ = monotonic_now() +
                  raftkit::seconds(static_cast<raftkit::i64>(options_->protection.reload_seconds));
-    asked_ = reading_.busy();
-    if (asked_) return;
-    waiting_ = std::exchange(next_, {});
-    const auto found = std::make_shared<findings>();
-    reading_.run([this, found] { *found = read_files(); }, [this, found] { take(*found); });
+    reload_pending_ = reload_worker_.busy();
+    if (reload_pending_) return;
+    running_callbacks_ = std::exchange(next_callbacks_, {});
+    const auto loaded = std::make_shared<reload_result>();
+    reload_worker_.run([this, loaded] { *loaded = read_files(); },
+                       [this, loaded] { apply_reload(*loaded); });
 }
 
-void protection::take(const findings& found) {
+void protection::apply_reload(const reload_result& loaded) {
     const instant now = monotonic_now();
-    const bool again = found.why == failed_ && failure_said_ != instant{} &&
-                       now - failure_said_ < raftkit::minutes(60);
-    if (!found.why.empty() && !again) {
-        loop_->warn("reload refused, " + found.why);
-        failure_said_ = now;
+    const bool already_logged = loaded.why == last_error_ && failure_logged_at_ != instant{} &&
+                                now - failure_logged_at_ < raftkit::minutes(60);
+    if (!loaded.why.empty() && !already_logged) {
+        loop_->warn("reload refused, " + loaded.why);
+        failure_logged_at_ = now;
     }
-    failed_ = found.why;
-    if (found.people != nullptr) {
-        door.passwords.use(found.people);
-        loop_->tell("users reloaded: count=" + std::to_string(found.people->size()));
+    last_error_ = loaded.why;
+    if (loaded.new_users != nullptr) {
+        auth.passwords.set_users(loaded.new_users);
+        loop_->info("users reloaded: count=" + std::to_string(loaded.new_users->size()));
         users_changed_();
     }
     const raftkit::u64 generation = tls.generation();
     const bool renewed = std::exchange(generation_, generation) != generation;
-    if (renewed) loop_->tell("TLS files reloaded: the new files are in use");
+    if (renewed) loop_->info("TLS files reloaded: the new files are in use");
     log_certificate_warnings(renewed);
-    const std::vector<reloaded> told = std::exchange(waiting_, {});
-    if (asked_) reload(nullptr);
-    for (const reloaded& each : told) each(found.why);
+    const std::vector<reload_callback> callbacks = std::exchange(running_callbacks_, {});
+    if (reload_pending_) reload(nullptr);
+    for (const reload_callback& each : callbacks) each(loaded.why);
 }
 
-std::string protection::metrics(const std::string& labels, const peer_transport& wire) const {
+std::string protection::metrics(const std::string& labels, const peer_transport& transport) const {
     std::string text;
     const char* name = "";
     const auto begin = [&](const char* next, const char* type, const char* help) {
@@ -172,7 +176,7 @@ std::string protection::metrics(const std::string& labels, const peer_transport&
                 std::to_string(value) + "\n";
     };
     const open_ports open = open_ports_of(*options_);
-    const certificate_facts seen = tls.facts(wire);
+    const tls_status tls_state = tls.status(transport);
     begin("port_open_to_all", "gauge",
           "1 if a port of this node lets unauthenticated connections change the data.");
     add(open.peers.empty() && open.clients.empty() ? 0 : 1);
@@ -180,56 +184,56 @@ std::string protection::metrics(const std::string& labels, const peer_transport&
     add(options_->protection.tls_cluster == "both" ? 1 : 0);
     begin("tls_reload_failed", "gauge",
           "1 if the last reload of the certificates or the users file failed.");
-    add(failed_.empty() ? 0 : 1);
-    if (!seen.peers.empty())
+    add(last_error_.empty() ? 0 : 1);
+    if (!tls_state.peers.empty())
         begin("peer_secured", "gauge", "1 if all connections with this peer use TLS.");
-    for (const auto& each : seen.peers)
+    for (const auto& each : tls_state.peers)
         add(each.secured ? 1 : 0, label("peer", std::to_string(each.id.value)));
-    if (!seen.files.empty()) {
+    if (!tls_state.files.empty()) {
         begin("certificate_not_after_seconds", "gauge",
               "Expiry of a certificate file, or of the certificate that a peer presented, as Unix "
               "time.");
     }
-    for (const auto& [file, not_after] : seen.files) add(not_after, label("file", file));
-    for (const auto& each : seen.peers) {
+    for (const auto& [file, not_after] : tls_state.files) add(not_after, label("file", file));
+    for (const auto& each : tls_state.peers) {
         if (each.not_after != 0) add(each.not_after, label("peer", std::to_string(each.id.value)));
     }
-    if (!seen.refused.empty())
+    if (!tls_state.rejections.empty())
         begin("tls_refused_total", "counter",
               "Connections closed because of a TLS failure, by cause.");
-    for (const auto& [why, count] : seen.refused) add(count, label("why", why));
+    for (const auto& [why, count] : tls_state.rejections) add(count, label("why", why));
     begin("strangers_ended_total", "counter",
           "Clients that were disconnected before they had logged in.");
-    add(door.waiting.ended);
-    if (const users* known = door.passwords.known()) {
+    add(auth.slots.evictions);
+    if (const users* accounts = auth.passwords.current_users()) {
         begin("users_digest", "gauge",
               "Checksum of the users file's entries; equal on nodes that have the same users.");
-        add(known->digest());
+        add(accounts->digest());
         begin("logins_refused_total", "counter", "Logins with a wrong name or password.");
-        add(door.passwords.refused);
+        add(auth.passwords.failures);
     }
     return text;
 }
 
-std::vector<std::pair<std::string, std::string>> protection::facts(
-    const peer_transport& wire) const {
-    const protection_options& of = options_->protection;
-    const certificate_facts seen = tls.facts(wire);
-    const users* const known = door.passwords.known();
+std::vector<std::pair<std::string, std::string>> protection::status_fields(
+    const peer_transport& transport) const {
+    const protection_options& security = options_->protection;
+    const tls_status tls_state = tls.status(transport);
+    const users* const accounts = auth.passwords.current_users();
     const open_ports open = open_ports_of(*options_);
     std::vector<std::pair<std::string, std::string>> all{
-        {"tls_cluster", of.tls_cluster},
-        {"tls_port", std::to_string(of.tls_port)},
-        {"users", std::to_string(known != nullptr ? known->size() : 0)},
-        {"users_digest", std::to_string(known != nullptr ? known->digest() : 0)},
+        {"tls_cluster", security.tls_cluster},
+        {"tls_port", std::to_string(security.tls_port)},
+        {"users", std::to_string(accounts != nullptr ? accounts->size() : 0)},
+        {"users_digest", std::to_string(accounts != nullptr ? accounts->digest() : 0)},
         {"port_open_to_all", open.peers.empty() && open.clients.empty() ? "0" : "1"},
-        {"reload", failed_.empty() ? "ok" : "refused, " + failed_}};
-    for (std::size_t at = 0; at < seen.files.size(); ++at) {
+        {"reload", last_error_.empty() ? "ok" : "refused, " + last_error_}};
+    for (std::size_t at = 0; at < tls_state.files.size(); ++at) {
         all.emplace_back(
             "certificate" + std::to_string(at),
-            "ends=" + time_text(seen.files[at].second) + ",file=" + seen.files[at].first);
+            "ends=" + time_text(tls_state.files[at].second) + ",file=" + tls_state.files[at].first);
     }
-    for (const auto& each : seen.peers) {
+    for (const auto& each : tls_state.peers) {
         all.emplace_back("peer" + std::to_string(each.id.value),
                          std::string(each.secured ? "secured=1" : "secured=0") +
                              (each.not_after != 0 ? ",ends=" + time_text(each.not_after) : ""));
@@ -237,36 +241,38 @@ std::vector<std::pair<std::string, std::string>> protection::facts(
     return all;
 }
 
-void protection::describe(const peer_transport& wire, overview& into) const {
-    const protection_options& of = options_->protection;
-    const certificate_facts seen = tls.facts(wire);
-    overview::protected_by& made = into.protection;
-    const auto secured = std::ranges::count(seen.peers, true, &certificate_facts::peer::secured);
-    made.peers = of.tls_cluster == "no"           ? "plain TCP"
-                 : of.cluster_secret_file.empty() ? "TLS with certificates"
-                                                  : "TLS with a shared secret";
-    if (of.tls_cluster == "both") {
-        made.peers += ", or plain TCP: " + std::to_string(secured) + " of " +
-                      std::to_string(seen.peers.size()) + " connected peers use TLS";
+void protection::describe(const peer_transport& transport, overview& into) const {
+    const protection_options& security = options_->protection;
+    const tls_status tls_state = tls.status(transport);
+    overview::security_summary& summary = into.protection;
+    const auto secured = std::ranges::count(tls_state.peers, true, &tls_status::peer::secured);
+    summary.peers = security.tls_cluster == "no"           ? "plain TCP"
+                    : security.cluster_secret_file.empty() ? "TLS with certificates"
+                                                           : "TLS with a shared secret";
+    if (security.tls_cluster == "both") {
+        summary.peers += ", or plain TCP: " + std::to_string(secured) + " of " +
+                         std::to_string(tls_state.peers.size()) + " connected peers use TLS";
     }
-    made.clients = of.tls_port == 0         ? "plain TCP"
-                   : is_tls_only(*options_) ? "TLS"
-                                            : "TLS or plain TCP";
-    if (of.tls_port != 0 && of.auth_clients == "yes")
-        made.clients += is_tls_only(*options_) ? " with client certificates"
-                                               : ", with client certificates for TLS";
-    const users* const known = door.passwords.known();
-    made.clients += known == nullptr ? "; no login"
-                                     : "; login required, users: " + std::to_string(known->size());
-    for (const auto& [file, not_after] : seen.files)
-        made.certificates.emplace_back(file, time_text(not_after));
+    summary.clients = security.tls_port == 0   ? "plain TCP"
+                      : is_tls_only(*options_) ? "TLS"
+                                               : "TLS or plain TCP";
+    if (security.tls_port != 0 && security.auth_clients == "yes")
+        summary.clients += is_tls_only(*options_) ? " with client certificates"
+                                                  : ", with client certificates for TLS";
+    const users* const accounts = auth.passwords.current_users();
+    summary.clients += accounts == nullptr
+                           ? "; no login"
+                           : "; login required, users: " + std::to_string(accounts->size());
+    for (const auto& [file, not_after] : tls_state.files)
+        summary.certificates.emplace_back(file, time_text(not_after));
     const open_ports open = open_ports_of(*options_);
     for (const std::string& each : {open.peers, open.both, open.clients}) {
-        if (!each.empty()) made.open.push_back(each);
+        if (!each.empty()) summary.open_ports.push_back(each);
     }
-    if (!failed_.empty()) made.pressing.push_back("the last reload was refused, " + failed_);
-    for (const certificates::concern& each : concerns_) {
-        if (each.pressing) made.pressing.push_back(each.text);
+    if (!last_error_.empty())
+        summary.urgent_warnings.push_back("the last reload was refused, " + last_error_);
+    for (const certificates::warning& each : warnings_) {
+        if (each.urgent) summary.urgent_warnings.push_back(each.text);
     }
 }
 

@@ -12,16 +12,16 @@
 #include <raftkit/io/timer.hpp>
 #include <raftkit/server_tools.hpp>
 
+#include "background_worker.hpp"
 #include "certificates.hpp"
-#include "errand.hpp"
+#include "client_auth.hpp"
 #include "overview.hpp"
-#include "visitor.hpp"
 
 namespace serving {
 
 class protection {
 public:
-    explicit protection(const options& of) : tls(of), options_(&of) {}
+    explicit protection(const options& opts) : tls(opts), options_(&opts) {}
     protection(protection&&) = delete;
     ~protection();
 
@@ -29,50 +29,52 @@ public:
     std::string load();
     /// Starts the periodic reloads. `users_changed` is called after the users have changed, and
     /// must check each session's login again. Returns false on a system error.
-    bool open(const loop_calls& loop, std::function<void()> users_changed);
+    bool open(const loop_handle& loop, std::function<void()> users_changed);
     void log_startup_warnings();
 
     /// The callback of reload(). It receives an error message, or "" on success. The result always
     /// comes from a read of the files that began after reload() was called.
-    using reloaded = std::function<void(const std::string& why)>;
-    void reload(reloaded then);
+    using reload_callback = std::function<void(const std::string& why)>;
+    void reload(reload_callback on_done);
 
-    std::string metrics(const std::string& labels, const peer_transport& wire) const;
+    std::string metrics(const std::string& labels, const peer_transport& transport) const;
     /// Returns the security status as pairs of name and value, for an operator.
-    std::vector<std::pair<std::string, std::string>> facts(const peer_transport& wire) const;
-    void describe(const peer_transport& wire, overview& into) const;
+    std::vector<std::pair<std::string, std::string>> status_fields(
+        const peer_transport& transport) const;
+    void describe(const peer_transport& transport, overview& into) const;
 
-    gate door;
+    auth_state auth;
     certificates tls;
 
 private:
-    struct findings {
+    struct reload_result {
         std::string why;
-        std::shared_ptr<const users> people;  // null if the users are unchanged
+        std::shared_ptr<const users> new_users;  // null if the users are unchanged
     };
 
-    findings read_files();
-    void take(const findings& found);
+    reload_result read_files();
+    void apply_reload(const reload_result& loaded);
     void tick();
     void log_certificate_warnings(bool all);
 
     const options* options_;
-    const loop_calls* loop_ = nullptr;
+    const loop_handle* loop_ = nullptr;
     std::function<void()> users_changed_;
-    // Only the reloading thread uses `users_file_` and `users_taken_`.
+    // Only the reloading thread uses `users_file_` and `loaded_users_text_`.
     raftkit::server_tools::secret_file users_file_;
-    secret users_taken_;
-    bool asked_ = false;
-    raftkit::u64 generation_ = 0;           // the last seen value of tls.generation()
-    std::vector<reloaded> next_, waiting_;  // the callbacks of the next and of the running reload
-    std::string failed_;                    // why the last reload failed
-    raftkit::instant reload_at_{}, failure_said_{}, all_said_{}, pressing_said_{};
-    std::vector<certificates::concern> concerns_;
+    secret loaded_users_text_;
+    bool reload_pending_ = false;
+    raftkit::u64 generation_ = 0;  // the last seen value of tls.generation()
+    std::vector<reload_callback> next_callbacks_,
+        running_callbacks_;   // the callbacks of the next and of the running reload
+    std::string last_error_;  // why the last reload failed
+    raftkit::instant reload_at_{}, failure_logged_at_{}, all_logged_at_{}, urgent_logged_at_{};
+    std::vector<certificates::warning> warnings_;
     raftkit::timer timer_;
-    raftkit::waker hangups_;
-    calling_watcher alarm_, hung_up_;
+    raftkit::waker sighup_waker_;
+    callback_watcher timer_watcher_, sighup_watcher_;
     // Declared last, so that it is destroyed first. Its running job uses the other members.
-    errand reading_{"reload"};
+    background_worker reload_worker_{"reload"};
 };
 
 }  // namespace serving

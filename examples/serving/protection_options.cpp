@@ -5,19 +5,19 @@
 #include <raftkit/io/socket.hpp>
 
 #include "options.hpp"
-#include "typed_text.hpp"
+#include "pasted_text.hpp"
 
 namespace serving {
 
 namespace {
 
 template <std::string protection_options::*Path>
-std::string take_path(options& into, const std::string& text) {
+std::string parse_path(options& into, const std::string& text) {
     into.protection.*Path = text;
     return text.empty() ? "must not be empty: give a file, or leave the option out" : "";
 }
 
-std::string take_word(const std::string& text, const char* third, std::string& into) {
+std::string parse_yes_no_or(const std::string& text, const char* third, std::string& into) {
     into = text;
     if (text == "yes" || text == "no" || text == third) return {};
     return std::string("expected yes, no or ") + third + ", " + not_this(text);
@@ -34,7 +34,7 @@ constexpr option_row access_table[] = {
     {"users-file", "FILE",
      "require clients to log in as one of the users in FILE, which has one NAME:HASH:ROLE line per "
      "user (see --new-user)",
-     take_path<&settings::users_file>},
+     parse_path<&settings::users_file>},
     {"requirepass", "PASSWORD",
      "not supported, because other users can read a command line; use --users-file",
      [](options&, const std::string&) -> std::string {
@@ -60,18 +60,18 @@ constexpr option_row tls_table[] = {
          return take_number(t, 0, 65535, o.protection.tls_port);
      }},
     {"tls-cert-file", "FILE", "this node's certificate and its chain, in PEM format",
-     take_path<&settings::cert_file>},
+     parse_path<&settings::cert_file>},
     {"tls-key-file", "FILE",
      "this node's private key, in PEM format, with file mode 0600. A passphrase is read from the "
      "environment variable TLS_KEY_FILE_PASS",
-     take_path<&settings::key_file>},
+     parse_path<&settings::key_file>},
     {"tls-ca-cert-file", "FILE",
      "CA certificates used to verify clients and other nodes, in PEM format",
-     take_path<&settings::ca_file>},
+     parse_path<&settings::ca_file>},
     {"tls-auth-clients", "HOW",
      "whether TLS clients must present a certificate: 'yes', 'no' or 'optional' (default: yes)",
      [](options& o, const std::string& t) {
-         return take_word(t, "optional", o.protection.auth_clients);
+         return parse_yes_no_or(t, "optional", o.protection.auth_clients);
      }},
     {"tls-client-peers", "LIST",
      "address at which TLS clients reach each member (ID=HOST:PORT,...). If this node also has a "
@@ -82,28 +82,28 @@ constexpr option_row tls_table[] = {
      "whether nodes use TLS with each other: 'yes', 'no' or 'both'. 'both' accepts TLS and plain "
      "TCP, for migrating a running cluster (default: no)",
      [](options& o, const std::string& t) {
-         return take_word(t, "both", o.protection.tls_cluster);
+         return parse_yes_no_or(t, "both", o.protection.tls_cluster);
      }},
     {"tls-cluster-cert-file", "FILE",
      "certificate for connections between nodes (default: --tls-cert-file)",
-     take_path<&settings::cluster_cert_file>},
+     parse_path<&settings::cluster_cert_file>},
     {"tls-cluster-key-file", "FILE",
      "private key for connections between nodes (default: --tls-key-file)",
-     take_path<&settings::cluster_key_file>},
+     parse_path<&settings::cluster_key_file>},
     {"tls-cluster-ca-cert-file", "FILE",
      "CA certificates used to verify other nodes (default: --tls-ca-cert-file)",
-     take_path<&settings::cluster_ca_file>},
+     parse_path<&settings::cluster_ca_file>},
     {"tls-cluster-secret-file", "FILE",
      "authenticate nodes with a shared secret instead of certificates. FILE has one NAME:HEX line "
      "per secret",
-     take_path<&settings::cluster_secret_file>},
+     parse_path<&settings::cluster_secret_file>},
     {"tls-expected-peer-name", "NAME",
      "DNS name that a member's certificate must contain; {id} stands for the member's id (default: "
      "node-{id}.CLUSTER-NAME)",
      [](options& o, const std::string& t) { return take_text(t, o.protection.peer_name); }},
 };
 
-bool is_label(std::string_view text) {
+bool is_dns_label(std::string_view text) {
     return !text.empty() && text.size() <= 63 && text.front() != '-' && text.back() != '-' &&
            text.find_first_not_of(
                "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-") == text.npos;
@@ -112,25 +112,25 @@ bool is_label(std::string_view text) {
 // Derives the name that peers' certificates must contain. The cluster name must be given
 // explicitly. With the default name, a test cluster that uses the same CA could impersonate this
 // cluster.
-std::string settle_peer_name(options& values) {
-    protection_options& told = values.protection;
-    if (told.tls_cluster == "no" || !told.cluster_secret_file.empty()) return {};
-    if (!told.peer_name.empty()) return {};
-    const std::string other_way =
+std::string derive_peer_name(options& values) {
+    protection_options& security = values.protection;
+    if (security.tls_cluster == "no" || !security.cluster_secret_file.empty()) return {};
+    if (!security.peer_name.empty()) return {};
+    const std::string alternative =
         "An existing cluster cannot be renamed; in that case, set a pattern such as "
         "--tls-expected-peer-name 'node-{id}.orders'";
     if (!values.cluster_name_given) {
         return "--tls-cluster: node certificates contain the cluster's name, so --cluster-name is "
                "required. " +
-               other_way;
+               alternative;
     }
-    if (!is_label(values.cluster_name)) {
-        return "--tls-cluster: the --cluster-name '" + shown(values.cluster_name) +
+    if (!is_dns_label(values.cluster_name)) {
+        return "--tls-cluster: the --cluster-name '" + escape_for_message(values.cluster_name) +
                "' cannot be used in a certificate, which allows only letters, digits and "
                "hyphens. " +
-               other_way;
+               alternative;
     }
-    told.peer_name = "node-{id}." + values.cluster_name;
+    security.peer_name = "node-{id}." + values.cluster_name;
     return {};
 }
 
@@ -150,7 +150,7 @@ std::span<const option_row> access_rows() { return access_table; }
 std::span<const option_row> tls_rows() { return tls_table; }
 
 std::string check_protection(options& values) {
-    if (std::string why = settle_peer_name(values); !why.empty()) return why;
+    if (std::string why = derive_peer_name(values); !why.empty()) return why;
     for (const auto& [id, address] : values.protection.client_peers) {
         if (values.cluster.contains(id)) continue;
         return "--tls-client-peers names id " + std::to_string(id.value) +
@@ -171,27 +171,27 @@ bool is_tls_only(const options& values) {
 }
 
 open_ports open_ports_of(const options& values) {
-    const protection_options& told = values.protection;
+    const protection_options& security = values.protection;
     const std::string& peers = values.listen.empty() ? values.cluster.at(values.id) : values.listen;
     const std::string risk = "anyone who can reach this port can read and change the data";
-    open_ports made;
-    if (!is_loopback(peers) && told.tls_cluster == "no")
-        made.peers =
+    open_ports ports;
+    if (!is_loopback(peers) && security.tls_cluster == "no")
+        ports.peers =
             "the peer port " + peers + " uses plain TCP: " + risk + " (enable --tls-cluster)";
-    if (!is_loopback(peers) && told.tls_cluster == "both") {
-        made.both = "the peer port " + peers + " still accepts plain TCP: " + risk +
-                    " (set --tls-cluster yes once all members use TLS)";
+    if (!is_loopback(peers) && security.tls_cluster == "both") {
+        ports.both = "the peer port " + peers + " still accepts plain TCP: " + risk +
+                     " (set --tls-cluster yes once all members use TLS)";
     }
-    if (is_loopback(values.client)) return made;
-    if (told.users_file.empty() && !(is_tls_only(values) && told.auth_clients == "yes")) {
-        made.clients =
+    if (is_loopback(values.client)) return ports;
+    if (security.users_file.empty() && !(is_tls_only(values) && security.auth_clients == "yes")) {
+        ports.clients =
             "the client port " + values.client + " requires no login: " + risk +
             " (set --users-file, or set --tls-port to this port and require client certificates)";
     } else if (!is_tls_only(values)) {
-        made.passwords = "passwords sent to the client port " + values.client +
-                         " are not encrypted (set --tls-port to this port)";
+        ports.passwords = "passwords sent to the client port " + values.client +
+                          " are not encrypted (set --tls-port to this port)";
     }
-    return made;
+    return ports;
 }
 
 }  // namespace serving

@@ -17,7 +17,7 @@ struct signal_row {
     const char* name;
 };
 /// The signals that terminate a process by default, except those that report a program error.
-inline constexpr signal_row ending_signals[] = {
+inline constexpr signal_row terminating_signals[] = {
     {SIGTERM, "SIGTERM"}, {SIGINT, "SIGINT"},       {SIGQUIT, "SIGQUIT"},
     {SIGPWR, "SIGPWR"},   {SIGXCPU, "SIGXCPU"},     {SIGALRM, "SIGALRM"},
     {SIGPROF, "SIGPROF"}, {SIGVTALRM, "SIGVTALRM"}, {SIGPOLL, "SIGPOLL"}};
@@ -26,33 +26,35 @@ inline constexpr signal_row ending_signals[] = {
 /// fails with an error instead of killing the process.
 inline constexpr int ignored_signals[] = {SIGUSR1, SIGUSR2, SIGPIPE, SIGXFSZ};
 
-inline std::atomic<raftkit::waker*> hangup_wakes{nullptr};
-inline std::atomic<int> last_ending_signal{SIGTERM};
+inline std::atomic<raftkit::waker*> sighup_waker{nullptr};
+inline std::atomic<int> last_terminating_signal{SIGTERM};
 
-inline const char* ending_signal_name() noexcept {
-    for (const signal_row& each : ending_signals) {
-        if (each.number == last_ending_signal) return each.name;
+inline const char* terminating_signal_name() noexcept {
+    for (const signal_row& each : terminating_signals) {
+        if (each.number == last_terminating_signal) return each.name;
     }
     return "a real-time signal";
 }
 
 /// Installs `action`, unless the signal already has a handler, such as that of a preloaded
 /// profiler.
-inline void set_signal(int number, void (*action)(int)) noexcept {
-    struct sigaction now {};
-    if (::sigaction(number, nullptr, &now) != 0) return;
-    if (now.sa_handler == SIG_DFL || now.sa_handler == SIG_IGN) (void)::signal(number, action);
+inline void install_signal_handler(int number, void (*action)(int)) noexcept {
+    struct sigaction current {};
+    if (::sigaction(number, nullptr, &current) != 0) return;
+    if (current.sa_handler == SIG_DFL || current.sa_handler == SIG_IGN)
+        (void)::signal(number, action);
 }
 
-inline void set_signals(void (*end)(int)) noexcept {
-    for (const int each : ignored_signals) set_signal(each, SIG_IGN);
-    set_signal(SIGHUP, [](int) {
-        const int before = errno;
-        if (raftkit::waker* const to_wake = hangup_wakes.load()) to_wake->wake();
-        errno = before;
+inline void install_signal_handlers(void (*on_terminate)(int)) noexcept {
+    for (const int each : ignored_signals) install_signal_handler(each, SIG_IGN);
+    install_signal_handler(SIGHUP, [](int) {
+        const int saved_errno = errno;
+        if (raftkit::waker* const to_wake = sighup_waker.load()) to_wake->wake();
+        errno = saved_errno;
     });
-    for (const signal_row& each : ending_signals) set_signal(each.number, end);
-    for (int each = SIGRTMIN; each <= SIGRTMAX; ++each) set_signal(each, end);
+    for (const signal_row& each : terminating_signals)
+        install_signal_handler(each.number, on_terminate);
+    for (int each = SIGRTMIN; each <= SIGRTMAX; ++each) install_signal_handler(each, on_terminate);
 }
 
 }  // namespace serving

@@ -12,18 +12,18 @@ namespace serving {
 
 namespace {
 
-using outcome = given_snapshot::outcome;
+using outcome = snapshot_response::outcome;
 
-constexpr int answer_ms_max = 30'000;
+constexpr int answer_timeout_ms = 30'000;
 
 // Returns one line without its newline, or "" after a timeout, an error or an overlong line.
-std::string read_answer(const raftkit::tcp_socket& from) {
+std::string read_answer(const raftkit::tcp_socket& server) {
     std::string text;
     while (text.size() < answer_bytes_max) {
-        pollfd waits{from.fd(), POLLIN, 0};
-        if (::poll(&waits, 1, answer_ms_max) <= 0) return {};
+        pollfd poll_entry{server.fd(), POLLIN, 0};
+        if (::poll(&poll_entry, 1, answer_timeout_ms) <= 0) return {};
         std::byte bytes[answer_bytes_max];
-        const auto got = raftkit::receive_some(from, bytes);
+        const auto got = raftkit::receive_some(server, bytes);
         if (!got && got.why().code != raftkit::errc::busy) return {};
         if (!got) continue;
         text += raftkit::as_text(std::span(bytes).first(static_cast<std::size_t>(*got)));
@@ -32,11 +32,11 @@ std::string read_answer(const raftkit::tcp_socket& from) {
     return {};
 }
 
-std::string exchange(const raftkit::tcp_socket& with) {
+std::string send_request(const raftkit::tcp_socket& server) {
     const raftkit::byte_span request = raftkit::as_bytes("snapshot\n");
     // Ignore a failed send: a server that rejected the connection has already sent its reason.
-    (void)raftkit::send_some(with, {&request, 1});
-    return read_answer(with);
+    (void)raftkit::send_some(server, {&request, 1});
+    return read_answer(server);
 }
 
 // Removes `word` and the following blank from the start of `text`. Returns whether they were there.
@@ -49,41 +49,41 @@ bool consume_word(std::string& text, const char* word) {
 
 }  // namespace
 
-given_snapshot ask_for_snapshot(
+snapshot_response request_snapshot(
     const std::string& directory,
-    const std::function<void(raftkit::u64 bytes, raftkit::u64 total)>& goes_on) {
-    given_snapshot made;
-    auto server = connect_in(directory);
+    const std::function<void(raftkit::u64 bytes, raftkit::u64 total)>& on_progress) {
+    snapshot_response response;
+    auto server = connect_to_data_socket(directory);
     if (!server) {
-        made.text = "no server answers there";
+        response.text = "no server answers there";
         const int os = server.why().os;
         if (os == EACCES)
-            made.text += " to this user (only the user that runs the server can connect)";
+            response.text += " to this user (only the user that runs the server can connect)";
         if (os != EACCES && server.why().code != raftkit::errc::not_found)
-            made.text += " (" + std::string(std::strerror(os)) + ")";
-        return made;
+            response.text += " (" + std::string(std::strerror(os)) + ")";
+        return response;
     }
-    made.how = outcome::refused;
+    response.status = outcome::rejected;
     for (int pause_ms = 5;; pause_ms = std::min(pause_ms * 2, 500)) {
-        made.text = exchange(*server);
+        response.text = send_request(*server);
         unsigned long long bytes = 0, total = 0;
-        if (consume_word(made.text, "refused")) return made;
-        if (consume_word(made.text, "snapshot")) break;
-        if (std::sscanf(made.text.c_str(), "saving %llu %llu", &bytes, &total) != 2) {
-            made.text =
+        if (consume_word(response.text, "refused")) return response;
+        if (consume_word(response.text, "snapshot")) break;
+        if (std::sscanf(response.text.c_str(), "saving %llu %llu", &bytes, &total) != 2) {
+            response.text =
                 "the server is not responding: its process has exited, is suspended or is "
                 "overloaded";
-            return made;
+            return response;
         }
-        goes_on(bytes, total);
+        on_progress(bytes, total);
         ::poll(nullptr, 0, pause_ms);
     }
-    made.how = outcome::made;
-    const std::size_t end = made.text.find(' ');
-    if (end != std::string::npos) made.remark = made.text.substr(end + 1);
-    made.text.resize(std::min(end, made.text.size()));
-    made.pin = std::move(*server);
-    return made;
+    response.status = outcome::saved;
+    const std::size_t end = response.text.find(' ');
+    if (end != std::string::npos) response.warning = response.text.substr(end + 1);
+    response.text.resize(std::min(end, response.text.size()));
+    response.pin = std::move(*server);
+    return response;
 }
 
 }  // namespace serving

@@ -9,19 +9,19 @@
 
 namespace serving {
 
-struct given_snapshot {
-    enum class outcome { made, nobody, refused };
-    outcome how = outcome::nobody;
+struct snapshot_response {
+    enum class outcome { saved, no_server, rejected };
+    outcome status = outcome::no_server;
     /// The snapshot's name in DIR/snap if it was made, or else an error message.
     std::string text;
-    std::string remark;  ///< A warning that the snapshot could lack recent writes. Usually empty.
+    std::string warning;  ///< A warning that the snapshot could lack recent writes. Usually empty.
     raftkit::tcp_socket pin;  ///< The snapshot stays readable until this socket is closed.
 };
 
 /// Requests a snapshot and blocks until it is saved, or until the server has been silent for 30 s.
-/// Calls `goes_on(bytes, total)` periodically with the progress.
-given_snapshot ask_for_snapshot(
+/// Calls `on_progress(bytes, total)` periodically with the progress.
+snapshot_response request_snapshot(
     const std::string& directory,
-    const std::function<void(raftkit::u64 bytes, raftkit::u64 total)>& goes_on);
+    const std::function<void(raftkit::u64 bytes, raftkit::u64 total)>& on_progress);
 
 }  // namespace serving

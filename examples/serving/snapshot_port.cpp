@@ -6,11 +6,11 @@ namespace serving {
 
 namespace {
 
-std::string node(raftkit::node_id of) { return "node " + std::to_string(of.value); }
+std::string node_label(raftkit::node_id id) { return "node " + std::to_string(id.value); }
 
 }  // namespace
 
-std::string refusal_of(const raftkit::error& why) {
+std::string snapshot_failure_text(const raftkit::error& why) {
     using raftkit::errc;
     switch (why.code) {
         case errc::not_started:
@@ -23,13 +23,13 @@ std::string refusal_of(const raftkit::error& why) {
     return "the snapshot failed: " + to_string(why) + " (see the server's log)";
 }
 
-std::string remark_of(raftkit::node_id self, raftkit::node_id leader) {
+std::string stale_snapshot_warning(raftkit::node_id self, raftkit::node_id leader) {
     if (leader && leader != self) {
-        return node(self) + " is a follower of " + node(leader) +
+        return node_label(self) + " is a follower of " + node_label(leader) +
                ", so the most recent acknowledged writes may be missing; export from " +
-               node(leader) + " to include them";
+               node_label(leader) + " to include them";
     }
-    return node(self) +
+    return node_label(self) +
            " cannot reach a quorum, so writes that the other nodes have acknowledged in the "
            "meantime are missing";
 }

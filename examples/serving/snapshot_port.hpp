@@ -19,10 +19,10 @@
 namespace serving {
 
 /// Returns the message for a failed snapshot, including the remedy.
-std::string refusal_of(const raftkit::error& why);
+std::string snapshot_failure_text(const raftkit::error& why);
 /// Returns a warning that the snapshot could lack acknowledged writes. It applies when no quorum
 /// confirmed this node's leadership before the snapshot was taken.
-std::string remark_of(raftkit::node_id self, raftkit::node_id leader);
+std::string stale_snapshot_warning(raftkit::node_id self, raftkit::node_id leader);
 
 template <class Node>
 class snapshot_port {
@@ -36,7 +36,7 @@ public:
                                const std::string& directory, raftkit::duration read_timeout);
     /// Must be called after each event-loop iteration. If a shortage of file descriptors made the
     /// port stop accepting connections, this resumes accepting them after a pause.
-    void turn_end();
+    void after_iteration();
     /// Removes the socket. Call it after the event loop has exited and before the node is
     /// destroyed. The node still holds its lock on the data directory then, which guarantees that
     /// the socket does not belong to another process.
@@ -45,39 +45,40 @@ public:
 private:
     // The progress of one client's snapshot request. The request can outlive its client, and can
     // complete on another thread. The snapshot is released once the request has completed
-    // (`finished`) and the client has disconnected (`left`), by whichever event comes second.
-    enum class stage : raftkit::u8 { idle, under_way, finished, left };
+    // (`finished`) and the client has disconnected (`disconnected`), by whichever event comes
+    // second.
+    enum class stage : raftkit::u8 { idle, in_progress, finished, disconnected };
     struct client;
-    struct round : raftkit::operation {
-        client* of = nullptr;
+    struct read_operation : raftkit::operation {
+        client* owner = nullptr;
     };
-    struct ticket : raftkit::opened_snapshot<typename Node::store_type> {
-        client* of = nullptr;
+    struct snapshot_operation : raftkit::opened_snapshot<typename Node::store_type> {
+        client* owner = nullptr;
     };
     struct client : raftkit::watcher {
         snapshot_port* port = nullptr;
         raftkit::tcp_socket socket;
-        std::string said;
+        std::string input;
         raftkit::instant since{};
-        round confirms;
-        ticket saves;
+        read_operation read_op;
+        snapshot_operation snapshot_op;
         bool confirmed = false;
-        raftkit::error how;
-        std::atomic<stage> now{stage::idle};
+        raftkit::error failure;
+        std::atomic<stage> state{stage::idle};
 
-        bool free() const { return !socket.is_open() && now == stage::idle; }
-        void let_go() {
-            saves.reader.reset();
-            now = stage::idle;
+        bool is_free() const { return !socket.is_open() && state == stage::idle; }
+        void release_snapshot() {
+            snapshot_op.reader.reset();
+            state = stage::idle;
         }
     };
 
     void accept();
-    client* place();
-    void read_request(client& from);
-    void leave(client& who);
-    void begin(client& of);
-    std::string answer(client& to);
+    client* find_free_slot();
+    void read_request(client& requester);
+    void disconnect(client& requester);
+    void start_snapshot(client& requester);
+    std::string answer(client& requester);
     static bool send(const raftkit::tcp_socket& to, std::string text);
 
     Node* node_ = nullptr;
@@ -86,7 +87,7 @@ private:
     raftkit::duration read_timeout_{};
     struct : raftkit::watcher {
         snapshot_port* port = nullptr;
-    } accepts_;
+    } accept_watcher_;
     raftkit::tcp_socket listener_;
     raftkit::instant accept_again_at_ = raftkit::never;
     std::array<client, 4> clients_;
@@ -99,28 +100,28 @@ raftkit::result<void> snapshot_port<Node>::open(Node& node, raftkit::drive::loop
     node_ = &node;
     loop_ = &loop;
     read_timeout_ = read_timeout;
-    auto listener = listen_in(directory);
+    auto listener = listen_on_data_socket(directory);
     if (!listener) return listener.why();
     directory_ = directory;
     listener_ = std::move(*listener);
-    accepts_.port = this;
-    accepts_.fd = listener_.fd();
-    accepts_.ready = [](raftkit::watcher& self, raftkit::u32) noexcept {
-        static_cast<decltype(accepts_)&>(self).port->accept();
+    accept_watcher_.port = this;
+    accept_watcher_.fd = listener_.fd();
+    accept_watcher_.ready = [](raftkit::watcher& self, raftkit::u32) noexcept {
+        static_cast<decltype(accept_watcher_)&>(self).port->accept();
     };
-    return loop.watch(accepts_, raftkit::poll_in);
+    return loop.watch(accept_watcher_, raftkit::poll_in);
 }
 
 template <class Node>
-void snapshot_port<Node>::turn_end() {
+void snapshot_port<Node>::after_iteration() {
     if (accept_again_at_ == raftkit::never || raftkit::monotonic_now() < accept_again_at_) return;
-    if (loop_->watch(accepts_, raftkit::poll_in)) accept_again_at_ = raftkit::never;
+    if (loop_->watch(accept_watcher_, raftkit::poll_in)) accept_again_at_ = raftkit::never;
 }
 
 template <class Node>
 void snapshot_port<Node>::close() {
     if (!listener_.is_open()) return;
-    remove_socket(directory_);
+    remove_data_socket(directory_);
     listener_.close();
     for (client& each : clients_) each.socket.close();
 }
@@ -129,102 +130,105 @@ template <class Node>
 void snapshot_port<Node>::accept() {
     auto next = raftkit::accept_tcp(listener_);
     if (!next) {  // out of descriptors; stop polling for a while, or the event loop would spin
-        loop_->unwatch(accepts_);
+        loop_->unwatch(accept_watcher_);
         accept_again_at_ = raftkit::monotonic_now() + raftkit::milliseconds(100);
         return;
     }
     if (!next->is_open()) return;
-    client* const free = place();
-    if (free == nullptr) {
+    client* const slot = find_free_slot();
+    if (slot == nullptr) {
         send(*next, "refused " + std::to_string(clients_.size()) +
                         " others are reading snapshots of this node: try again later");
         return;
     }
-    free->port = this;
-    free->socket = std::move(*next);
-    free->since = raftkit::monotonic_now();
-    free->said.clear();
-    free->fd = free->socket.fd();
-    free->ready = [](raftkit::watcher& self, raftkit::u32) noexcept {
-        client& from = static_cast<client&>(self);
-        from.port->read_request(from);
+    slot->port = this;
+    slot->socket = std::move(*next);
+    slot->since = raftkit::monotonic_now();
+    slot->input.clear();
+    slot->fd = slot->socket.fd();
+    slot->ready = [](raftkit::watcher& self, raftkit::u32) noexcept {
+        client& requester = static_cast<client&>(self);
+        requester.port->read_request(requester);
     };
-    if (!loop_->watch(*free, raftkit::poll_in)) free->socket.close();
+    if (!loop_->watch(*slot, raftkit::poll_in)) slot->socket.close();
 }
 
 // Returns a free slot in `clients_`, or null. A client that has not sent a request within five
 // seconds of connecting is disconnected to free its slot.
 template <class Node>
-typename snapshot_port<Node>::client* snapshot_port<Node>::place() {
-    const raftkit::instant long_ago = raftkit::monotonic_now() - raftkit::seconds(5);
+typename snapshot_port<Node>::client* snapshot_port<Node>::find_free_slot() {
+    const raftkit::instant idle_cutoff = raftkit::monotonic_now() - raftkit::seconds(5);
     for (client& each : clients_) {
-        if (each.socket.is_open() && each.now == stage::idle && each.since < long_ago) leave(each);
-        if (each.free()) return &each;
+        if (each.socket.is_open() && each.state == stage::idle && each.since < idle_cutoff)
+            disconnect(each);
+        if (each.is_free()) return &each;
     }
     return nullptr;
 }
 
 template <class Node>
-void snapshot_port<Node>::read_request(client& from) {
+void snapshot_port<Node>::read_request(client& requester) {
     std::array<std::byte, request_bytes_max> bytes;
-    const auto got = raftkit::receive_some(from.socket, bytes);
+    const auto got = raftkit::receive_some(requester.socket, bytes);
     if (!got && got.why().code == raftkit::errc::busy) return;
-    if (!got) return leave(from);
-    from.said += raftkit::as_text(std::span(bytes).first(static_cast<std::size_t>(*got)));
-    const std::size_t end = from.said.find('\n');
-    if (end == std::string::npos && from.said.size() < request_bytes_max) return;
-    const bool known = from.said == "snapshot\n";  // requests are not pipelined
-    from.said.clear();
+    if (!got) return disconnect(requester);
+    requester.input += raftkit::as_text(std::span(bytes).first(static_cast<std::size_t>(*got)));
+    const std::size_t end = requester.input.find('\n');
+    if (end == std::string::npos && requester.input.size() < request_bytes_max) return;
+    const bool known = requester.input == "snapshot\n";  // requests are not pipelined
+    requester.input.clear();
     if (!known)
-        (void)send(from.socket, "refused unknown request; the only supported request is: snapshot");
-    if (!known || !send(from.socket, answer(from))) leave(from);
+        (void)send(requester.socket,
+                   "refused unknown request; the only supported request is: snapshot");
+    if (!known || !send(requester.socket, answer(requester))) disconnect(requester);
 }
 
 template <class Node>
-void snapshot_port<Node>::leave(client& who) {
-    loop_->unwatch(who);
-    who.socket.close();
-    const stage was = who.now.exchange(stage::left);
-    if (was != stage::under_way) who.let_go();
+void snapshot_port<Node>::disconnect(client& requester) {
+    loop_->unwatch(requester);
+    requester.socket.close();
+    const stage previous = requester.state.exchange(stage::disconnected);
+    if (previous != stage::in_progress) requester.release_snapshot();
 }
 
 // A snapshot contains only what this node has applied, so a linearizable read first waits for all
 // acknowledged writes. If the read fails, the snapshot is still taken and the answer warns that
 // recent writes could be missing.
 template <class Node>
-void snapshot_port<Node>::begin(client& of) {
-    of.now = stage::under_way;
-    of.confirms.of = of.saves.of = &of;
-    of.confirms.deadline = raftkit::monotonic_now() + read_timeout_;
-    of.confirms.finish = [](raftkit::operation& self, raftkit::error why,
-                            raftkit::byte_span) noexcept {
-        client& mine = *static_cast<round&>(self).of;
-        if (mine.now == stage::left) return mine.let_go();
-        mine.confirmed = !why;
-        mine.port->node_->snapshot_now(mine.saves);
+void snapshot_port<Node>::start_snapshot(client& requester) {
+    requester.state = stage::in_progress;
+    requester.read_op.owner = requester.snapshot_op.owner = &requester;
+    requester.read_op.deadline = raftkit::monotonic_now() + read_timeout_;
+    requester.read_op.finish = [](raftkit::operation& self, raftkit::error why,
+                                  raftkit::byte_span) noexcept {
+        client& owner = *static_cast<read_operation&>(self).owner;
+        if (owner.state == stage::disconnected) return owner.release_snapshot();
+        owner.confirmed = !why;
+        owner.port->node_->snapshot_now(owner.snapshot_op);
     };
-    of.saves.finish = [](raftkit::operation& self, raftkit::error why,
-                         raftkit::byte_span) noexcept {
-        client& mine = *static_cast<ticket&>(self).of;
-        mine.how = why;
-        if (mine.now.exchange(stage::finished) == stage::left) mine.let_go();
+    requester.snapshot_op.finish = [](raftkit::operation& self, raftkit::error why,
+                                      raftkit::byte_span) noexcept {
+        client& owner = *static_cast<snapshot_operation&>(self).owner;
+        owner.failure = why;
+        if (owner.state.exchange(stage::finished) == stage::disconnected) owner.release_snapshot();
     };
-    node_->read(of.confirms);
+    node_->read(requester.read_op);
 }
 
 template <class Node>
-std::string snapshot_port<Node>::answer(client& to) {
-    if (to.now == stage::idle) begin(to);
+std::string snapshot_port<Node>::answer(client& requester) {
+    if (requester.state == stage::idle) start_snapshot(requester);
     const raftkit::node_status now = node_->status();
-    if (to.now != stage::finished) {
+    if (requester.state != stage::finished) {
         return "saving " + std::to_string(now.snapshot_work.bytes) + " " +
                std::to_string(now.snapshot_work.bytes_total);
     }
-    if (to.how) return "refused " + refusal_of(to.how);
-    if (!to.saves.reader) return "refused the node has no data yet: nothing was ever written to it";
+    if (requester.failure) return "refused " + snapshot_failure_text(requester.failure);
+    if (!requester.snapshot_op.reader)
+        return "refused the node has no data yet: nothing was ever written to it";
     return "snapshot " + std::string(raftkit::snapshot_disk::published_prefix) +
-           raftkit::snapshot_disk::name_of(to.saves.id) + " " +
-           (to.confirmed ? "" : remark_of(now.self, now.leader));
+           raftkit::snapshot_disk::name_of(requester.snapshot_op.id) + " " +
+           (requester.confirmed ? "" : stale_snapshot_warning(now.self, now.leader));
 }
 
 // Returns false if the client has disconnected or is not reading.

@@ -11,12 +11,14 @@ namespace serving {
 #if defined(SERVING_TLS)
 using peer_transport = raftkit::tls::transport;
 struct client_tls : raftkit::tls::session {
-    client_tls(const raftkit::tls::credentials& of, bool dialled, std::string host)
-        : session(of, dialled, {}, std::move(host)), keys(of), judged(of.generation()) {}
+    client_tls(const raftkit::tls::credentials& credentials, bool dialled, std::string host)
+        : session(credentials, dialled, {}, std::move(host)),
+          keys(credentials),
+          verified_generation(credentials.generation()) {}
     raftkit::tls::credentials keys;
     /// The value of `keys.generation()` when the peer's certificate was last verified. A different
     /// value means that the certificates have been reloaded since.
-    raftkit::u64 judged;
+    raftkit::u64 verified_generation;
 };
 #else
 using peer_transport = raftkit::tcp_transport;

@@ -16,7 +16,7 @@ namespace {
 
 using raftkit::server_tools::trimmed;
 
-constexpr std::string_view hash_letters =
+constexpr std::string_view hash_alphabet =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789./$=";
 
 // Returns whether `text` is a complete crypt(5) hash. A truncated hash would match no password. A
@@ -25,24 +25,24 @@ bool is_hash(const std::string& text) {
     constexpr std::pair<std::string_view, std::size_t> kinds[] = {
         {"$y$", 43},  {"$gy$", 43}, {"$7$", 43}, {"$2a$", 53},
         {"$2b$", 53}, {"$2y$", 53}, {"$5$", 43}, {"$6$", 86}};
-    if (text.size() >= CRYPT_OUTPUT_SIZE || text.find_first_not_of(hash_letters) != text.npos)
+    if (text.size() >= CRYPT_OUTPUT_SIZE || text.find_first_not_of(hash_alphabet) != text.npos)
         return false;
-    for (const auto& [begins, last_part] : kinds) {
-        if (text.starts_with(begins) && text.size() - text.rfind('$') - 1 == last_part)
-            return text.rfind('$') > begins.size() &&
+    for (const auto& [prefix, checksum_length] : kinds) {
+        if (text.starts_with(prefix) && text.size() - text.rfind('$') - 1 == checksum_length)
+            return text.rfind('$') > prefix.size() &&
                    crypt_checksalt(text.c_str()) != CRYPT_SALT_INVALID;
     }
     return false;
 }
 
-std::string read_user(std::string_view line, user& into) {
+std::string parse_user_line(std::string_view line, user& into) {
     const std::size_t first = line.find(':'), last = line.rfind(':');
     if (first == line.npos) return "expected NAME:HASH:ROLE, as printed by --new-user NAME:ROLE";
     if (first == last) {
         return "a part of NAME:HASH:ROLE is missing. If the line comes from htpasswd, append "
                ":read, :write or :admin";
     }
-    std::string why = read_name_and_role(line.substr(0, first), line.substr(last + 1), into);
+    std::string why = parse_name_and_role(line.substr(0, first), line.substr(last + 1), into);
     if (!why.empty()) return why;
     into.hash = trimmed(line.substr(first + 1, last - first - 1));
     if (is_hash(into.hash)) return {};
@@ -57,91 +57,92 @@ raftkit::u64 digest_of(std::string_view text) {
 }
 
 std::optional<secret> from_base64(std::string_view text) {
-    constexpr std::string_view letters =
+    constexpr std::string_view alphabet =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    secret made = secret::with_room(text.size());
+    secret out = secret::with_room(text.size());
     unsigned bits = 0, count = 0;
     for (const char each : text.substr(0, text.find_last_not_of('=') + 1)) {
-        const std::size_t value = letters.find(each);
-        if (value == letters.npos) return std::nullopt;
+        const std::size_t value = alphabet.find(each);
+        if (value == alphabet.npos) return std::nullopt;
         bits = (bits << 6 | static_cast<unsigned>(value)) & 0xffff;
         count += 6;
         if (count < 8) continue;
         count -= 8;
         const char byte = static_cast<char>(bits >> count & 0xff);
-        made.add({&byte, 1});
+        out.add({&byte, 1});
     }
-    return made;
+    return out;
 }
 
 }  // namespace
 
-std::string read_name_and_role(std::string_view name, std::string_view role_name, user& into) {
+std::string parse_name_and_role(std::string_view name, std::string_view role_name, user& into) {
     into.name = trimmed(name);
-    constexpr std::string_view letters =
+    constexpr std::string_view alphabet =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_@";
     if (into.name.empty() || into.name.size() > 64 ||
-        into.name.find_first_not_of(letters) != name.npos)
+        into.name.find_first_not_of(alphabet) != name.npos)
         return "a user name must consist of 1 to 64 of these characters: A-Z a-z 0-9 . - _ @";
     for (const role each : {role::read, role::write, role::admin}) {
-        into.may = each;
+        into.granted_role = each;
         if (::strcasecmp(std::string(trimmed(role_name)).c_str(), name_of(each)) == 0) return {};
     }
     return "expected a role after the last colon: read, write or admin";
 }
 
-std::string users::read(std::string_view text) {
+std::string users::parse(std::string_view text) {
     if (text.find('\0') != text.npos) return "the file is UTF-16 or is not text: save it as UTF-8";
     for (int number = 1; !text.empty(); ++number) {
         const std::string_view line = raftkit::server_tools::take_entry(text);
         if (line.empty()) continue;
         user next;
-        std::string why = read_user(line, next);
-        if (why.empty() && !all_.emplace(next.name, next).second)
+        std::string why = parse_user_line(line, next);
+        if (why.empty() && !by_name_.emplace(next.name, next).second)
             why = "the user " + next.name + " appears twice: remove one of the lines";
         if (!why.empty()) return "line " + std::to_string(number) + ": " + why;
     }
-    std::string whole;
-    for (const auto& [name, each] : all_)
-        whole += name + ":" + each.hash + ":" + name_of(each.may) + "\n";
-    digest_ = static_cast<raftkit::u32>(digest_of(whole));
-    return all_.empty() ? "the file contains no users: add a line printed by --new-user NAME:ROLE"
-                        : "";
+    std::string canonical;
+    for (const auto& [name, each] : by_name_)
+        canonical += name + ":" + each.hash + ":" + name_of(each.granted_role) + "\n";
+    digest_ = static_cast<raftkit::u32>(digest_of(canonical));
+    return by_name_.empty()
+               ? "the file contains no users: add a line printed by --new-user NAME:ROLE"
+               : "";
 }
 
 const user* users::find(std::string_view name) const {
-    const auto found = all_.find(name);
-    return found != all_.end() ? &found->second : nullptr;
+    const auto found = by_name_.find(name);
+    return found != by_name_.end() ? &found->second : nullptr;
 }
 
 // The users' hashes differ in cost. The password for an unknown name is hashed with the settings of
 // a real user, so that the response time does not reveal which names exist.
-const user& users::stand_in_for(std::string_view name) const {
-    const raftkit::u64 drawn = digest_of(all_.begin()->second.hash + std::string(name));
-    return std::next(all_.begin(), static_cast<std::ptrdiff_t>(drawn % all_.size()))->second;
+const user& users::decoy_user_for(std::string_view name) const {
+    const raftkit::u64 pick = digest_of(by_name_.begin()->second.hash + std::string(name));
+    return std::next(by_name_.begin(), static_cast<std::ptrdiff_t>(pick % by_name_.size()))->second;
 }
 
-std::string hash_of(const secret& password, const std::string& setting) {
+std::string hash_password(const secret& password, const std::string& setting) {
     const std::string_view text = password.reveal();
     // Reject a password with a zero byte. crypt would ignore the rest, and so accept every password
     // with the same prefix.
     if (text.size() > users::password_bytes_max || text.find('\0') != text.npos) return {};
     const auto work = std::make_unique<crypt_data>();
-    const char* const made = crypt_rn(text.data(), setting.c_str(), work.get(), sizeof *work);
-    std::string hash = made != nullptr ? made : "";
+    const char* const out = crypt_rn(text.data(), setting.c_str(), work.get(), sizeof *work);
+    std::string hash = out != nullptr ? out : "";
     raftkit::server_tools::wipe(work.get(), sizeof *work);
     return hash;
 }
 
-std::string new_setting(hash_cost cost) {
-    std::array<char, CRYPT_GENSALT_OUTPUT_SIZE> room{};
+std::string new_hash_setting(hash_cost cost) {
+    std::array<char, CRYPT_GENSALT_OUTPUT_SIZE> buffer{};
     const bool slow = cost == hash_cost::slow;
-    const char* const made = crypt_gensalt_rn(slow ? "$y$" : "$5$", slow ? 0 : 1000, nullptr, 0,
-                                              room.data(), room.size());
-    return made != nullptr ? made : "";
+    const char* const out = crypt_gensalt_rn(slow ? "$y$" : "$5$", slow ? 0 : 1000, nullptr, 0,
+                                             buffer.data(), buffer.size());
+    return out != nullptr ? out : "";
 }
 
-std::optional<login> login_in(std::string_view header) {
+std::optional<login> parse_authorization(std::string_view header) {
     header = trimmed(header);
     const std::string scheme(header.substr(0, std::min<std::size_t>(header.find(' '), 8)));
     const std::string_view rest = trimmed(header.substr(scheme.size()));

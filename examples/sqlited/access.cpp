@@ -10,15 +10,16 @@ namespace {
 
 // Explains why a request is not authenticated. The message never quotes the Authorization header,
 // because people sometimes put the password in the name field.
-std::string why_no_user(const session& from, const std::string& node, int logins) {
-    if (logins == 0) {
+std::string unauthenticated_reason(const session& client, const std::string& node,
+                                   int header_count) {
+    if (header_count == 0) {
         return node +
                " requires credentials, and this request has none: send Authorization: Basic (curl "
                "-u NAME) or Bearer NAME.SECRET. curl drops credentials after a redirect unless it "
                "is given --location-trusted";
     }
-    if (logins > 1) return "this request has several Authorization headers: send only one";
-    if (!serving::login_in(from.authorization().reveal())) {
+    if (header_count > 1) return "this request has several Authorization headers: send only one";
+    if (!serving::parse_authorization(client.authorization().reveal())) {
         return "the Authorization header is malformed: send Basic followed by NAME:PASSWORD in "
                "base64 (curl -u NAME), or Bearer NAME.SECRET";
     }
@@ -32,32 +33,36 @@ std::string why_no_user(const session& from, const std::string& node, int logins
 // A browser attaches its saved login to requests from any page. If the server uses logins or TLS, a
 // page on the same host is therefore not trusted automatically. Pages that were loaded from another
 // port or without TLS are rejected too.
-serving::refusal refusal_of_page(session& from, const request& asked, const serving::sender& by) {
-    const bool status = asked.method == "GET" &&
-                        (asked.path() == "/status" || asked.path() == serving::overview_path);
-    serving::refusal said = refusal_of(by, status, from.host().names());
-    if (said.status != 0) return said;
-    if (from.link().secured() && by.has_origin && !by.origin.starts_with("https://")) {
-        return {403, "a web page from '" + by.origin + "' sent this request to 'https://" +
-                         by.host +
+serving::rejection check_request_origin(session& client, const request& req,
+                                        const serving::sender_headers& headers) {
+    const bool is_status_page =
+        req.method == "GET" && (req.path() == "/status" || req.path() == serving::overview_path);
+    serving::rejection rejected =
+        check_browser_request(headers, is_status_page, client.host().names());
+    if (rejected.status != 0) return rejected;
+    if (client.link().secured() && headers.has_origin && !headers.origin.starts_with("https://")) {
+        return {403, "a web page from '" + headers.origin + "' sent this request to 'https://" +
+                         headers.host +
                          "'. That page was loaded without TLS and may have been tampered with: "
                          "load the page over https://"};
     }
-    if (from.who.needs_login() && by.site == "same-site" && !status) {
-        return {403, "a web page from another port or host name sent this request to '" + by.host +
+    if (client.who.needs_login() && headers.site == "same-site" && !is_status_page) {
+        return {403, "a web page from another port or host name sent this request to '" +
+                         headers.host +
                          "'. That page may not use the credentials saved in the browser: send the "
                          "request with curl or from a program"};
     }
     return {};
 }
 
-serving::refusal refusal_of_user(session& from, const request& asked, int logins) {
-    const serving::role needed = rules_of(asked).needs, has = from.who.may();
-    if (has >= needed) return {};
-    const std::string node = "node " + std::to_string(from.host().values().id.value);
-    if (has == serving::role::none) return {401, why_no_user(from, node, logins)};
-    return {403, "user " + from.who.name() + " has the role " + name_of(has) + ", and " +
-                     asked.method + " " + std::string(asked.path()) + " needs " + name_of(needed) +
+serving::rejection check_user_role(session& client, const request& req, int header_count) {
+    const serving::role needed = rules_of(req).needs, granted = client.who.current_role();
+    if (granted >= needed) return {};
+    const std::string node = "node " + std::to_string(client.host().values().id.value);
+    if (granted == serving::role::none)
+        return {401, unauthenticated_reason(client, node, header_count)};
+    return {403, "user " + client.who.name() + " has the role " + name_of(granted) + ", and " +
+                     req.method + " " + std::string(req.path()) + " needs " + name_of(needed) +
                      ": log in as another user, or change the role in the --users-file of " + node};
 }
 

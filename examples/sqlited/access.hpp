@@ -4,7 +4,7 @@
 #include <string>
 
 #include <serving/browser_rules.hpp>
-#include <serving/visitor.hpp>
+#include <serving/client_auth.hpp>
 
 #include "session.hpp"
 
@@ -15,9 +15,10 @@ inline constexpr const char* login_challenge =
     "WWW-Authenticate: Bearer realm=\"sqlited\"\r\n";
 
 /// Rejects a request that a browser sends on behalf of a foreign web page.
-serving::refusal refusal_of_page(session& from, const request& asked, const serving::sender& by);
-/// Rejects a request with status 401 or 403 if its user lacks the required role. `logins` is the
-/// number of Authorization headers, which `from.who` must already have checked.
-serving::refusal refusal_of_user(session& from, const request& asked, int logins);
+serving::rejection check_request_origin(session& client, const request& req,
+                                        const serving::sender_headers& headers);
+/// Rejects a request with status 401 or 403 if its user lacks the required role. `header_count` is
+/// the number of Authorization headers, which `client.who` must already have checked.
+serving::rejection check_user_role(session& client, const request& req, int header_count);
 
 }  // namespace sqlited

@@ -22,10 +22,10 @@ constexpr const char* nul_in_sql =
     "send the text that contains it as a parameter";
 constexpr const char* nul_in_parameter_name =
     "a parameter's name contains a NUL byte: remove the byte";
-constexpr const char* temporary_state =
+constexpr const char* temporary_state_error =
     "temporary tables are not replicated, and neither is anything else in the schema temp: use the "
     "schema main";
-constexpr const char* foreign_keys_are_fixed =
+constexpr const char* foreign_keys_error =
     "this pragma is not replicated: writes always enforce foreign keys, so DROP TABLE runs the ON "
     "DELETE actions of the tables that refer to it. Before you rebuild a table, read \"SQLite "
     "settings\" in the manual (servers/sqlited.md)";
@@ -47,22 +47,23 @@ statement_head head_of(std::string_view sql) {
 // restart or a snapshot loses its content. The SQLite authorizer that checks log entries
 // (replay.cpp) recognizes only the keyword TEMP, not the schema's name.
 bool uses_temporary_state(const statement_head& head) {
-    if (spells(head[0], "PRAGMA")) return spells(head[1], "temp") && head[2] == ".";
-    if (spells(head[0], "ANALYZE")) {  // ANALYZE on `temp` would create temp.sqlite_stat1.
-        return spells(head[1], "temp") || spells(head[1], "sqlite_temp_master") ||
-               spells(head[1], "sqlite_temp_schema");
+    if (token_equals(head[0], "PRAGMA")) return token_equals(head[1], "temp") && head[2] == ".";
+    if (token_equals(head[0], "ANALYZE")) {  // ANALYZE on `temp` would create temp.sqlite_stat1.
+        return token_equals(head[1], "temp") || token_equals(head[1], "sqlite_temp_master") ||
+               token_equals(head[1], "sqlite_temp_schema");
     }
-    if (!spells(head[0], "CREATE")) return false;
-    if (spells(head[1], "TEMP") || spells(head[1], "TEMPORARY")) return true;
-    std::size_t name = spells(head[1], "UNIQUE") || spells(head[1], "VIRTUAL") ? 3 : 2;
-    if (spells(head[name], "IF") && spells(head[name + 1], "NOT")) name += 3;
-    return spells(head[name], "temp") && head[name + 1] == ".";
+    if (!token_equals(head[0], "CREATE")) return false;
+    if (token_equals(head[1], "TEMP") || token_equals(head[1], "TEMPORARY")) return true;
+    std::size_t name = token_equals(head[1], "UNIQUE") || token_equals(head[1], "VIRTUAL") ? 3 : 2;
+    if (token_equals(head[name], "IF") && token_equals(head[name + 1], "NOT")) name += 3;
+    return token_equals(head[name], "temp") && head[name + 1] == ".";
 }
 
 // Returns the tokens from the pragma's name on, or no tokens if the statement is not a pragma.
 std::span<const std::string_view> pragma_of(const statement_head& head) {
-    if (!spells(head[0], "PRAGMA")) return {};
-    const bool qualified = head[2] == "." && (spells(head[1], "main") || spells(head[1], "temp"));
+    if (!token_equals(head[0], "PRAGMA")) return {};
+    const bool qualified =
+        head[2] == "." && (token_equals(head[1], "main") || token_equals(head[1], "temp"));
     return std::span(head).subspan(qualified ? 3 : 1);
 }
 
@@ -76,9 +77,10 @@ const char* check_statement(const json& item, const std::string& sql, statement_
     }
     if (use == statement_use::query) return nullptr;
     const statement_head head = head_of(sql);
-    if (uses_temporary_state(head)) return temporary_state;
+    if (uses_temporary_state(head)) return temporary_state_error;
     const auto pragma = pragma_of(head);
-    return !pragma.empty() && spells(pragma[0], "foreign_keys") ? foreign_keys_are_fixed : nullptr;
+    return !pragma.empty() && token_equals(pragma[0], "foreign_keys") ? foreign_keys_error
+                                                                      : nullptr;
 }
 
 // Cuts the SQL after its final semicolon if only comments follow, which `run_statements` would
@@ -111,7 +113,7 @@ bool substitute_write_setting(std::string& sql) {
         if (token != ";") return false;
     }
     for (const write_setting& setting : write_settings) {
-        if (!spells(pragma[0], setting.pragma)) continue;
+        if (!token_equals(pragma[0], setting.pragma)) continue;
         sql = "SELECT " + std::string(setting.value) + " AS " + std::string(setting.pragma);
         return true;
     }

@@ -10,78 +10,78 @@ namespace sqlited {
 
 using raftkit::instant, raftkit::monotonic_now;
 
-forwarder::forwarder(const leader_link::means& with) : with_(with) {
-    alarm_.call = [this](raftkit::u32) { tick(); };
-    names_found_.call = [this](raftkit::u32) { take_addresses(); };
+forwarder::forwarder(const leader_link::context& dependencies) : context_(dependencies) {
+    timer_watcher_.callback = [this](raftkit::u32) { tick(); };
+    resolver_watcher_.callback = [this](raftkit::u32) { on_resolved(); };
 }
 
 forwarder::~forwarder() {
-    for (serving::calling_watcher* each : {&alarm_, &names_found_}) {
-        if (each->fd >= 0) with_.loop->unwatch(*each);
+    for (serving::callback_watcher* each : {&timer_watcher_, &resolver_watcher_}) {
+        if (each->fd >= 0) context_.loop->unwatch(*each);
     }
 }
 
-void forwarder::send(forwarded_request asked) {
-    constexpr auto not_sent = forwarded_answer::fate::not_sent;
+void forwarder::send(forwarded_request req) {
+    constexpr auto not_sent = forwarded_response::delivery::not_sent;
     for (leader_link& each : links_) {
-        if (each.can_take(asked)) return each.take(std::move(asked));
+        if (each.can_send(req)) return each.send_request(std::move(req));
     }
-    if (!arm_timer()) return asked.then({not_sent, std::strerror(errno)});
-    if (!make_room())
-        return asked.then(
+    if (!arm_timer()) return req.on_response({not_sent, std::strerror(errno)});
+    if (!free_link_slot())
+        return req.on_response(
             {not_sent, std::to_string(links_max) + " other requests are already being forwarded"});
-    const std::string address = asked.address;
-    const bool looked_up = std::ranges::any_of(
-        links_, [&](const leader_link& each) { return each.waits_for(address); });
-    leader_link& made = links_.emplace_back(with_, std::move(asked));
-    if (const auto numeric = raftkit::parse_address(address)) return made.dial({*numeric});
-    if (!looked_up) look_up(address);
+    const std::string address = req.address;
+    const bool resolving = std::ranges::any_of(
+        links_, [&](const leader_link& each) { return each.is_resolving(address); });
+    leader_link& link = links_.emplace_back(context_, std::move(req));
+    if (const auto numeric = raftkit::parse_address(address)) return link.connect({*numeric});
+    if (!resolving) resolve(address);
 }
 
 void forwarder::warn(const std::string& line) {
     const instant now = monotonic_now();
-    if (now < quiet_until_) return;
-    quiet_until_ = now + raftkit::seconds(10);
-    with_.loop->warn(line);
+    if (now < next_warning_at_) return;
+    next_warning_at_ = now + raftkit::seconds(10);
+    context_.loop->warn(line);
 }
 
-bool forwarder::make_room() {
+bool forwarder::free_link_slot() {
     const auto open =
-        std::ranges::count_if(links_, [](const leader_link& each) { return !each.is_over(); });
+        std::ranges::count_if(links_, [](const leader_link& each) { return !each.is_closed(); });
     if (static_cast<std::size_t>(open) < links_max) return true;
     const auto idle = std::ranges::find_if(links_, &leader_link::is_idle);
     if (idle == links_.end()) return false;
-    idle->end("");
+    idle->close("");
     return true;
 }
 
 // ---- Name resolution ----
 
-void forwarder::look_up(const std::string& address) {
-    if (const auto asked = names_.ask(0, address); !asked)
-        return fail_waiting_links(address, to_string(asked.why()));
-    if (names_found_.fd >= 0) return;
-    names_found_.fd = names_.fd();
-    if (with_.loop->watch(names_found_, raftkit::poll_in)) return;
-    names_found_.fd = -1;
+void forwarder::resolve(const std::string& address) {
+    if (const auto started = resolver_.ask(0, address); !started)
+        return fail_waiting_links(address, to_string(started.why()));
+    if (resolver_watcher_.fd >= 0) return;
+    resolver_watcher_.fd = resolver_.fd();
+    if (context_.loop->watch(resolver_watcher_, raftkit::poll_in)) return;
+    resolver_watcher_.fd = -1;
     fail_waiting_links(address, std::strerror(errno));
 }
 
-void forwarder::take_addresses() {
-    for (const auto& answer : names_.take()) {
+void forwarder::on_resolved() {
+    for (const auto& answer : resolver_.take()) {
         if (answer->found.empty()) {
             fail_waiting_links(answer->address, to_string(answer->why));
             continue;
         }
         for (leader_link& each : links_) {
-            if (each.waits_for(answer->address)) each.dial(answer->found);
+            if (each.is_resolving(answer->address)) each.connect(answer->found);
         }
     }
 }
 
 void forwarder::fail_waiting_links(const std::string& address, const std::string& why) {
     for (leader_link& each : links_) {
-        if (each.waits_for(address)) each.end(why);
+        if (each.is_resolving(address)) each.close(why);
     }
 }
 
@@ -89,11 +89,11 @@ void forwarder::fail_waiting_links(const std::string& address, const std::string
 
 // The timer is created on first use, and is armed only while there are connections.
 bool forwarder::arm_timer() {
-    if (alarm_.fd < 0) {
+    if (timer_watcher_.fd < 0) {
         if (!timer_.open()) return false;
-        alarm_.fd = timer_.fd();
-        if (!with_.loop->watch(alarm_, raftkit::poll_in)) {
-            alarm_.fd = -1;
+        timer_watcher_.fd = timer_.fd();
+        if (!context_.loop->watch(timer_watcher_, raftkit::poll_in)) {
+            timer_watcher_.fd = -1;
             return false;
         }
     }
@@ -106,7 +106,7 @@ void forwarder::tick() {
     timer_.drain();
     const instant now = monotonic_now();
     for (leader_link& each : links_) each.check_timeout(now);
-    links_.remove_if([](const leader_link& each) { return each.is_over(); });
+    links_.remove_if([](const leader_link& each) { return each.is_closed(); });
     if (!links_.empty()) arm_timer();
 }
 

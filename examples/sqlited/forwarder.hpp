@@ -15,30 +15,30 @@ class forwarder {
 public:
     static constexpr std::size_t links_max = 64, request_bytes_max = 256u << 10;
 
-    explicit forwarder(const leader_link::means& with);
+    explicit forwarder(const leader_link::context& dependencies);
     forwarder(forwarder&&) = delete;
     ~forwarder();
 
-    /// Forwards a request. `asked.then` is called once on the event loop, possibly before this
+    /// Forwards a request. `req.on_response` is called once on the event loop, possibly before this
     /// returns.
-    void send(forwarded_request asked);
+    void send(forwarded_request req);
     /// Logs a warning, at most once every ten seconds.
     void warn(const std::string& line);
 
 private:
-    bool make_room();
+    bool free_link_slot();
     bool arm_timer();
-    void look_up(const std::string& address);
-    void take_addresses();
+    void resolve(const std::string& address);
+    void on_resolved();
     void fail_waiting_links(const std::string& address, const std::string& why);
     void tick();
 
-    leader_link::means with_;
+    leader_link::context context_;
     std::list<leader_link> links_;  // tick() removes the connections that have been closed
     raftkit::timer timer_;
-    raftkit::server_tools::resolver names_;
-    serving::calling_watcher alarm_, names_found_;
-    raftkit::instant quiet_until_{};
+    raftkit::server_tools::resolver resolver_;
+    serving::callback_watcher timer_watcher_, resolver_watcher_;
+    raftkit::instant next_warning_at_{};
 };
 
 }  // namespace sqlited

@@ -16,7 +16,7 @@ struct sql_function {
 };
 /// SQLite's mathematical functions whose results are approximations. The list omits those that IEEE
 /// 754 makes reproducible: sqrt(), mod(), ceil(), floor(), trunc(), pi(), degrees() and radians().
-inline constexpr sql_function approximating[] = {
+inline constexpr sql_function approximate_functions[] = {
     {"acos", 1}, {"acosh", 1}, {"asin", 1},  {"asinh", 1}, {"atan", 1}, {"atan2", 2}, {"atanh", 1},
     {"cos", 1},  {"cosh", 1},  {"exp", 1},   {"ln", 1},    {"log", 1},  {"log", 2},   {"log10", 1},
     {"log2", 1}, {"pow", 2},   {"power", 2}, {"sin", 1},   {"sinh", 1}, {"tan", 1},   {"tanh", 1}};
@@ -24,6 +24,6 @@ inline constexpr sql_function approximating[] = {
 /// Returns the JSON error for statements that call an inexact function, or "" if none does. Calls
 /// through the schema count too: defaults, checks, generated columns, indexes, views and triggers.
 /// Reads only the schema of `state`. Requires that check_statements() found nothing.
-raftkit::result<std::string> refusal_of_calls(const connection& state, std::string_view json);
+raftkit::result<std::string> check_inexact_calls(const connection& state, std::string_view json);
 
 }  // namespace sqlited

@@ -2,8 +2,8 @@
 // One HTTPS connection from a follower to the leader's client port. It carries one request at a
 // time, for one user, and always knows whether a request may have been sent.
 //
-//   waiting ─▶ connecting ─▶ securing ─▶ probing ─▶ asking ◀─▶ idle        any stage ─▶ over
-//   └─────────────── nothing was sent ───────────┘
+//   resolving ─▶ connecting ─▶ handshaking ─▶ probing ─▶ requesting ◀─▶ idle    any stage ─▶ closed
+//   └───────────────── nothing was sent ────────────┘
 //
 // In TLS 1.3, the client's handshake completes before the server has verified the client's
 // certificate. The link therefore sends GET /readyz first, so that a leader that rejects this node
@@ -22,9 +22,9 @@
 
 namespace sqlited {
 
-struct forwarded_answer {
-    enum class fate { not_sent, unanswered, answered };
-    fate was = fate::not_sent;
+struct forwarded_response {
+    enum class delivery { not_sent, unanswered, answered };
+    delivery outcome = delivery::not_sent;
     std::string why{};  ///< Why there is no answer.
     int status = 0;
     std::string headers{}, body{};  ///< `headers` has only the header lines that the client needs.
@@ -35,70 +35,70 @@ struct forwarded_request {
     serving::secret authorization;
     serving::secret text;  ///< The complete HTTP request.
     raftkit::duration connect_timeout{}, response_timeout{};
-    std::function<void(const forwarded_answer&)> then;
+    std::function<void(const forwarded_response&)> on_response;
 };
 
-class leader_link : serving::calling_watcher {
+class leader_link : serving::callback_watcher {
 public:
     /// The maximum size of the leader's response. It is large enough for the response to any write.
-    static constexpr std::size_t answer_bytes_max = 5u << 20;
-    static constexpr raftkit::duration idle_max = raftkit::seconds(10);
+    static constexpr std::size_t response_bytes_max = 5u << 20;
+    static constexpr raftkit::duration idle_timeout = raftkit::seconds(10);
 
-    struct means {
-        const serving::loop_calls* loop;
+    struct context {
+        const serving::loop_handle* loop;
         const serving::certificates* keys;
         int descriptor_max;  ///< Higher descriptors are reserved for the node's files.
     };
-    leader_link(const means& with, forwarded_request first);
+    leader_link(const context& dependencies, forwarded_request first);
     leader_link(leader_link&&) = delete;
     ~leader_link();
 
     /// Returns whether the link is waiting for `address` to be resolved.
-    bool waits_for(const std::string& address) const;
-    void dial(std::vector<raftkit::socket_address> places);
+    bool is_resolving(const std::string& address) const;
+    void connect(std::vector<raftkit::socket_address> addresses);
     /// Returns whether the link is idle and has the same leader address and credentials as `next`.
     /// Closes the link if it has become unusable.
-    bool can_take(const forwarded_request& next);
-    /// Sends the request. Requires `can_take(next)`.
-    void take(forwarded_request next);
+    bool can_send(const forwarded_request& next);
+    /// Sends the request. Requires `can_send(next)`.
+    void send_request(forwarded_request next);
     void check_timeout(raftkit::instant now);
-    void end(const std::string& why);
+    void close(const std::string& why);
 
     bool is_idle() const { return stage_ == stage::idle; }
-    bool is_over() const { return stage_ == stage::over; }
+    bool is_closed() const { return stage_ == stage::closed; }
 
 private:
-    enum class stage { waiting, connecting, securing, probing, asking, idle, over };
+    enum class stage { resolving, connecting, handshaking, probing, requesting, idle, closed };
 
-    void dial_next(std::string why_not);
+    void connect_next(std::string last_error);
     void on_ready();
-    void shake_hands();
-    void begin(stage next, serving::secret text);
+    void continue_handshake();
+    void start_exchange(stage next, serving::secret text);
     void send();
     void receive();
-    void take_answer();
-    void hang_up();
+    void on_response_complete();
+    void close_socket();
     std::string describe_error(const raftkit::error& why) const;
-    void end_of_header();
-    static http_parser_settings callbacks();
+    void finish_header();
+    static http_parser_settings parser_callbacks();
 
-    means with_;
-    forwarded_request asked_;
-    stage stage_ = stage::waiting;
+    context context_;
+    forwarded_request request_;
+    stage stage_ = stage::resolving;
     raftkit::instant deadline_;
-    std::vector<raftkit::socket_address> places_;  // addresses that have not been tried yet
-    // `socket_` and `shaking_` move into `channel_` after the handshake.
+    std::vector<raftkit::socket_address> addresses_;  // addresses that have not been tried yet
+    // `socket_` and `handshake_` move into `channel_` after the handshake.
     raftkit::tcp_socket socket_;
-    std::unique_ptr<serving::client_tls> shaking_;
+    std::unique_ptr<serving::client_tls> handshake_;
     std::optional<serving::channel> channel_;
-    const serving::client_tls* tls_ = nullptr;  // owned by `shaking_` or by `channel_`
+    const serving::client_tls* tls_ = nullptr;  // owned by `handshake_` or by `channel_`
 
     serving::secret out_;
     std::size_t sent_ = 0;
     http_parser parser_{};
-    forwarded_answer heard_;
+    forwarded_response response_;
     std::string header_, value_;
-    bool value_began_ = false, whole_ = false, keeps_alive_ = false;
+    bool value_began_ = false, response_complete_ = false, keeps_alive_ = false;
 };
 
 }  // namespace sqlited

@@ -7,7 +7,7 @@
 #include <raftkit/core/configuration_change.hpp>
 #include <serving/member_changes.hpp>
 
-#include "refusals.hpp"
+#include "error_responses.hpp"
 #include "statements.hpp"
 #include "to_leader.hpp"
 
@@ -23,22 +23,22 @@ constexpr std::size_t form_bytes_max = 32 * 1024;
 // Collects the parameters from the URL and the form body in `into`. Returns an error message or "".
 // A parameter that is repeated or not in `names` is an error. If a misspelt `id` were ignored, for
 // example, leadership would be transferred to the wrong node.
-std::string read_form(const request& asked, std::vector<std::string_view> names, request& into) {
-    std::string usage = std::string(asked.path()) + " accepts only";
+std::string read_form(const request& req, std::vector<std::string_view> names, request& into) {
+    std::string usage = std::string(req.path()) + " accepts only";
     for (const std::string_view each : names) usage += " " + std::string(each) + "=...";
     usage += " in the URL or as form data, each at most once, ";
-    if (asked.target.size() + asked.body.size() > form_bytes_max)
+    if (req.target.size() + req.body.size() > form_bytes_max)
         return usage + "in at most " + std::to_string(form_bytes_max) + " bytes";
-    into.target = asked.target + (asked.target == asked.path() ? "?" : "&") + asked.body;
-    std::string_view rest = std::string_view(into.target).substr(asked.path().size());
+    into.target = req.target + (req.target == req.path() ? "?" : "&") + req.body;
+    std::string_view rest = std::string_view(into.target).substr(req.path().size());
     while (!rest.empty()) {
         rest.remove_prefix(1);  // skips the separator, ? or &
-        const std::string_view one = rest.substr(0, rest.find('&'));
-        rest.remove_prefix(one.size());
-        const std::string_view name = one.substr(0, one.find('='));
-        const bool has_value = one.size() > name.size() + 1;
-        if (!one.empty() && (!has_value || std::erase(names, name) == 0))
-            return usage + serving::not_this(std::string(one.substr(0, 128)));
+        const std::string_view pair = rest.substr(0, rest.find('&'));
+        rest.remove_prefix(pair.size());
+        const std::string_view name = pair.substr(0, pair.find('='));
+        const bool has_value = pair.size() > name.size() + 1;
+        if (!pair.empty() && (!has_value || std::erase(names, name) == 0))
+            return usage + serving::not_this(std::string(pair.substr(0, 128)));
     }
     return {};
 }
@@ -58,95 +58,99 @@ std::string read_flag(const request& form, const std::string& name, bool& into) 
 
 // Returns a callback that sends the HTTP response when the operation completes. It uses status 409
 // for a failure that a retry cannot fix, because 503 makes clients retry.
-server::answered answer_when_done(session& from, const request& asked) {
-    return from.continuation([asked](session& to, raftkit::error why, const std::string&) {
-        if (!why) return to.answer(200, "{}");
+server::answered answer_when_done(session& client, const request& req) {
+    return client.continuation([req](session& waiter, raftkit::error why, const std::string&) {
+        if (!why) return waiter.answer(200, "{}");
         if (why.where == raftkit::core::no_majority_answers) {
-            return to.answer(
-                409, error_json(serving::no_majority_text(why.detail, "GET /nodes", "force=true")));
+            return waiter.answer(
+                409, error_json(serving::no_quorum_text(why.detail, "GET /nodes", "force=true")));
         }
         if (why.code == errc::invalid_change || why.code == errc::not_member)
-            return to.answer(409, error_json(to_string(why)));
-        answer_error(to, asked, why);
+            return waiter.answer(409, error_json(to_string(why)));
+        answer_error(waiter, req, why);
     });
 }
 
-void change(session& from, const request& asked, member_change how) {
+void change_member(session& client, const request& req, member_change how) {
     request form;
     raftkit::node_id id;
     bool force = false, voter = false;
-    std::string why = how == member_change::add ? read_form(asked, {"id", "address", "voter"}, form)
-                                                : read_form(asked, {"id", "force"}, form);
+    std::string why = how == member_change::add ? read_form(req, {"id", "address", "voter"}, form)
+                                                : read_form(req, {"id", "force"}, form);
     if (why.empty()) why = read_id(form, id);
     if (why.empty()) why = read_flag(form, "force", force);
     if (why.empty()) why = read_flag(form, "voter", voter);
     const std::string address = form.parameter("address");
     if (why.empty() && how == member_change::add && !serving::is_peer_address(address))
         why = "address: give the node's peer address as HOST:PORT, " + serving::not_this(address);
-    if (!why.empty()) return from.answer(400, error_json(why));
+    if (!why.empty()) return client.answer(400, error_json(why));
 
-    server& host = from.host();
-    if (!host.leading()) return leave_to_leader(from, asked, host.status().leader);
+    server& host = client.host();
+    if (!host.leading()) return forward_or_redirect(client, req, host.status().leader);
     raftkit::configuration next = *host.members();
     why = serving::edit_members(next, voter ? member_change::add_voter : how, id, address);
-    if (!why.empty()) return from.answer(409, error_json(why));
-    host.change_members(std::move(next), force, answer_when_done(from, asked));
+    if (!why.empty()) return client.answer(409, error_json(why));
+    host.change_members(std::move(next), force, answer_when_done(client, req));
 }
 
 }  // namespace
 
-void add_member(session& from, request& asked) { change(from, asked, member_change::add); }
-void promote_member(session& from, request& asked) { change(from, asked, member_change::promote); }
-void remove_member(session& from, request& asked) { change(from, asked, member_change::remove); }
-
-void replace_member(session& from, request& asked) {
-    request form;
-    raftkit::node_id gone, fresh;
-    std::string why = read_form(asked, {"id", "by", "address"}, form);
-    if (why.empty()) why = read_id(form, gone);
-    if (why.empty()) why = read_id(form, fresh, "by");
-    if (!why.empty()) return from.answer(400, error_json(why));
-    server& host = from.host();
-    if (!host.leading()) return leave_to_leader(from, asked, host.status().leader);
-    why = serving::check_replacement(*host.members(), fresh, form.parameter("address"));
-    if (!why.empty()) return from.answer(400, error_json("address: " + why));
-    host.replace_member(gone, fresh, form.parameter("address"), answer_when_done(from, asked));
+void add_member(session& client, request& req) { change_member(client, req, member_change::add); }
+void promote_member(session& client, request& req) {
+    change_member(client, req, member_change::promote);
+}
+void remove_member(session& client, request& req) {
+    change_member(client, req, member_change::remove);
 }
 
-void found_cluster(session& from, request& /*asked*/) {
-    const std::string why = from.host().found_cluster();
-    why.empty() ? from.answer(200, "{}") : from.answer(409, error_json(why));
+void replace_member(session& client, request& req) {
+    request form;
+    raftkit::node_id old_id, new_id;
+    std::string why = read_form(req, {"id", "by", "address"}, form);
+    if (why.empty()) why = read_id(form, old_id);
+    if (why.empty()) why = read_id(form, new_id, "by");
+    if (!why.empty()) return client.answer(400, error_json(why));
+    server& host = client.host();
+    if (!host.leading()) return forward_or_redirect(client, req, host.status().leader);
+    why = serving::check_replacement(*host.members(), new_id, form.parameter("address"));
+    if (!why.empty()) return client.answer(400, error_json("address: " + why));
+    host.replace_member(old_id, new_id, form.parameter("address"), answer_when_done(client, req));
+}
+
+void bootstrap_cluster(session& client, request& /*asked*/) {
+    const std::string why = client.host().found_cluster();
+    why.empty() ? client.answer(200, "{}") : client.answer(409, error_json(why));
 }
 
 // The request must name the feature level, so that an operator cannot lock out older versions by
 // accident.
-void raise_level(session& from, request& asked) {
+void raise_level(session& client, request& req) {
     request form;
     raftkit::u64 level = 0;
-    std::string why = read_form(asked, {"level"}, form);
-    if (!why.empty()) return from.answer(400, error_json(why));
+    std::string why = read_form(req, {"level"}, form);
+    if (!why.empty()) return client.answer(400, error_json(why));
     why = serving::take_number(form.parameter("level"), 2, raftkit::core::level_newest, level);
-    if (!why.empty()) return from.answer(400, error_json("level: " + why));
-    from.host().raise_level(answer_when_done(from, asked));
+    if (!why.empty()) return client.answer(400, error_json("level: " + why));
+    client.host().raise_level(answer_when_done(client, req));
 }
 
-void transfer_lead(session& from, request& asked) {
+void transfer_leadership(session& client, request& req) {
     request form;
     raftkit::node_id to;
-    std::string why = read_form(asked, {"id"}, form);
+    std::string why = read_form(req, {"id"}, form);
     if (why.empty() && !form.parameter("id").empty()) why = read_id(form, to);
-    if (!why.empty()) return from.answer(400, error_json(why));
-    from.host().transfer(to, answer_when_done(from, asked));
+    if (!why.empty()) return client.answer(400, error_json(why));
+    client.host().transfer(to, answer_when_done(client, req));
 }
 
-void set_client_peers(session& from, request& asked) {
+void set_client_peers(session& client, request& req) {
     request form;
-    std::string why = read_form(asked, {"list", "tls-client-peers"}, form);
+    std::string why = read_form(req, {"list", "tls-client-peers"}, form);
     if (why.empty()) {
-        why = from.host().change_client_peers(
+        why = client.host().change_client_peers(
             {.plain = form.parameter("list"), .tls = form.parameter("tls-client-peers")});
     }
-    why.empty() ? from.answer(200, "{}") : from.answer(400, error_json(why));
+    why.empty() ? client.answer(200, "{}") : client.answer(400, error_json(why));
 }
 
 }  // namespace sqlited

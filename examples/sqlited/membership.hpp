@@ -6,13 +6,13 @@
 
 namespace sqlited {
 
-void add_member(session& from, request& asked);
-void promote_member(session& from, request& asked);
-void remove_member(session& from, request& asked);
-void replace_member(session& from, request& asked);
-void found_cluster(session& from, request& asked);
-void raise_level(session& from, request& asked);
-void transfer_lead(session& from, request& asked);
-void set_client_peers(session& from, request& asked);
+void add_member(session& client, request& req);
+void promote_member(session& client, request& req);
+void remove_member(session& client, request& req);
+void replace_member(session& client, request& req);
+void bootstrap_cluster(session& client, request& req);
+void raise_level(session& client, request& req);
+void transfer_leadership(session& client, request& req);
+void set_client_peers(session& client, request& req);
 
 }  // namespace sqlited

@@ -4,7 +4,7 @@ namespace sqlited {
 
 namespace {
 
-options& of(serving::options& common) { return static_cast<options&>(common); }
+options& as_sqlited_options(serving::options& common) { return static_cast<options&>(common); }
 
 constexpr serving::option_row option_rows[] = {
     {"inexact-functions", "allow|refuse",
@@ -13,7 +13,7 @@ constexpr serving::option_row option_rows[] = {
      [](serving::options& o, const std::string& t) -> std::string {
          if (t != "allow" && t != "refuse")
              return "expected allow or refuse, " + serving::not_this(t);
-         of(o).refuse_inexact = t == "refuse";
+         as_sqlited_options(o).refuse_inexact = t == "refuse";
          return {};
      }},
 };
@@ -28,13 +28,12 @@ std::string add_and_promote(const std::string& id, const std::string& address) {
 const serving::program program{"sqlited", "a replicated SQLite database with an HTTP and JSON API",
                                option_rows};
 
-parsed parse_options(int count, char** words) {
-    parsed made;
-    static_cast<serving::parsed&>(made) =
-        serving::parse_options(program, made.values, count, words);
-    made.values.add_and_promote = add_and_promote;
-    made.values.found_request = "POST /nodes/found";
-    return made;
+parsed parse_options(int argc, char** argv) {
+    parsed out;
+    static_cast<serving::parsed&>(out) = serving::parse_options(program, out.values, argc, argv);
+    out.values.add_and_promote = add_and_promote;
+    out.values.found_request = "POST /nodes/found";
+    return out;
 }
 
 }  // namespace sqlited

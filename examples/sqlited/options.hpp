@@ -15,6 +15,6 @@ struct parsed : serving::parsed {
 };
 
 extern const serving::program program;
-parsed parse_options(int count, char** words);
+parsed parse_options(int argc, char** argv);
 
 }  // namespace sqlited

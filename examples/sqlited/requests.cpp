@@ -10,11 +10,11 @@
 #include <serving/overview_page.hpp>
 
 #include "admission.hpp"
+#include "error_responses.hpp"
 #include "inexact_functions.hpp"
 #include "json_text.hpp"
 #include "membership.hpp"
-#include "refusals.hpp"
-#include "sent_text.hpp"
+#include "request_body.hpp"
 #include "statements.hpp"
 #include "to_leader.hpp"
 
@@ -33,7 +33,7 @@ constexpr raftkit::duration load_patience = raftkit::seconds(600);
 
 void answer_machine(session& to, std::string_view reply) {
     if (!reply.starts_with("{\"error\"")) return to.answer(200, reply);
-    to.answer(400, with_cause(std::string(reply)));
+    to.answer(400, explain_lookalikes(std::string(reply)));
 }
 
 // Returns the continuation of work on a reader thread, which fails the request if the work threw.
@@ -48,7 +48,8 @@ server::after_work after_work(session& from, Step step) {
 
 // Turns a request's body into normalized statements. Returns the JSON error, or an empty string.
 std::string read_statements(request& asked, statement_use use) {
-    if (const std::string why = take_statements(asked.body); !why.empty()) return error_json(why);
+    if (const std::string why = normalize_statements(asked.body); !why.empty())
+        return error_json(why);
     return admit_statements(asked.body, use);
 }
 
@@ -71,11 +72,12 @@ void execute_if_exact(session& from, const request& asked) {
     host.look_apart(
         [=, &host, statements = asked.body] {
             const auto on = host.data().now()->reader();
-            *refused = on ? refusal_of_calls(*on, statements) : on.why();
+            *refused = on ? check_inexact_calls(*on, statements) : on.why();
         },
         after_work(from, [refused, asked](session& to) {
             if (*refused && (*refused)->empty()) return log_statements(to, asked);
-            if (!to.host().leading()) return leave_to_leader(to, asked, to.host().status().leader);
+            if (!to.host().leading())
+                return forward_or_redirect(to, asked, to.host().status().leader);
             if (!*refused) return to.answer(503, error_json(to_string(refused->why())));
             to.answer(400, **refused);
         }));
@@ -84,7 +86,7 @@ void execute_if_exact(session& from, const request& asked) {
 void execute(session& from, request& asked) {
     if (const std::string why = read_statements(asked, statement_use::write); !why.empty())
         return from.answer(400, why);
-    if (from.who.may() != role::admin && names_addresses(asked.body)) {
+    if (from.who.current_role() != role::admin && names_addresses(asked.body)) {
         return from.answer(
             400,
             error_json(
@@ -120,7 +122,7 @@ found look_up(const database& in, const std::string& statements, raftkit::instan
                              const_cast<void*>(static_cast<const void*>(&too_late)));
     answer made = run_statements(*on, statements, result_bytes_max);
     if (made.failed != SQLITE_INTERRUPT)
-        return {made.failed == SQLITE_OK ? 200 : 400, with_cause(std::move(made.json))};
+        return {made.failed == SQLITE_OK ? 200 : 400, explain_lookalikes(std::move(made.json))};
     if (raftkit::monotonic_now() > deadline) return late_query();
     return {};
 }
@@ -142,7 +144,7 @@ void at_level(session& from, const request& asked, const char* unless_said,
     if (level == "none") return then(from);
     if (level == "weak") {
         if (from.host().leading()) return then(from);
-        return leave_to_leader(from, asked, from.host().status().leader);
+        return forward_or_redirect(from, asked, from.host().status().leader);
     }
     if (level != "strong" && level != "linearizable")
         return from.answer(400, error_json("level must be none, weak or strong"));
@@ -269,7 +271,7 @@ void load(session& from, request& asked) {
     if (asked.taken == 0 && asked.body.empty())
         return from.answer(400, error_json("the body is empty: send a SQLite database file"));
     if (asked.taken == 0 && host.leading()) {  // the others redirect, whatever it is
-        if (const std::string why = why_no_database(asked.body); !why.empty()) {
+        if (const std::string why = check_database_header(asked.body); !why.empty()) {
             from.close_after_answer();  // the rest of the body may be on its way
             return from.answer(400, error_json(why));
         }
@@ -315,7 +317,7 @@ void load(session& from, request& asked) {
 
 void status(session& from, request&) {
     const raftkit::node_status now = from.host().status();
-    const machine_results& here = from.host().results();
+    const host_checksums& here = from.host().results();
     const json results{{"math", here.math}, {"text", here.text}, {"build", here.build}};
     from.answer(200, json_text({{"id", now.self.value},
                                 {"cluster_id", serving::cluster_id_text(now.cluster)},
@@ -363,12 +365,12 @@ void ready(session& from, request&) {
     json fields{
         {"ready", now.ready}, {"state", now.state}, {"leader", from.host().status().leader.value}};
     // The reason may name addresses and the cluster's id, and this path needs no login.
-    if (!now.ready && from.who.may() != role::none) fields["reason"] = now.text;
+    if (!now.ready && from.who.current_role() != role::none) fields["reason"] = now.text;
     from.answer(now.ready ? 200 : 503, json_text(fields));
 }
 
 void metrics(session& from, request&) {
-    const machine_results& here = from.host().results();
+    const host_checksums& here = from.host().results();
     const std::string results =
         "# HELP sqlited_results_info The SQLite version and checksums of its results on this host. "
         "The labels must be equal on all nodes.\n"
@@ -380,8 +382,8 @@ void metrics(session& from, request&) {
 }
 
 void overview(session& from, request& asked) {
-    const serving::web_answer made =
-        serving::answer_overview(from.host().overview(from.link()), asked.path());
+    const serving::web_response made =
+        serving::overview_response(from.host().overview(from.link()), asked.path());
     from.answer(200, made.body, made.type, made.headers);
 }
 
@@ -418,13 +420,13 @@ constexpr route routes[] = {
     {"POST", "/db/compare", role::admin, compare},
     {"GET", "/status", role::read, status},
     {"GET", "/nodes", role::read, nodes},
-    {"POST", "/nodes/found", role::admin, found_cluster},
+    {"POST", "/nodes/found", role::admin, bootstrap_cluster},
     {"POST", "/nodes/add", role::admin, add_member, forwarding::of_change},
     {"POST", "/nodes/promote", role::admin, promote_member, forwarding::of_change},
     {"POST", "/nodes/remove", role::admin, remove_member, forwarding::of_change},
     {"POST", "/nodes/replace", role::admin, replace_member, forwarding::of_change},
     {"POST", "/nodes/level", role::admin, raise_level, forwarding::of_change},
-    {"POST", "/nodes/transfer", role::admin, transfer_lead, forwarding::of_change},
+    {"POST", "/nodes/transfer", role::admin, transfer_leadership, forwarding::of_change},
     {"POST", "/nodes/client-peers", role::admin, set_client_peers},
     {"GET", "/protection", role::read, protection},
     {"POST", "/protection/reload", role::admin, reload},

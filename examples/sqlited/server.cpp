@@ -37,10 +37,11 @@ std::string full_name_of_this_machine() {
     if (::gethostname(name, sizeof name - 1) != 0) return {};
     addrinfo wanted{}, *found = nullptr;
     wanted.ai_flags = AI_CANONNAME;
-    if (::getaddrinfo(name, nullptr, &wanted, &found) != 0) return serving::known_name(name);
+    if (::getaddrinfo(name, nullptr, &wanted, &found) != 0)
+        return serving::normalize_host_name(name);
     const std::string full = found->ai_canonname != nullptr ? found->ai_canonname : name;
     ::freeaddrinfo(found);
-    return serving::known_name(full);
+    return serving::normalize_host_name(full);
 }
 
 // A difference does not show which of the two databases is wrong.
@@ -62,7 +63,7 @@ struct server::host : serving_host {
 
 server::server(const options& values)
     : options_(values),
-      results_(results_of_this_machine()),
+      results_(compute_host_checksums()),
       comparer_(
           [this](const comparison& now) { on_loop([this, now] { record_comparison(now); }); }) {}
 server::~server() { comparer_.stop(); }
@@ -326,7 +327,7 @@ serving::readiness_report server::readiness() const { return host_->readiness();
 std::string server::metrics() const { return host_->metrics(); }
 serving::overview server::overview(const serving::channel& asks) const {
     serving::overview page = host_->overview_for(asks);
-    page.now.divergences = divergences_;
+    page.status.divergences = divergences_;
     return page;
 }
 const raftkit::configuration* server::members() const { return host_->node.members(); }
@@ -349,7 +350,7 @@ std::string server::change_client_peers(const client_lists& next) {
     return {};
 }
 std::vector<std::pair<std::string, std::string>> server::protection() const {
-    return host_->guard.facts(host_->node.transport());
+    return host_->guard.status_fields(host_->node.transport());
 }
 void server::reload(std::function<void(const std::string&)> then) {
     host_->guard.reload(std::move(then));
@@ -357,7 +358,7 @@ void server::reload(std::function<void(const std::string&)> then) {
 forwarder& server::to_leader() {
     if (host_->to_leader) return *host_->to_leader;
     return host_->to_leader.emplace(
-        leader_link::means{&host_->calls(), &host_->guard.tls, host_->clients_max()});
+        leader_link::context{&host_->calls(), &host_->guard.tls, host_->clients_max()});
 }
 void server::warn(const std::string& text) { host_->calls().warn(text); }
 std::string server::way_back_of(raftkit::node_id lost) const {
@@ -379,7 +380,7 @@ std::string server::removal_text() const {
 }
 bool server::removed() const { return host_->removed; }
 bool server::is_silent(raftkit::node_id member) const {
-    return host_->view().is_silent(member, status());
+    return host_->view().is_unresponsive(member, status());
 }
 const std::vector<std::string>& server::names() {
     if (own_name_.valid() &&
@@ -391,9 +392,9 @@ const std::vector<std::string>& server::names() {
 bool server::stopping() const { return data().broken_off_at() != raftkit::never; }
 bool server::leading() const { return host_->leading; }
 
-serving::gate& server::door() { return host_->guard.door; }
+serving::auth_state& server::door() { return host_->guard.auth; }
 bool server::busy() const {
-    return bytes_under_way_ > bytes_under_way_max || host_->memory().crowded();
+    return bytes_under_way_ > bytes_under_way_max || host_->memory().over_limit();
 }
 bool server::has_time() { return host_->has_time(); }
 void server::park(session& who) { host_->park(who); }

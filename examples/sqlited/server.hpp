@@ -17,12 +17,12 @@
 #include <raftkit/snapshot/opened_snapshot.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <serving/channel.hpp>
+#include <serving/client_auth.hpp>
 #include <serving/overview.hpp>
 #include <serving/readiness.hpp>
-#include <serving/visitor.hpp>
 
 #include "database.hpp"
-#include "machine_results.hpp"
+#include "host_checksums.hpp"
 #include "options.hpp"
 
 namespace sqlited {
@@ -71,7 +71,7 @@ public:
 
     const options& values() const { return options_; }
     const std::vector<std::string>& names();  // by which browsers may ask
-    const machine_results& results() const { return results_; }
+    const host_checksums& results() const { return results_; }
     const database& data() const;
     raftkit::node_status status() const;
     /// Returns the answer for /readyz, as the library computes it.
@@ -100,7 +100,7 @@ public:
     bool is_silent(raftkit::node_id member) const;  // as far as this node can tell
 
     // For sessions; above `busy` they read no more.
-    serving::gate& door();
+    serving::auth_state& door();
     void change(session& who, raftkit::u32 events);
     void flush_later(session& who);
     void forget(session& who);
@@ -127,7 +127,7 @@ private:
     bool stopping() const;
 
     options options_;
-    machine_results results_;
+    host_checksums results_;
     std::future<std::string> own_name_;  // invalid: it is among the names
     raftkit::u64 bytes_under_way_ = 0, next_reader_ = 0;
     std::multimap<raftkit::instant, proposed*> waiting_;  // by when they are late

@@ -23,7 +23,7 @@ constexpr std::size_t stranger_output_max = 64 * 1024;  // that it has not read
 constexpr std::string_view continue_text = "HTTP/1.1 100 Continue\r\n\r\n";
 
 void append_some(std::string& to, const char* text, std::size_t size) {
-    to.append(text, std::min(size, serving::header_bytes_kept - to.size()));
+    to.append(text, std::min(size, serving::header_value_bytes_max - to.size()));
 }
 
 int hex_value(char of) {
@@ -137,7 +137,7 @@ void session::take_value(std::string_view text) {
 }
 
 void session::end_of_header() {
-    sender_.note(header_, value_);
+    sender_.record_header(header_, value_);
     expects_ |= strcasecmp(header_.c_str(), "expect") == 0;
     asked_.forwarded |= strcasecmp(header_.c_str(), forwarded_header) == 0;
     header_.clear();
@@ -150,7 +150,7 @@ void session::end_of_headers() {
     asked_.method = http_method_str(static_cast<http_method>(parser_.method));
     // Who offers another protocol, as Java's client does with HTTP/2, may be answered in this.
     if (parser_.method != HTTP_CONNECT) parser_.upgrade = 0;
-    refused_ = refusal_of_page(*this, asked_, sender_);
+    refused_ = check_request_origin(*this, asked_, sender_);
     if (who.needs_login()) {
         reading_ = reading::login;
         return http_parser_pause(&parser_, 1);
@@ -172,15 +172,15 @@ void session::on_ready(raftkit::u32 events) {
     if (gone_) return;
     if ((events & raftkit::poll_error) != 0 && (events & raftkit::poll_in) == 0) return leave();
     if ((events & raftkit::poll_out) != 0) {
-        active |= link_.unsent();
+        active |= link_.has_unsent_output();
         flush();
     }
     if ((events & raftkit::poll_in) != 0 && !gone_) take_input();
 }
 
 void session::take_input() {
-    if (who.is_stranger() && !server_->has_time()) return;   // the poller tells again
-    static thread_local std::array<char, read_bytes> piece;  // all share it
+    if (who.is_unauthenticated() && !server_->has_time()) return;  // the poller tells again
+    static thread_local std::array<char, read_bytes> piece;        // all share it
     const raftkit::result<raftkit::u64> got =
         link_.read({reinterpret_cast<std::byte*>(piece.data()), read_bytes});
     if (got) in_.append(piece.data(), static_cast<std::size_t>(*got));
@@ -209,7 +209,7 @@ void session::process() {
         }
     }
     processing_ = false;
-    if (!answering_ && link_.ended()) {  // all that it has asked is answered
+    if (!answering_ && link_.at_end_of_stream()) {  // all that it has asked is answered
         closing_ = true;
         server_->flush_later(*this);
     }
@@ -225,26 +225,27 @@ bool session::parse() {
     in_.erase(0, used);
     if (HTTP_PARSER_ERRNO(&parser_) == HPE_PAUSED) http_parser_pause(&parser_, 0);
     return who.count_input(used - std::min(used, dropped_)) &&
-           !(who.is_stranger() && out_.size() > stranger_output_max);
+           !(who.is_unauthenticated() && out_.size() > stranger_output_max);
 }
 
 void session::log_in() {
     // A foreign page gets no password tried.
-    if (refused_.status != 0 || who.log_in_by(authorization_.reveal(), [this] { admit(); }))
+    if (refused_.status != 0 ||
+        who.log_in_with_header(authorization_.reveal(), [this] { admit(); }))
         admit();
 }
 
 void session::admit() {
-    serving::refusal said = std::exchange(refused_, {});
-    if (said.status == 0) said = refusal_of_user(*this, asked_, logins_);
+    serving::rejection said = std::exchange(refused_, {});
+    if (said.status == 0) said = check_user_role(*this, asked_, logins_);
     if (said.status != 0) {
         reading_ = reading::body_of_answered;
         // Who waited for 100 Continue may send its body or not: nothing can follow that.
         last_request_ = expects_ || http_should_keep_alive(&parser_) == 0;
-        return answer(said.status, error_json(said.why), "application/json",
+        return answer(said.status, error_json(said.reason), "application/json",
                       said.status == 401 ? login_challenge : "");
     }
-    const bool user = who.may() != serving::role::none;
+    const bool user = who.current_role() != serving::role::none;
     reading_ = user ? reading::body : reading::dropped_body;
     if (user && expects_) out_ += continue_text;
     take_more();
@@ -262,8 +263,8 @@ void session::go_on_with_request() {
         end_of_answer();
     } else if (refused_.status != 0 && (asked_.whole || broken || expects_)) {
         closing_ |= broken || !asked_.whole;
-        const serving::refusal said = std::exchange(refused_, {});
-        answer(said.status, error_json(said.why));
+        const serving::rejection said = std::exchange(refused_, {});
+        answer(said.status, error_json(said.reason));
     } else if (broken) {
         closing_ = true;
         asked_.method.clear();  // the request's before

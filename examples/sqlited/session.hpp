@@ -17,7 +17,7 @@
 #include <raftkit/io/poller.hpp>
 #include <serving/browser_rules.hpp>
 #include <serving/channel.hpp>
-#include <serving/visitor.hpp>
+#include <serving/client_auth.hpp>
 
 #include "server.hpp"
 
@@ -58,13 +58,13 @@ public:
     bool waits() const { return answering_; }
     void release_buffers();
     std::size_t held() const {
-        return in_.capacity() + out_.capacity() + asked_.body.capacity() + link_.memory();
+        return in_.capacity() + out_.capacity() + asked_.body.capacity() + link_.buffer_bytes();
     }
-    bool has_output() const { return !out_.empty() || link_.unsent(); }
+    bool has_output() const { return !out_.empty() || link_.has_unsent_output(); }
     bool active = true;
     raftkit::u64 counted = 0;
     raftkit::instant idle_since = raftkit::monotonic_now();
-    serving::visitor who;
+    serving::client_auth who;
     serving::channel& link() { return link_; }
 
     // For requests, on the loop. What ends later asks its handle whether the session still lives.
@@ -137,8 +137,8 @@ private:
     reading reading_ = reading::headers;
     std::size_t dropped_ = 0;    // of a body, by the last call of the parser
     bool last_request_ = false;  // the connection ends once that is whole
-    serving::sender sender_;
-    serving::refusal refused_;
+    serving::sender_headers sender_;
+    serving::rejection refused_;
     std::string in_, out_;
     std::function<void()> when_sent_;
     raftkit::u32 interest_ = raftkit::poll_in;

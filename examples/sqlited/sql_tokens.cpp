@@ -74,7 +74,7 @@ std::string_view sql_tokens::next() noexcept {
     return token;
 }
 
-bool spells(std::string_view token, std::string_view name) noexcept {
+bool token_equals(std::string_view token, std::string_view name) noexcept {
     if (token.size() >= 2 && is_opening_quote(token[0])) token = token.substr(1, token.size() - 2);
     return token.size() == name.size() &&
            sqlite3_strnicmp(token.data(), name.data(), static_cast<int>(name.size())) == 0;

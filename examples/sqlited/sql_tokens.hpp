@@ -21,6 +21,6 @@ private:
 };
 
 /// Returns whether `token` spells `name`, ignoring ASCII case and SQL's four kinds of quotes.
-bool spells(std::string_view token, std::string_view name) noexcept;
+bool token_equals(std::string_view token, std::string_view name) noexcept;
 
 }  // namespace sqlited

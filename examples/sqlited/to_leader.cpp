@@ -10,110 +10,112 @@ namespace sqlited {
 
 namespace {
 
-struct leader_at {
+struct leader_endpoint {
     std::string id, address;
 };
 
-// Redirects the client to the leader at `address`. `hindrance` is the reason why this node could
-// not forward the request, or "" if such requests are never forwarded.
-void redirect(session& to, const std::string& target, const std::string& address,
-              const std::string& hindrance) {
+// Redirects the client to the leader at `address`. `forward_error` is the reason why this node
+// could not forward the request, or "" if such requests are never forwarded.
+void redirect(session& client, const std::string& target, const std::string& address,
+              const std::string& forward_error) {
     std::string text = "this node is not the leader: send the request to " + address +
                        ", or follow redirects (curl " +
-                       (to.who.needs_login() ? "--location-trusted)" : "-L)");
-    if (!hindrance.empty()) text += ". This node could not forward the request: " + hindrance;
-    const std::string scheme = to.link().secured() ? "https://" : "http://";
-    to.answer(307, error_json(text), "application/json",
-              "Location: " + scheme + address + target + "\r\n");
+                       (client.who.needs_login() ? "--location-trusted)" : "-L)");
+    if (!forward_error.empty())
+        text += ". This node could not forward the request: " + forward_error;
+    const std::string scheme = client.link().secured() ? "https://" : "http://";
+    client.answer(307, error_json(text), "application/json",
+                  "Location: " + scheme + address + target + "\r\n");
 }
 
-std::string why_not_forwardable(session& from, const request& asked) {
-    if (asked.forwarded) return "another node has already forwarded it";
-    if (from.host().values().protection.ca_file.empty())
+std::string why_not_forwardable(session& client, const request& req) {
+    if (req.forwarded) return "another node has already forwarded it";
+    if (client.host().values().protection.ca_file.empty())
         return "the leader's certificate cannot be verified without --tls-ca-cert-file";
-    if (asked.target.size() + asked.body.size() > forwarder::request_bytes_max)
+    if (req.target.size() + req.body.size() > forwarder::request_bytes_max)
         return "the request is larger than 256 KiB";
     return {};
 }
 
-serving::secret text_of(session& from, const request& asked, const std::string& address) {
+serving::secret serialize_request(session& client, const request& req, const std::string& address) {
     const std::string head =
-        asked.method + " " + asked.target + " HTTP/1.1\r\nHost: " + address + "\r\n" +
-        forwarded_header + ": " + std::to_string(from.host().values().id.value) +
-        "\r\nContent-Length: " + std::to_string(asked.body.size()) + "\r\nAuthorization: ";
-    const std::string_view parts[] = {head, from.authorization().reveal(), "\r\n\r\n", asked.body};
+        req.method + " " + req.target + " HTTP/1.1\r\nHost: " + address + "\r\n" +
+        forwarded_header + ": " + std::to_string(client.host().values().id.value) +
+        "\r\nContent-Length: " + std::to_string(req.body.size()) + "\r\nAuthorization: ";
+    const std::string_view parts[] = {head, client.authorization().reveal(), "\r\n\r\n", req.body};
     std::size_t bytes = 0;
     for (const std::string_view each : parts) bytes += each.size();
-    serving::secret made = serving::secret::with_room(bytes);
-    for (const std::string_view each : parts) made.add(each);
-    return made;
+    serving::secret out = serving::secret::with_room(bytes);
+    for (const std::string_view each : parts) out.add(each);
+    return out;
 }
 
-void relay_response(session& to, const std::string& target, forwarding kind,
-                    const leader_at& leader, const forwarded_answer& got) {
-    using fate = forwarded_answer::fate;
-    if (got.was == fate::answered) {
-        std::string_view body = got.body;
+void relay_response(session& client, const std::string& target, forwarding kind,
+                    const leader_endpoint& leader, const forwarded_response& response) {
+    using fate = forwarded_response::delivery;
+    if (response.outcome == fate::answered) {
+        std::string_view body = response.body;
         if (body.ends_with('\n')) body.remove_suffix(1);  // answer() appends the newline again
-        return to.answer(got.status, body, "application/json",
-                         got.headers + "Sqlited-Answered-By: " + leader.id + "\r\n");
+        return client.answer(response.status, body, "application/json",
+                             response.headers + "Sqlited-Answered-By: " + leader.id + "\r\n");
     }
     const std::string where = "node " + leader.id + " at " + leader.address;
-    to.host().to_leader().warn("forwarding to " + where + " failed: " + got.why +
-                               ". Clients that connect to the leader directly are not affected");
-    if (got.was == fate::not_sent || kind == forwarding::of_query)
-        return redirect(to, target, leader.address, got.why);
-    to.answer(504, error_json("unknown outcome: the request was forwarded to the leader, " + where +
-                              ", but " + got.why +
-                              ". Check whether the request took effect before you repeat it"));
+    client.host().to_leader().warn(
+        "forwarding to " + where + " failed: " + response.why +
+        ". Clients that connect to the leader directly are not affected");
+    if (response.outcome == fate::not_sent || kind == forwarding::of_query)
+        return redirect(client, target, leader.address, response.why);
+    client.answer(504, error_json("unknown outcome: the request was forwarded to the leader, " +
+                                  where + ", but " + response.why +
+                                  ". Check whether the request took effect before you repeat it"));
 }
 
-void forward(session& from, const request& asked, forwarding kind, const leader_at& leader) {
+void forward(session& client, const request& req, forwarding kind, const leader_endpoint& leader) {
     // Wait longer than the leader does, because its timeout error is more informative. A query may
     // need the timeout twice: once to reach a quorum, and once to execute.
-    const raftkit::duration patience = from.host().values().request;
-    const auto relay = from.continuation(
-        [target = asked.target, kind, leader](session& to, const forwarded_answer& got) {
-            relay_response(to, target, kind, leader, got);
+    const raftkit::duration timeout = client.host().values().request;
+    const auto relay = client.continuation(
+        [target = req.target, kind, leader](session& waiter, const forwarded_response& response) {
+            relay_response(waiter, target, kind, leader, response);
         });
-    from.host().to_leader().send({leader.address, from.authorization(),
-                                  text_of(from, asked, leader.address), patience,
-                                  patience * 2 + raftkit::milliseconds(500), relay});
+    client.host().to_leader().send({leader.address, client.authorization(),
+                                    serialize_request(client, req, leader.address), timeout,
+                                    timeout * 2 + raftkit::milliseconds(500), relay});
 }
 
 }  // namespace
 
-void leave_to_leader(session& from, const request& asked, raftkit::node_id leader) {
-    server& host = from.host();
-    if (!leader && host.removed()) return from.answer(503, error_json(host.removal_text()));
+void forward_or_redirect(session& client, const request& req, raftkit::node_id leader) {
+    server& host = client.host();
+    if (!leader && host.removed()) return client.answer(503, error_json(host.removal_text()));
     if (!leader && host.status().readiness == raftkit::node_readiness::state::not_added) {
-        return from.answer(503,
-                           error_json("this node is not a member yet" +
-                                      serving::first_start_note(host.values(), host.status())));
+        return client.answer(503,
+                             error_json("this node is not a member yet" +
+                                        serving::first_start_suffix(host.values(), host.status())));
     }
     if (!leader) {
-        return from.answer(503,
-                           error_json("no leader is known. Try again in a moment. If the error "
-                                      "persists, /overview shows which members are missing" +
-                                      serving::first_start_note(host.values(), host.status())));
+        return client.answer(503,
+                             error_json("no leader is known. Try again in a moment. If the error "
+                                        "persists, /overview shows which members are missing" +
+                                        serving::first_start_suffix(host.values(), host.status())));
     }
-    const leader_at there{std::to_string(leader.value), from.address_of(leader)};
-    const bool secured = from.link().secured();
-    if (there.address.empty()) {
-        return from.answer(
+    const leader_endpoint endpoint{std::to_string(leader.value), client.address_of(leader)};
+    const bool secured = client.link().secured();
+    if (endpoint.address.empty()) {
+        return client.answer(
             503,
             error_json(
-                "node " + there.id +
+                "node " + endpoint.id +
                 " is the leader: send the request there. This node cannot redirect you, because " +
                 (secured ? "--tls-client-peers" : "--client-peers") +
                 " does not list the leader's address"));
     }
-    const forwarding kind = rules_of(asked).passed_on;
-    if (kind == forwarding::none || !secured || !from.who.needs_login())
-        return redirect(from, asked.target, there.address, "");
-    if (const std::string why = why_not_forwardable(from, asked); !why.empty())
-        return redirect(from, asked.target, there.address, why);
-    forward(from, asked, kind, there);
+    const forwarding kind = rules_of(req).passed_on;
+    if (kind == forwarding::none || !secured || !client.who.needs_login())
+        return redirect(client, req.target, endpoint.address, "");
+    if (const std::string why = why_not_forwardable(client, req); !why.empty())
+        return redirect(client, req.target, endpoint.address, why);
+    forward(client, req, kind, endpoint);
 }
 
 }  // namespace sqlited

@@ -15,6 +15,6 @@ inline constexpr const char* forwarded_header = "Sqlited-Forwarded-By";
 
 /// Forwards the request to `leader`, or redirects the client there. The caller must be certain that
 /// this node has not executed the request.
-void leave_to_leader(session& from, const request& asked, raftkit::node_id leader);
+void forward_or_redirect(session& client, const request& req, raftkit::node_id leader);
 
 }  // namespace sqlited

@@ -79,7 +79,7 @@ TEST_CASE("a credentials file gives the same keys however an editor saved it") {
           "[default]\naws_access_key_id\xc2\xa0= id\xc2\xa0\naws_secret_access_key = s/+=",
           "[default]\nAWS_ACCESS_KEY_ID=\"id\"\nAWS_SECRET_ACCESS_KEY='s/+='\n"}) {
         CAPTURE(text);
-        const auto found = backup::login_in(text, "keys", "default");
+        const auto found = backup::parse_credentials(text, "keys", "default");
         REQUIRE(found);
         CHECK(found->access_key == "id");
         CHECK(found->secret_key == "s/+=");
@@ -88,7 +88,7 @@ TEST_CASE("a credentials file gives the same keys however an editor saved it") {
 
 TEST_CASE("a credentials file that gives no keys says why, and no file is no error") {
     const auto refusal = [](const std::string& text) {
-        return raftkit::to_string(backup::login_in(text, "keys", "default").why());
+        return raftkit::to_string(backup::parse_credentials(text, "keys", "default").why());
     };
     std::string utf16 = "\xff\xfe";
     for (const char each : std::string("[default]\r\naws_access_key_id = id\r\n"))
@@ -97,7 +97,7 @@ TEST_CASE("a credentials file that gives no keys says why, and no file is no err
           std::string::npos);
     CHECK(refusal("[other]\naws_access_key_id = id\n")
               .find("file keys has no aws_access_key_id under [default]") != std::string::npos);
-    CHECK(backup::login_in("", "keys", "default"));
+    CHECK(backup::parse_credentials("", "keys", "default"));
 }
 
 TEST_CASE("the keys for S3 are in the environment, or in the file that AWS's tools share") {

@@ -6,7 +6,7 @@
 #include "fuzz.hpp"
 
 #include <kvd/keyspace.hpp>
-#include <kvd/once_line.hpp>
+#include <kvd/once_args.hpp>
 #include <raftkit/testing/conform/state_machine/user.hpp>
 
 #include <algorithm>
@@ -80,15 +80,15 @@ std::vector<std::string> replies_of(const std::vector<fuzz::bytes>& entries, boo
 
 constexpr u64 cluster = 0x1122334455667788;
 
-void check_once_line(const std::vector<std::string_view>& args, kvd::once_run& run) {
-    kvd::once_line read, elsewhere;
-    FUZZ_PROPERTY(!kvd::read_once_line(args, cluster, read).empty() ||
-                  !kvd::read_once_line(args, cluster + 1, elsewhere).empty());
-    if (const std::string why = kvd::read_once_line(args, cluster, read); !why.empty()) {
+void check_once_line(const std::vector<std::string_view>& args, kvd::once_sequence& run) {
+    kvd::once_args read, elsewhere;
+    FUZZ_PROPERTY(!kvd::parse_once_args(args, cluster, read).empty() ||
+                  !kvd::parse_once_args(args, cluster + 1, elsewhere).empty());
+    if (const std::string why = kvd::parse_once_args(args, cluster, read); !why.empty()) {
         FUZZ_PROPERTY(why.starts_with("ERR ") && why.size() < 512);
         return;
     }
-    const any_member::request_key key = read.key.for_node();
+    const any_member::request_key key = read.key.to_request_key();
     FUZZ_PROPERTY(detail::is_sound(key) && key.answered <= key.number && key.until.ns >= 0);
     FUZZ_PROPERTY(args[2] == std::to_string(key.number));
     const bool has_done = kvd::same_text(args[3], "done");
@@ -100,12 +100,12 @@ void check_once_line(const std::vector<std::string_view>& args, kvd::once_run& r
         kvd::same_text(args[1], kvd::once_session_name(cluster, key.until, load_le<u64>(random),
                                                        load_le<u64>(random + 8))));
     // A line that has to wait is dispatched again.
-    const bool in_order = run.take(read.key);
-    FUZZ_PROPERTY(run.take(read.key) == in_order && (!in_order || key.number > 1));
+    const bool in_order = run.record(read.key);
+    FUZZ_PROPERTY(run.record(read.key) == in_order && (!in_order || key.number > 1));
 }
 
 void check_once_lines(const std::vector<fuzz::bytes>& lines) {
-    kvd::once_run run;
+    kvd::once_sequence run;
     for (const fuzz::bytes& each : lines) {
         std::deque<fuzz::exact_copy> held;
         std::vector<std::string_view> args{"ONCE"};

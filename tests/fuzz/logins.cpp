@@ -9,17 +9,17 @@ namespace {
 
 void as_users_file(std::string_view text) {
     serving::users plain, edited;
-    const std::string why = plain.read(text);
+    const std::string why = plain.parse(text);
     FUZZ_PROPERTY(why.size() < 300 && why.find("$y$j") == why.npos);
     if (!why.empty()) return;
-    FUZZ_PROPERTY(edited.read("\xef\xbb\xbf# ours\r\n" + std::string(text) + " \r\n").empty());
+    FUZZ_PROPERTY(edited.parse("\xef\xbb\xbf# ours\r\n" + std::string(text) + " \r\n").empty());
     FUZZ_PROPERTY(plain.size() != 0 && plain.digest() == edited.digest());
-    const serving::user& some = plain.stand_in_for(text);
-    FUZZ_PROPERTY(plain.find(some.name) == &some && some.may != serving::role::none);
+    const serving::user& some = plain.decoy_user_for(text);
+    FUZZ_PROPERTY(plain.find(some.name) == &some && some.granted_role != serving::role::none);
 }
 
 void as_header(std::string_view text) {
-    if (const auto found = serving::login_in(text))
+    if (const auto found = serving::parse_authorization(text))
         FUZZ_PROPERTY(found->name.size() + found->password.reveal().size() < text.size());
 }
 

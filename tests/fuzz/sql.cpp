@@ -8,7 +8,7 @@
 #include <sqlited/inexact_functions.hpp>
 #include <sqlited/json_text.hpp>
 #include <sqlited/replay.hpp>
-#include <sqlited/sent_text.hpp>
+#include <sqlited/request_body.hpp>
 #include <sqlited/statements.hpp>
 #endif
 
@@ -49,7 +49,8 @@ void check_normalization(const connection& on, const std::string& original,
 
 void check_response(const connection& on, const std::string& body) {
     const sqlited::replay entry(on, {.steps_max = 20'000});
-    FUZZ_PROPERTY(json::accept(sqlited::with_cause(run_statements(on, body, 1u << 16).json)));
+    FUZZ_PROPERTY(
+        json::accept(sqlited::explain_lookalikes(run_statements(on, body, 1u << 16).json)));
 }
 
 void check_write(const std::string& original, const std::string& admitted) {
@@ -63,7 +64,7 @@ void check_write(const std::string& original, const std::string& admitted) {
         for (std::size_t index = 0; index < before.size(); ++index)
             check_normalization(on, sql_of(before[index]), sql_of(after[index]));
     }
-    const auto refusal = sqlited::refusal_of_calls(on, admitted);
+    const auto refusal = sqlited::check_inexact_calls(on, admitted);
     FUZZ_PROPERTY(refusal && (refusal->empty() || json::accept(*refusal)));
     check_response(on, admitted);
     for (const char* state : {"SELECT count(*) FROM temp.sqlite_schema", "PRAGMA temp.user_version",
@@ -74,7 +75,7 @@ void check_write(const std::string& original, const std::string& admitted) {
 }
 
 void check_body(std::string body) {
-    if (const std::string why = sqlited::take_statements(body); !why.empty()) {
+    if (const std::string why = sqlited::normalize_statements(body); !why.empty()) {
         FUZZ_PROPERTY(json::accept(sqlited::error_json(why)));
         return;
     }
@@ -101,7 +102,7 @@ void check_body(std::string body) {
 
 void run_sql(fuzz::byte_span input) {
     const fuzz::exact_copy held(input);
-    FUZZ_PROPERTY(sqlited::why_no_database(held.text()).size() < 300);
+    FUZZ_PROPERTY(sqlited::check_database_header(held.text()).size() < 300);
     check_body(std::string(held.text()));
     check_body(sqlited::json_text(json::array({held.text()})));
 }

@@ -11,7 +11,7 @@
 #include <kvd/options.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/storage/identity.hpp>
-#include <serving/numbers.hpp>
+#include <serving/library_options.hpp>
 
 namespace {
 
@@ -249,13 +249,13 @@ TEST_CASE("every accepted option value is valid for all components of a node") {
             return false;
         }
         const raftkit::node_options numbers =
-            serving::node_numbers(seen.values, seen.values.value_bytes_max + (1u << 20));
+            serving::make_node_options(seen.values, seen.values.value_bytes_max + (1u << 20));
         const auto valid = [](const raftkit::result<void>& done) {
             CHECK_MESSAGE(done, done.why().where);
         };
         valid(numbers.validate());
-        valid(serving::log_numbers(seen.values).validate());
-        valid(serving::wire_numbers(seen.values, numbers).validate());
+        valid(serving::make_wal_options(seen.values).validate());
+        valid(serving::make_tcp_options(seen.values, numbers).validate());
         return true;
     };
     for (const char* bytes : {"1", "4194304", "7208960", "7208961", "62914560"})

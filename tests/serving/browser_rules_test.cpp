@@ -15,9 +15,9 @@ namespace {
 using headers = std::initializer_list<std::pair<const char*, std::string>>;
 
 int status_of(const headers& sent, const std::vector<std::string>& names = {}) {
-    sender by;
-    for (const auto& [name, value] : sent) by.note(name, value);
-    return refusal_of(by, false, names).status;
+    sender_headers by;
+    for (const auto& [name, value] : sent) by.record_header(name, value);
+    return check_browser_request(by, false, names).status;
 }
 
 }  // namespace
@@ -42,8 +42,8 @@ TEST_CASE("a request with Sec-Fetch-Mode but no Sec-Fetch-Site is not treated as
 }
 
 TEST_CASE("an allowed name with a leading dot also matches all its subdomains") {
-    const std::vector<std::string> names{known_name("Db.Example.com."),
-                                         known_name(".intern.example")};
+    const std::vector<std::string> names{normalize_host_name("Db.Example.com."),
+                                         normalize_host_name(".intern.example")};
     for (const auto& [host, status] :
          std::initializer_list<std::pair<const char*, int>>{{"db.example.com", 0},
                                                             {"a.db.example.com", 421},
@@ -56,9 +56,9 @@ TEST_CASE("an allowed name with a leading dot also matches all its subdomains") 
     }
 }
 
-TEST_CASE("known_name rejects text that is not a host name") {
+TEST_CASE("normalize_host_name rejects text that is not a host name") {
     for (const char* text : {"", ".", "a..b", "a:1", "http://a", "a b", "*", "*.a", "[::1]"}) {
         CAPTURE(text);
-        CHECK(known_name(text).empty());
+        CHECK(normalize_host_name(text).empty());
     }
 }

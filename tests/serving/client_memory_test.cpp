@@ -8,18 +8,18 @@ TEST_CASE("a shortage of client memory is timed from its start, and anew after i
     serving::client_memory memory(1000);
     raftkit::u64 client = 0;
 
-    memory.change(client, 1000);
-    CHECK_FALSE(memory.is_stuck(start, seconds(0)));
+    memory.update(client, 1000);
+    CHECK_FALSE(memory.over_limit_for(start, seconds(0)));
 
-    memory.change(client, 1001);
-    CHECK_FALSE(memory.is_stuck(start + seconds(1), seconds(5)));
-    CHECK(memory.is_stuck(start + seconds(6), seconds(5)));
-    CHECK_FALSE(memory.is_stuck(start + seconds(6), seconds(15)));
-    CHECK(memory.is_stuck(start + seconds(16), seconds(15)));
+    memory.update(client, 1001);
+    CHECK_FALSE(memory.over_limit_for(start + seconds(1), seconds(5)));
+    CHECK(memory.over_limit_for(start + seconds(6), seconds(5)));
+    CHECK_FALSE(memory.over_limit_for(start + seconds(6), seconds(15)));
+    CHECK(memory.over_limit_for(start + seconds(16), seconds(15)));
 
-    memory.change(client, 0);
-    CHECK_FALSE(memory.is_stuck(start + seconds(17), seconds(5)));
-    memory.change(client, 2000);
-    CHECK_FALSE(memory.is_stuck(start + seconds(18), seconds(5)));
-    CHECK(memory.is_stuck(start + seconds(23), seconds(5)));
+    memory.update(client, 0);
+    CHECK_FALSE(memory.over_limit_for(start + seconds(17), seconds(5)));
+    memory.update(client, 2000);
+    CHECK_FALSE(memory.over_limit_for(start + seconds(18), seconds(5)));
+    CHECK(memory.over_limit_for(start + seconds(23), seconds(5)));
 }

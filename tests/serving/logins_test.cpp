@@ -1,6 +1,6 @@
 // Tests of the users file, of password checks off the event loop, and of the limits on
 // unauthenticated connections.
-#include <serving/visitor.hpp>
+#include <serving/client_auth.hpp>
 
 #include <doctest/doctest.h>
 
@@ -19,11 +19,11 @@ using namespace serving;
 using raftkit::seconds;
 
 std::string line_of(const std::string& name, const char* password, const char* role_name) {
-    return name + ":" + hash_of(secret(password), new_setting(hash_cost::quick)) + ":" + role_name +
-           "\n";
+    return name + ":" + hash_password(secret(password), new_hash_setting(hash_cost::quick)) + ":" +
+           role_name + "\n";
 }
 
-struct login_fixture : gate {
+struct login_fixture : auth_state {
     explicit login_fixture(const std::string& text) {
         REQUIRE(loop.open());
         calls.watch = [this](raftkit::watcher& who, raftkit::u32 events) {
@@ -34,14 +34,14 @@ struct login_fixture : gate {
     }
     void use(const std::string& text) {
         const auto people = std::make_shared<users>();
-        REQUIRE(people->read(text) == "");
-        passwords.use(people);
+        REQUIRE(people->parse(text) == "");
+        passwords.set_users(people);
     }
-    visitor& connect() {
+    client_auth& connect() {
         return all.emplace_back(*this, host, [] {});
     }
-    visitor& connect(const std::string& name, std::string_view password) {
-        visitor& who = connect();
+    client_auth& connect(const std::string& name, std::string_view password) {
+        client_auth& who = connect();
         who.log_in({name, secret(password)},
                    [this, name](bool right) { said += name + (right ? "+" : "-"); });
         return who;
@@ -62,13 +62,13 @@ struct login_fixture : gate {
     // together.
     int settle() {
         int turns = 0;
-        for (; std::ranges::any_of(all, &visitor::is_checked); ++turns) turn();
+        for (; std::ranges::any_of(all, &client_auth::is_checking_password); ++turns) turn();
         return turns;
     }
 
     raftkit::poller loop;
-    loop_calls calls;
-    std::deque<visitor> all;
+    loop_handle calls;
+    std::deque<client_auth> all;
     std::string said, host = "10.0.0.1";
 };
 
@@ -86,7 +86,7 @@ TEST_CASE("an invalid users file is rejected with the line number but without th
         {std::string("a\0p\0", 4), "UTF-16"},
         {"# nobody\n", "the file contains no users"}};
     for (const auto& [text, said] : rows) {
-        const std::string why = users().read(text);
+        const std::string why = users().parse(text);
         CHECK_MESSAGE(why.find(said) != why.npos, why);
         CHECK(why.find("hunter2") == why.npos);
     }
@@ -96,7 +96,7 @@ TEST_CASE("the digest of a users file depends on its users and roles, not on its
     const std::string one = line_of("a", "1", "read"), two = line_of("b", "2", "write");
     const auto digest = [](const std::string& text) {
         users people;
-        REQUIRE(people.read(text) == "");
+        REQUIRE(people.parse(text) == "");
         return people.digest();
     };
     CHECK(digest(one + two) ==
@@ -106,7 +106,7 @@ TEST_CASE("the digest of a users file depends on its users and roles, not on its
 
 TEST_CASE("the Authorization header accepts Basic and Bearer in any letter case") {
     const auto read = [](const char* header) {
-        const auto found = login_in(header);
+        const auto found = parse_authorization(header);
         return found ? found->name + "|" + std::string(found->password.reveal()) : "none";
     };
     CHECK(read(" basic  YTpiOmM= ") == "a|b:c");
@@ -121,9 +121,9 @@ TEST_CASE("only the user's exact password is accepted, even after a successful l
     login_fixture here(line_of("app", "right", "write") + line_of("ops", "other", "admin"));
     for (int round = 0; round < 2; ++round) {
         here.said.clear();
-        CHECK(here.connect("app", "right").may() == role::none);
+        CHECK(here.connect("app", "right").current_role() == role::none);
         here.settle();
-        CHECK(here.all.back().may() == role::write);
+        CHECK(here.all.back().current_role() == role::write);
         for (const std::string& wrong :
              {std::string("righ"), std::string("right\0x", 7), std::string(), std::string("other"),
               std::string(600, 'x')})
@@ -134,7 +134,7 @@ TEST_CASE("only the user's exact password is accepted, even after a successful l
         here.settle();
         CHECK(here.said == "app+app-app-app-app-app-ops-nobody-nobody-");
     }
-    CHECK(here.passwords.refused == 16);
+    CHECK(here.passwords.failures == 16);
 }
 
 TEST_CASE("a remembered password is checked first, and many equal logins need few hashes") {
@@ -172,114 +172,117 @@ TEST_CASE("many waiting logins are admitted in small groups, using the current u
 
 TEST_CASE("a host that guesses passwords waits behind other hosts but is not locked out") {
     login_fixture here(line_of("app", "right", "write") + line_of("ops", "other", "admin"));
-    for (std::size_t each = 1; each < strangers::count_max; ++each) here.connect("app", "wrong");
-    const visitor& among_them = here.connect("ops", "other");
-    while (here.passwords.refused < guessers::wrong_max) here.turn();
+    for (std::size_t each = 1; each < unauthenticated_slots::count_max; ++each)
+        here.connect("app", "wrong");
+    const client_auth& among_them = here.connect("ops", "other");
+    while (here.passwords.failures < failed_logins::failures_max) here.turn();
     here.host = "10.0.0.2";
-    const visitor& first = here.connect("app", "right");
-    while (first.is_checked()) here.turn();
-    CHECK(first.may() == role::write);
-    CHECK(among_them.is_checked());
+    const client_auth& first = here.connect("app", "right");
+    while (first.is_checking_password()) here.turn();
+    CHECK(first.current_role() == role::write);
+    CHECK(among_them.is_checking_password());
     here.settle();
-    CHECK(among_them.may() == role::admin);
+    CHECK(among_them.current_role() == role::admin);
 }
 
 TEST_CASE("a deprioritized login can be evicted to admit a new connection") {
     login_fixture here(line_of("app", "right", "write"));
-    for (raftkit::u32 each = 0; each < guessers::wrong_max; ++each) here.connect("app", "wrong");
+    for (raftkit::u32 each = 0; each < failed_logins::failures_max; ++each)
+        here.connect("app", "wrong");
     here.settle();
-    for (visitor& each : here.all) each.leave();
-    const visitor& guess = here.connect("app", "wrong");
-    for (std::size_t each = 1; each < strangers::count_max; ++each) here.connect();
-    CHECK_FALSE(here.waiting.has_room(raftkit::instant{}));
+    for (client_auth& each : here.all) each.on_disconnect();
+    const client_auth& guess = here.connect("app", "wrong");
+    for (std::size_t each = 1; each < unauthenticated_slots::count_max; ++each) here.connect();
+    CHECK_FALSE(here.slots.can_admit(raftkit::instant{}));
     here.turn();
-    CHECK(guess.is_checked());
-    CHECK(here.waiting.has_room(raftkit::instant{}));
+    CHECK(guess.is_checking_password());
+    CHECK(here.slots.can_admit(raftkit::instant{}));
 }
 
 TEST_CASE("a correct password is remembered even if its client is evicted during the hash") {
     login_fixture here(line_of("app", "right", "write"));
-    visitor& evicted = here.connect("app", "right");
+    client_auth& evicted = here.connect("app", "right");
     // This iteration completes the cache lookup (a quick hash) and starts the full password hash.
     here.turn();
-    evicted.leave();
+    evicted.on_disconnect();
     here.turn();
-    const visitor& again = here.connect("app", "right");
+    const client_auth& again = here.connect("app", "right");
     CHECK(here.settle() == 1);
-    CHECK(again.may() == role::write);
-    CHECK(here.passwords.refused == 0);
+    CHECK(again.current_role() == role::write);
+    CHECK(here.passwords.failures == 0);
 }
 
 TEST_CASE("a host counts as guessing from its eighth wrong password until it is quiet for 60 s") {
-    guessers known;
+    failed_logins known;
     const raftkit::instant begin = raftkit::instant{} + seconds(100);
-    for (raftkit::u32 each = 0; each < guessers::wrong_max; ++each) {
-        CHECK_FALSE(known.has("a", begin));
-        known.was_wrong("a", begin);
+    for (raftkit::u32 each = 0; each < failed_logins::failures_max; ++each) {
+        CHECK_FALSE(known.is_guessing("a", begin));
+        known.record_failure("a", begin);
     }
-    CHECK(known.has("a", begin + seconds(59)));
-    CHECK_FALSE(known.has("b", begin));
-    CHECK_FALSE(known.has("a", begin + seconds(60)));
-    known.was_wrong("a", begin + seconds(60));
-    CHECK_FALSE(known.has("a", begin + seconds(60)));
+    CHECK(known.is_guessing("a", begin + seconds(59)));
+    CHECK_FALSE(known.is_guessing("b", begin));
+    CHECK_FALSE(known.is_guessing("a", begin + seconds(60)));
+    known.record_failure("a", begin + seconds(60));
+    CHECK_FALSE(known.is_guessing("a", begin + seconds(60)));
 }
 
 TEST_CASE("a stream of failing logins does not starve a first login, and the failures count") {
     login_fixture here(line_of("app", "right", "write"));
-    const visitor& first = here.connect("app", "right");
-    for (int turns = 0; first.is_checked(); ++turns) {
+    const client_auth& first = here.connect("app", "right");
+    for (int turns = 0; first.is_checking_password(); ++turns) {
         REQUIRE(turns < 2000);
         for (int each = 0; each < 2; ++each) here.connect("x", "y");
         here.turn();
     }
-    CHECK(first.may() == role::write);
-    for (visitor& each : here.all) each.leave();
+    CHECK(first.current_role() == role::write);
+    for (client_auth& each : here.all) each.on_disconnect();
     here.connect("app", "right");
-    CHECK(here.passwords.refused > 0);
+    CHECK(here.passwords.failures > 0);
 }
 
 TEST_CASE("a changed password is rejected at once, and its connections lose their user") {
     const std::string stays = line_of("ops", "same", "admin");
     login_fixture here(line_of("app", "old", "write") + stays);
-    const visitor &app = here.connect("app", "old"), &ops = here.connect("ops", "same");
+    const client_auth &app = here.connect("app", "old"), &ops = here.connect("ops", "same");
     here.settle();
     here.connect("app", "old");  // this login is pending during the change
     here.use(line_of("app", "new", "write") + stays);
     here.settle();
     CHECK(here.said == "app+ops+app-");
-    CHECK_FALSE(app.is_still_a_user());
-    CHECK(ops.is_still_a_user());
+    CHECK_FALSE(app.is_user_still_valid());
+    CHECK(ops.is_user_still_valid());
 }
 
 TEST_CASE("each HTTP request gets the role of its own Authorization header") {
     login_fixture here(line_of("ci", "0f", "read"));
-    visitor& who = here.connect();
-    CHECK_FALSE(who.log_in_by("Bearer ci.0f", [] {}));
+    client_auth& who = here.connect();
+    CHECK_FALSE(who.log_in_with_header("Bearer ci.0f", [] {}));
     here.settle();
-    CHECK((who.log_in_by("", [] {}) && who.may() == role::none));
-    CHECK_FALSE(who.log_in_by("Bearer ci.0e", [] {}));
+    CHECK((who.log_in_with_header("", [] {}) && who.current_role() == role::none));
+    CHECK_FALSE(who.log_in_with_header("Bearer ci.0e", [] {}));
     here.settle();
-    CHECK(who.may() == role::none);
-    CHECK((who.log_in_by("Bearer ci.0f", [] {}) && who.may() == role::read));
+    CHECK(who.current_role() == role::none);
+    CHECK((who.log_in_with_header("Bearer ci.0f", [] {}) && who.current_role() == role::read));
 }
 
 TEST_CASE("an unauthenticated connection is evicted after its grace period, or closed after 10 s") {
-    strangers among;
+    unauthenticated_slots among;
     const raftkit::instant begin = raftkit::instant{} + seconds(100);
-    std::vector<strangers::place> places(strangers::count_max);
+    std::vector<unauthenticated_slots::slot> places(unauthenticated_slots::count_max);
     std::vector<std::size_t> ended;
     for (std::size_t at = 0; at < places.size(); ++at)
-        places[at].take(among, begin, [&, at] { ended.push_back(at); });
-    CHECK_FALSE(among.has_room(begin + raftkit::milliseconds(999)));
-    places[0].waits = places[7].failed = true;
-    among.make_room(begin);
-    among.make_room(begin + seconds(1));  // A connection slot is free, so no connection is closed.
-    places[7].take(among, begin + seconds(1), [] {});
-    among.make_room(begin + seconds(1));
+        places[at].acquire(among, begin, [&, at] { ended.push_back(at); });
+    CHECK_FALSE(among.can_admit(begin + raftkit::milliseconds(999)));
+    places[0].checking_password = places[7].failed = true;
+    among.evict_if_full(begin);
+    among.evict_if_full(begin +
+                        seconds(1));  // A connection slot is free, so no connection is closed.
+    places[7].acquire(among, begin + seconds(1), [] {});
+    among.evict_if_full(begin + seconds(1));
     CHECK(ended == std::vector<std::size_t>{7, 1});
-    among.end_late_ones(begin + seconds(10));
-    CHECK(ended.size() == strangers::count_max);
-    CHECK(places[7].taken());
+    among.evict_expired(begin + seconds(10));
+    CHECK(ended.size() == unauthenticated_slots::count_max);
+    CHECK(places[7].is_held());
 }
 
 }  // namespace logins_test

@@ -8,8 +8,8 @@
 
 #include <serving/cluster_view.hpp>
 #include <serving/overview_page.hpp>
-#include <serving/recent_lines.hpp>
-#include <serving/server_lines.hpp>
+#include <serving/recent_warnings.hpp>
+#include <serving/server_log.hpp>
 #include <support/errors_read.hpp>
 
 using namespace serving;
@@ -23,16 +23,16 @@ overview healthy() {
     overview made;
     made.program = made.cluster_name = "kvd";
     made.directory = "/srv/kvd";
-    made.now.self = made.now.leader = {1};
-    made.now.role = raftkit::role_kind::leader;
-    made.now.phase = raftkit::node_phase::serving;
-    made.now.readiness = raftkit::node_readiness::state::ready;
-    made.now.term = {7};
-    made.now.first = {11};
-    made.now.last = made.now.commit = made.now.applied = {90};
-    made.now.spare_voters = 1;
-    made.now.log_bytes = 3 << 20;
-    made.now.peer_count = 2;
+    made.status.self = made.status.leader = {1};
+    made.status.role = raftkit::role_kind::leader;
+    made.status.phase = raftkit::node_phase::serving;
+    made.status.readiness = raftkit::node_readiness::state::ready;
+    made.status.term = {7};
+    made.status.first = {11};
+    made.status.last = made.status.commit = made.status.applied = {90};
+    made.status.spare_voters = 1;
+    made.status.log_bytes = 3 << 20;
+    made.status.peer_count = 2;
     made.free_bytes = 20'000'000'000;
     made.unix_ms = 1'700'000'000'000;
     for (const raftkit::u64 id : {1u, 2u, 3u}) {
@@ -41,7 +41,7 @@ overview healthy() {
         each.address = "10.0.0." + std::to_string(id) + ":7101";
         each.client_address = "10.0.0." + std::to_string(id) + ":6101";
         if (id == 1) continue;
-        raftkit::core::peer_status& peer = made.now.peers[id - 2];
+        raftkit::core::peer_status& peer = made.status.peers[id - 2];
         peer.id = {id};
         peer.match = {80 + id};
         peer.lag = 10 - id;
@@ -60,10 +60,10 @@ bool has(const std::string& text, const std::string& part) {
 TEST_CASE("a healthy leader reports each member's progress and how many voters may fail") {
     overview now = healthy();
     now.add_progress({});
-    CHECK(judge(now).how == health::ok);
+    CHECK(assess_health(now).severity == health::ok);
     const std::string summary =
         "All 3 members are responding. The cluster can tolerate 1 voter failure.";
-    CHECK(judge(now).text == summary);
+    CHECK(assess_health(now).text == summary);
     const std::string json = overview_json(now);
     CHECK(has(json, R"({"state":"ok","summary":")" + summary + R"(","time":"2023-)"));
     CHECK(has(json,
@@ -78,9 +78,9 @@ TEST_CASE("a healthy leader reports each member's progress and how many voters m
 
 TEST_CASE("a follower reports no lag and links to the leader's page") {
     overview now = healthy();
-    now.now.self = {2};
-    now.now.role = raftkit::role_kind::follower;
-    now.now.peer_count = 0;
+    now.status.self = {2};
+    now.status.role = raftkit::role_kind::follower;
+    now.status.peer_count = 0;
     now.add_progress({});
     CHECK(has(
         overview_json(now),
@@ -90,50 +90,50 @@ TEST_CASE("a follower reports no lag and links to the leader's page") {
 
 TEST_CASE("the summary reports the most severe condition and its consequence") {
     overview now = healthy();
-    now.members[2].silent = true;
-    now.now.spare_voters = 0;
-    CHECK(judge(now).how == health::warning);
-    CHECK(judge(now).text ==
+    now.members[2].unresponsive = true;
+    now.status.spare_voters = 0;
+    CHECK(assess_health(now).severity == health::warning);
+    CHECK(assess_health(now).text ==
           "Node 3 is not responding. Check that it is running. If one more voter fails, writes "
           "will stop.");
     now.free_bytes = 300 << 20;
-    CHECK(has(judge(now).text, "The disk is nearly full: 300.0 MiB free"));
-    now.now.leader = {};
-    now.now.role = raftkit::role_kind::candidate;
-    now.without_leader = raftkit::seconds(12);
-    CHECK(judge(now).how == health::problem);
-    CHECK(
-        has(judge(now).text, "This node has had no leader for 12 s, so it cannot accept writes."));
+    CHECK(has(assess_health(now).text, "The disk is nearly full: 300.0 MiB free"));
+    now.status.leader = {};
+    now.status.role = raftkit::role_kind::candidate;
+    now.since_leader_changed = raftkit::seconds(12);
+    CHECK(assess_health(now).severity == health::problem);
+    CHECK(has(assess_health(now).text,
+              "This node has had no leader for 12 s, so it cannot accept writes."));
     CHECK(has(overview_page(now, "n"), "<title>PROBLEM: kvd node 1</title>"));
 }
 
 TEST_CASE("for a member that the autopilot handles, the page shows the autopilot's state instead") {
     using enum raftkit::member_care::wait;
     overview now = healthy();
-    now.members[2].silent = true;
+    now.members[2].unresponsive = true;
     for (const auto what : {option, level, silence, removal, stand_by}) {
-        now.now.care = {what, {3}};
-        CHECK(judge(now).how == health::warning);
-        CHECK(judge(now).text.starts_with("Node 3 "));
-        CHECK(!has(judge(now).text, "Check that it is running"));
+        now.status.care = {what, {3}};
+        CHECK(assess_health(now).severity == health::warning);
+        CHECK(assess_health(now).text.starts_with("Node 3 "));
+        CHECK(!has(assess_health(now).text, "Check that it is running"));
     }
 }
 
 TEST_CASE("an unresponsive pending voter is reported as both unresponsive and catching up") {
     overview now = healthy();
-    now.members[2].silent = true;
-    now.now.care = {raftkit::member_care::wait::catching_up, {3}};
-    CHECK(has(judge(now).text, "Node 3 is not responding. Check that it is running."));
-    CHECK(has(judge(now).text, "Node 3 will be promoted once it has caught up"));
+    now.members[2].unresponsive = true;
+    now.status.care = {raftkit::member_care::wait::catching_up, {3}};
+    CHECK(has(assess_health(now).text, "Node 3 is not responding. Check that it is running."));
+    CHECK(has(assess_health(now).text, "Node 3 will be promoted once it has caught up"));
 }
 
 TEST_CASE("a snapshot transfer is shown with its receiver and its progress") {
     overview now = healthy();
-    now.now.peers[1].mode = raftkit::core::peer_mode::snapshotting;
+    now.status.peers[1].mode = raftkit::core::peer_mode::snapshotting;
     snapshot_sends sends;
     sends.on(raftkit::snapshot_progress{raftkit::bulk_use::receive, {}, {3}, 9, 9, {}});
-    now.now.newest_snapshot.at.index = {50};
-    now.now.snapshot_bytes = 4096;
+    now.status.newest_snapshot.at.index = {50};
+    now.status.snapshot_bytes = 4096;
     SUBCASE("before the first progress report, the newest snapshot is shown") {
         now.add_progress(sends);
         CHECK(has(
@@ -144,7 +144,8 @@ TEST_CASE("a snapshot transfer is shown with its receiver and its progress") {
         const raftkit::error why{raftkit::errc::busy, 0, "sender: the peer is busy"};
         sends.on(raftkit::snapshot_progress{raftkit::bulk_use::send, {}, {3}, 0, 2000, {}, why});
         now.add_progress(sends);
-        CHECK(has(judge(now).text, "Node 3 is waiting for a snapshot: the receiving node cannot"));
+        CHECK(has(assess_health(now).text,
+                  "Node 3 is waiting for a snapshot: the receiving node cannot"));
         CHECK(has(overview_json(now), R"("waits":"the receiving node)"));
         CHECK(has(overview_page(now, "n"), "waiting to be sent to node 3"));
     }
@@ -182,18 +183,18 @@ TEST_CASE("names, addresses, paths and log lines are escaped in JSON and in HTML
 }
 
 TEST_CASE("the content security policy allows only the page's own script") {
-    const web_answer one = answer_overview(healthy(), overview_path);
+    const web_response one = overview_response(healthy(), overview_path);
     const std::string found = one.headers.substr(one.headers.find("script-src 'nonce-") + 18);
     const std::string nonce = found.substr(0, found.find('\''));
     CHECK(has(one.body, "<script nonce=\"" + nonce + "\">"));
     CHECK(has(one.headers, "default-src 'none'"));
-    CHECK(answer_overview(healthy(), overview_path).headers != one.headers);
-    CHECK(answer_overview(healthy(), overview_data_path).type == std::string("application/json"));
+    CHECK(overview_response(healthy(), overview_path).headers != one.headers);
+    CHECK(overview_response(healthy(), overview_data_path).type == std::string("application/json"));
 }
 
 TEST_CASE("a long snapshot transfer is logged every ten seconds and when it completes") {
     const testing_support::errors_read errors;
-    server_lines log;
+    server_log log;
     raftkit::snapshot_progress now{raftkit::bulk_use::send, {{{9}, {1}}, 1}, {3}, 0, 100, {}};
     for (int second = 1; second <= 31; ++second) {
         now.took = raftkit::seconds(second);
@@ -211,16 +212,16 @@ TEST_CASE("a long snapshot transfer is logged every ten seconds and when it comp
 }
 
 TEST_CASE("only the most recent problem lines are kept") {
-    recent_lines lines;
-    for (int at = 0; at < 30; ++at) recent_lines::take(&lines, "line " + std::to_string(at));
-    CHECK(lines.all().size() == recent_lines::count_max);
+    recent_warnings lines;
+    for (int at = 0; at < 30; ++at) recent_warnings::append(&lines, "line " + std::to_string(at));
+    CHECK(lines.all().size() == recent_warnings::count_max);
     CHECK(lines.all().front() == "line 10");
     CHECK(lines.all().back() == "line 29");
 }
 
 TEST_CASE("a node that receives no entries and is not in its configuration counts as removed") {
     cluster_view view;
-    view.patience = raftkit::seconds(2);
+    view.election_timeout = raftkit::seconds(2);
     raftkit::configuration members;
     const auto add = [&](raftkit::u64 id) { members.members.emplace_back().id = {id}; };
     add(1);
@@ -245,54 +246,54 @@ TEST_CASE("a node that receives no entries and is not in its configuration count
 
     overview seen = healthy();
     seen.removed = true;
-    CHECK(judge(seen).how == health::problem);
-    CHECK(has(judge(seen).text, "Node 1 was removed from the cluster"));
+    CHECK(assess_health(seen).severity == health::problem);
+    CHECK(has(assess_health(seen).text, "Node 1 was removed from the cluster"));
 }
 
 TEST_CASE("at the first start, the page names missing members and those with a different list") {
     overview seen = healthy();
-    seen.now.role = raftkit::role_kind::follower;
-    seen.now.leader = {};
-    seen.now.waits_for_count = 2;
-    seen.now.waits_for[0] = {2};
-    seen.now.waits_for[1] = {3};
-    CHECK(has(judge(seen).text,
+    seen.status.role = raftkit::role_kind::follower;
+    seen.status.leader = {};
+    seen.status.waits_for_count = 2;
+    seen.status.waits_for[0] = {2};
+    seen.status.waits_for[1] = {3};
+    CHECK(has(assess_health(seen).text,
               "only after every member has responded. Nodes 2 and 3 have not responded yet."));
-    seen.now.differs = {3};
-    seen.now.members_there = 4;
-    seen.now.members_here = 3;
-    seen.now.cluster_there = 0xabc;
-    CHECK(has(judge(seen).text,
+    seen.status.differs = {3};
+    seen.status.members_there = 4;
+    seen.status.members_here = 3;
+    seen.status.cluster_there = 0xabc;
+    CHECK(has(assess_health(seen).text,
               "Node 2 has not responded yet. Node 3 was started with other members (4 instead of "
               "3): keep its data."));
-    CHECK(!has(judge(seen).text, "new directory"));  // this node has log entries
-    seen.now.last = {10};
+    CHECK(!has(assess_health(seen).text, "new directory"));  // this node has log entries
+    seen.status.last = {10};
     seen.join.option = "--join ";
-    CHECK(has(judge(seen).text, "restart this node in a new directory with --join abc"));
+    CHECK(has(assess_health(seen).text, "restart this node in a new directory with --join abc"));
 }
 
 TEST_CASE("the page of a node that is not ready is not ok, and gives the reason") {
     using enum raftkit::node_readiness::state;
     overview seen = healthy();
     for (const auto why : {not_added, not_member, no_leader, catching_up, not_voting}) {
-        seen.now.readiness = why;
-        CHECK(judge(seen).how != health::ok);
+        seen.status.readiness = why;
+        CHECK(assess_health(seen).severity != health::ok);
         CHECK(has(overview_json(seen),
                   R"("ready":false,"readiness":")" + std::string(name_of(why)) + '"'));
     }
-    CHECK(has(judge(seen).text, "This node is not ready: it is not a voter yet"));
+    CHECK(has(assess_health(seen).text, "This node is not ready: it is not a voter yet"));
 }
 
 TEST_CASE("a follower's page warns while another member is a pending voter") {
     overview seen = healthy();
-    seen.now.role = raftkit::role_kind::follower;
-    seen.now.voters_away = 1;
-    CHECK(judge(seen).how == health::warning);
+    seen.status.role = raftkit::role_kind::follower;
+    seen.status.voters_away = 1;
+    CHECK(assess_health(seen).severity == health::warning);
 }
 
 TEST_CASE("a pre-candidate is shown as a candidate in its own row of the page") {
     overview seen = healthy();
-    seen.now.role = raftkit::role_kind::pre_candidate;
-    seen.now.leader = {};
+    seen.status.role = raftkit::role_kind::pre_candidate;
+    seen.status.leader = {};
     CHECK(has(overview_page(seen, "n"), "node 1 (this node)</td><td>up</td><td>candidate</td>"));
 }

@@ -2,8 +2,8 @@
 // enters the log. Also tests the sample results of those functions, which nodes compare with each
 // other.
 
+#include <sqlited/host_checksums.hpp>
 #include <sqlited/inexact_functions.hpp>
-#include <sqlited/machine_results.hpp>
 
 #include <cstdlib>
 #include <ctime>
@@ -20,7 +20,7 @@ template <class... Statements>
 std::string rejection_for(const member& of, const Statements&... all) {
     const auto reader = of.machine->now()->reader();
     REQUIRE(reader);
-    const auto made = refusal_of_calls(*reader, list_of(all...));
+    const auto made = check_inexact_calls(*reader, list_of(all...));
     REQUIRE(made);
     return *made;
 }
@@ -36,7 +36,7 @@ bool names_function(const std::string& said, const std::string& function, int st
 TEST_CASE("every function whose rounding depends on the C library is detected in any letter case") {
     folder place("inexact-all");
     const member here(place.path);
-    for (const sql_function& each : approximating) {
+    for (const sql_function& each : approximate_functions) {
         const std::string name = each.name;
         CAPTURE(name);
         CHECK(names_function(
@@ -144,7 +144,7 @@ TEST_CASE("entries that are already in the log may still call inexact functions"
 }
 
 TEST_CASE("a host's sample results are repeatable and depend on the time zone") {
-    const machine_results one = results_of_this_machine(), again = results_of_this_machine();
+    const host_checksums one = compute_host_checksums(), again = compute_host_checksums();
     CHECK(one.math.size() == 16);
     CHECK(one.math == again.math);
     CHECK(one.text == again.text);
@@ -152,7 +152,7 @@ TEST_CASE("a host's sample results are repeatable and depend on the time zone") 
     CHECK(std::set<std::string>{one.math, one.text, one.build}.size() == 3);
     ::setenv("TZ", "XXX5", 1);
     ::tzset();
-    const machine_results away = results_of_this_machine();
+    const host_checksums away = compute_host_checksums();
     ::setenv("TZ", "UTC0", 1);
     ::tzset();
     CHECK(away.math == one.math);

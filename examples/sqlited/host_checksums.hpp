@@ -6,11 +6,11 @@
 
 namespace sqlited {
 
-struct machine_results {
+struct host_checksums {
     std::string math;   ///< Covers the functions that --inexact-functions can reject.
     std::string text;   ///< Covers number formatting and parsing, rounding, dates and letter case.
     std::string build;  ///< Covers SQLite's source version and compile options.
 };
-machine_results results_of_this_machine();
+host_checksums compute_host_checksums();
 
 }  // namespace sqlited

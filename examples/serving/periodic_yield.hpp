@@ -8,22 +8,23 @@
 
 namespace serving {
 
-class giving_way {
+class periodic_yield {
 public:
     /// Starts a timer that makes the calling thread yield periodically. Does nothing if no system
-    /// timer is available. A thread must not have more than one `giving_way` object at a time.
-    giving_way() noexcept;
-    giving_way(giving_way&&) = delete;
-    ~giving_way();
+    /// timer is available. A thread must not have more than one `periodic_yield` object at a time.
+    periodic_yield() noexcept;
+    periodic_yield(periodic_yield&&) = delete;
+    ~periodic_yield();
 
     /// Returns whether the thread should still yield. Each yield can cost a whole scheduler tick,
     /// so the time spent waiting is limited to about twice the time spent working.
-    static constexpr bool can_afford(raftkit::duration waited, raftkit::duration worked) noexcept {
+    static constexpr bool should_yield(raftkit::duration waited,
+                                       raftkit::duration worked) noexcept {
         return waited < worked * 2 + raftkit::milliseconds(2);
     }
 
 private:
-    bool made_ = false;
+    bool timer_created_ = false;
 };
 
 }  // namespace serving

@@ -1,7 +1,7 @@
 // Checks that a server's log is bounded by size and age, independently of --snapshot-entries.
 #include <doctest/doctest.h>
 
-#include <serving/save_trigger.hpp>
+#include <serving/snapshot_trigger.hpp>
 
 namespace {
 
@@ -20,8 +20,8 @@ constexpr instant now{1'000'000'000};
 }  // namespace
 
 TEST_CASE("a server snapshots after the configured entry count, or earlier if the log is large") {
-    serving::save_trigger rule;
-    rule.by_option.count = 1000;
+    serving::snapshot_trigger rule;
+    rule.by_entries.count = 1000;
     rule.by_growth.interval.period = minutes(60 * 24 * 365);
     REQUIRE(rule.validate());
     CHECK(!rule.due(grown(999, 1 << 20), now));
@@ -36,11 +36,11 @@ TEST_CASE("a server snapshots after the configured entry count, or earlier if th
 }
 
 TEST_CASE("a server snapshots an old log, unless snapshots are manual only") {
-    serving::save_trigger rule;
+    serving::snapshot_trigger rule;
     const growth little = grown(1, 100);
     CHECK(rule.wake_at(little) < now + minutes(61));
     CHECK(rule.due(little, now + minutes(61)));
-    rule.by_option.count = trigger::by_hand;
+    rule.by_entries.count = trigger::by_hand;
     REQUIRE(rule.validate());
     CHECK(!rule.due(grown(1'000'000, u64{1} << 40), now + minutes(61)));
     CHECK(rule.wake_at(little) == never);

@@ -1,4 +1,4 @@
-#include "once_line.hpp"
+#include "once_args.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -17,7 +17,7 @@ constexpr raftkit::i64 millisecond = 1'000'000;
 // name, and the lower half is a hash of its initial members.
 constexpr u64 short_id(u64 cluster) { return (cluster ^ cluster >> 32) & 0xffff'ffff; }
 
-bool read_hexadecimal(std::string_view text, u64& into) {
+bool parse_hex(std::string_view text, u64& into) {
     const char* const end = text.data() + text.size();
     const auto [read, why] = std::from_chars(text.data(), end, into, 16);
     return why == std::errc{} && read == end;
@@ -25,18 +25,17 @@ bool read_hexadecimal(std::string_view text, u64& into) {
 
 std::string quoted(std::string_view text) { return "'" + std::string(text.substr(0, 128)) + "'"; }
 
-std::string read_session(std::string_view name, u64 cluster, once_key& into) {
-    u64 of_cluster = 0;
+std::string parse_session_name(std::string_view name, u64 cluster, once_key& into) {
+    u64 session_cluster = 0;
     std::array<u64, 3> parts{};
-    const bool sound = name.size() == name_bytes && name[8] == '-' && name[19] == '-' &&
-                       read_hexadecimal(name.substr(0, 8), of_cluster) &&
-                       read_hexadecimal(name.substr(9, 10), parts[0]) &&
-                       read_hexadecimal(name.substr(20, 16), parts[1]) &&
-                       read_hexadecimal(name.substr(36), parts[2]);
-    if (!sound)
+    const bool valid =
+        name.size() == name_bytes && name[8] == '-' && name[19] == '-' &&
+        parse_hex(name.substr(0, 8), session_cluster) && parse_hex(name.substr(9, 10), parts[0]) &&
+        parse_hex(name.substr(20, 16), parts[1]) && parse_hex(name.substr(36), parts[2]);
+    if (!valid)
         return "ERR " + quoted(name) +
                " is not a valid session: use the value that ONCE BEGIN returns";
-    if (of_cluster != short_id(cluster)) {
+    if (session_cluster != short_id(cluster)) {
         return "ERR the session belongs to another cluster or predates a restore, so the outcome "
                "of its requests is unknown. Start a new session with ONCE BEGIN";
     }
@@ -54,16 +53,16 @@ std::string once_session_name(u64 cluster, raftkit::instant until, u64 random, u
     return name;
 }
 
-raftkit::any_member::request_key once_key::for_node() const {
+raftkit::any_member::request_key once_key::to_request_key() const {
     const std::string_view name(session.data(), session.size());
     const auto until_ms = raftkit::load_le<raftkit::i64>(raftkit::as_bytes(name).data());
-    return {name, number, done + 1, {until_ms * millisecond}};
+    return {name, number, acknowledged + 1, {until_ms * millisecond}};
 }
 
-bool once_run::take(const once_key& key) {
-    const bool belongs =
+bool once_sequence::record(const once_key& key) {
+    const bool continues =
         first_ != 0 && key.session == session_ && key.number >= first_ && key.number <= last_ + 1;
-    if (!belongs) {
+    if (!continues) {
         session_ = key.session;
         first_ = last_ = key.number;
     }
@@ -71,11 +70,11 @@ bool once_run::take(const once_key& key) {
     return key.number != first_;
 }
 
-std::string read_once_line(words args, u64 cluster, once_line& into) {
+std::string parse_once_args(words args, u64 cluster, once_args& into) {
     const bool has_done = args.size() > 3 && same_text(args[3], "done");
     const std::size_t command_at = has_done ? 5 : 3;
     if (args.size() <= command_at) return wrong_arity("once");
-    if (std::string why = read_session(args[1], cluster, into.key); !why.empty()) return why;
+    if (std::string why = parse_session_name(args[1], cluster, into.key); !why.empty()) return why;
     std::int64_t number = 0, done = 0;
     if (!parse_integer(args[2], number) || number < 1)
         return "ERR the request number must be a positive integer, not " + quoted(args[2]);
@@ -85,7 +84,7 @@ std::string read_once_line(words args, u64 cluster, once_line& into) {
                quoted(args[4]);
     }
     into.key.number = static_cast<u64>(number);
-    into.key.done = static_cast<u64>(done);
+    into.key.acknowledged = static_cast<u64>(done);
     into.command = args.subspan(command_at);
     return {};
 }

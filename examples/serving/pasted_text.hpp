@@ -11,7 +11,7 @@
 
 namespace serving {
 
-enum class letter_kind : raftkit::u8 {
+enum class character_kind : raftkit::u8 {
     other,
     blank,
     invisible,
@@ -21,25 +21,27 @@ enum class letter_kind : raftkit::u8 {
     not_utf8
 };
 
-struct letter {
+struct character {
     std::string_view bytes;  ///< A view into the original text.
-    letter_kind kind;
+    character_kind kind;
 
     bool is_quote() const {
-        return kind == letter_kind::double_quote || kind == letter_kind::single_quote;
+        return kind == character_kind::double_quote || kind == character_kind::single_quote;
     }
-    bool is_space() const { return kind == letter_kind::blank || kind == letter_kind::invisible; }
+    bool is_space() const {
+        return kind == character_kind::blank || kind == character_kind::invisible;
+    }
 };
 
-std::vector<letter> letters_of(std::string_view text);
+std::vector<character> split_characters(std::string_view text);
 
 /// Replaces each dash by "-" and each no-break space by " ", and removes invisible characters.
-std::string plain(std::string_view text);
+std::string normalize_punctuation(std::string_view text);
 
 /// Prepares text for a message: truncates it to 200 characters and escapes control characters.
-std::string shown(std::string_view text);
+std::string escape_for_message(std::string_view text);
 
 /// Describes the first look-alike or invisible character in `text`, or returns "" if there is none.
-std::string misleading(std::string_view text);
+std::string describe_lookalike(std::string_view text);
 
 }  // namespace serving

@@ -20,33 +20,33 @@ std::string once_session_name(raftkit::u64 cluster, raftkit::instant until, raft
 
 struct once_key {
     std::array<char, 24> session{};  // the session's expiry time and its 128 random bits
-    raftkit::u64 number = 0, done = 0;
+    raftkit::u64 number = 0, acknowledged = 0;
 
     /// Returns the request id in the library's form. The result points into this object, and must
     /// not outlive it.
-    raftkit::any_member::request_key for_node() const;
+    raftkit::any_member::request_key to_request_key() const;
 };
 
 /// Tracks the latest run of consecutive request numbers of one session on a connection. The
 /// deduplication table executes such a run in order, even if an attempt of an earlier request ended
 /// with an unknown outcome.
-class once_run {
+class once_sequence {
 public:
     /// Records a request. Returns true if the same connection also sent the preceding number of
     /// this session, in which case the two requests must be executed in order.
-    bool take(const once_key& key);
+    bool record(const once_key& key);
 
 private:
     std::array<char, 24> session_{};
     raftkit::u64 first_ = 0, last_ = 0;  // 0 before the first request
 };
 
-struct once_line {
+struct once_args {
     once_key key;
     words command;  // the command and its arguments; never empty
 };
 
 /// Parses the arguments of ONCE into `into`. Returns an error message or "".
-std::string read_once_line(words args, raftkit::u64 cluster, once_line& into);
+std::string parse_once_args(words args, raftkit::u64 cluster, once_args& into);
 
 }  // namespace kvd

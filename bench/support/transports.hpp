@@ -16,7 +16,7 @@
 
 namespace bench {
 
-struct plain_wire {
+struct tcp_factory {
     using transport = raftkit::tcp_transport;
     static transport make(raftkit::tcp_options options, const std::string&, unsigned) {
         return transport(std::move(options));
@@ -25,13 +25,14 @@ struct plain_wire {
 
 #if defined(BENCH_HAS_TLS)
 
-struct tls_wire {
+struct tls_factory {
     using transport = raftkit::tls::transport;
     static transport make(raftkit::tcp_options options, const std::string& home, unsigned id) {
-        const std::string all = std::filesystem::path(home).replace_filename("certificates/");
-        const std::string own = all + "node-" + std::to_string(id);
-        raftkit::tls::credentials keys(
-            {.cert_file = own + ".pem", .key_file = own + ".key", .ca_file = all + "ca.pem"});
+        const std::string directory = std::filesystem::path(home).replace_filename("certificates/");
+        const std::string stem = directory + "node-" + std::to_string(id);
+        raftkit::tls::credentials keys({.cert_file = stem + ".pem",
+                                        .key_file = stem + ".key",
+                                        .ca_file = directory + "ca.pem"});
         if (const std::string why = keys.load(); !why.empty()) {
             std::fprintf(stderr, "tls %u: %s\n", id, why.c_str());
             std::_Exit(1);
@@ -41,7 +42,7 @@ struct tls_wire {
 };
 
 /// Returns why the TLS benchmark cannot run, or null if it can.
-inline const char* tls_obstacle() {
+inline const char* tls_unavailable_reason() {
     const bool found = std::system("command -v openssl >/dev/null") == 0;
     return found ? nullptr : "its certificates are made by openssl; apt install openssl";
 }
@@ -57,7 +58,7 @@ inline void make_certificates(const std::string& parent, unsigned nodes) {
 
 #else
 
-inline const char* tls_obstacle() {
+inline const char* tls_unavailable_reason() {
     return "this is the build of a smoke run, or OpenSSL 3 was not found at configure time; apt "
            "install libssl-dev";
 }

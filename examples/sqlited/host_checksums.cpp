@@ -1,4 +1,4 @@
-#include "machine_results.hpp"
+#include "host_checksums.hpp"
 
 #include <cstdio>
 
@@ -13,7 +13,7 @@ namespace {
 // SQL that generates the arguments with which the functions are tested. They are built from
 // integers and powers of two, so they are exact on every host. There are 1024 rows, because hosts
 // disagree on the results for only a few arguments.
-constexpr const char* numbers =
+constexpr const char* test_arguments =
     "WITH RECURSIVE n(k) AS (SELECT 0 UNION ALL SELECT k + 1 FROM n WHERE k < 1023), "
     "x(k, a, b) AS (SELECT k, (k * 2 + 1) / 2048.0, 1 + (k * k + 1) / 4096.0 FROM n) ";
 
@@ -32,27 +32,27 @@ constexpr const char* compile_options_query =
     "'COMPILER=%' "
     "ORDER BY 1";
 
-class results {
+class result_hasher {
 public:
-    explicit results(const connection& in) : in_(&in) {}
+    explicit result_hasher(const connection& db) : db_(&db) {}
     // Adds the exact bits of the query's results to the checksum. An error message counts as a
     // result too.
     void add(const std::string& sql) {
-        const auto asked = in_->prepare(sql);
-        while (asked && sqlite3_step(asked->get()) == SQLITE_ROW) {
-            for (int k = 0; k < sqlite3_column_count(asked->get()); ++k) add(asked->get(), k);
+        const auto query = db_->prepare(sql);
+        while (query && sqlite3_step(query->get()) == SQLITE_ROW) {
+            for (int k = 0; k < sqlite3_column_count(query->get()); ++k) add(query->get(), k);
         }
-        add_text(sqlite3_errmsg(in_->get()));
+        add_text(sqlite3_errmsg(db_->get()));
     }
     void add_text(std::string_view text) {
-        all_.update(raftkit::as_bytes(text));
+        digest_.update(raftkit::as_bytes(text));
         constexpr std::byte end_of_text{0};
-        all_.update({&end_of_text, 1});
+        digest_.update({&end_of_text, 1});
     }
     std::string checksum() const {
         char text[17];
         std::snprintf(text, sizeof text, "%016llx",
-                      static_cast<unsigned long long>(all_.finish()[0]));
+                      static_cast<unsigned long long>(digest_.finish()[0]));
         return text;
     }
 
@@ -60,30 +60,30 @@ private:
     void add(sqlite3_stmt* row, int column) {
         if (sqlite3_column_type(row, column) == SQLITE_FLOAT) {
             const double value = sqlite3_column_double(row, column);
-            all_.update({reinterpret_cast<const std::byte*>(&value), sizeof value});
+            digest_.update({reinterpret_cast<const std::byte*>(&value), sizeof value});
         } else {
             const auto* text = reinterpret_cast<const char*>(sqlite3_column_text(row, column));
             add_text(text != nullptr ? text : "NULL");
         }
     }
 
-    const connection* in_;
-    raftkit::digest128_builder all_;
+    const connection* db_;
+    raftkit::digest128_builder digest_;
 };
 
 }  // namespace
 
-machine_results results_of_this_machine() {
-    const auto in = connection::open(":memory:", SQLITE_OPEN_READWRITE);
-    if (!in) return {};
-    results math(*in), text(*in), build(*in);
-    for (const sql_function& each : approximating) {
+host_checksums compute_host_checksums() {
+    const auto db = connection::open(":memory:", SQLITE_OPEN_READWRITE);
+    if (!db) return {};
+    result_hasher math(*db), text(*db), build(*db);
+    for (const sql_function& each : approximate_functions) {
         const std::string name = each.name;
-        math.add(numbers + ("SELECT " + name) +
+        math.add(test_arguments + ("SELECT " + name) +
                  (each.arguments == 1 ? "(a), " + name + "(b) FROM x"
                                       : "(a, b), " + name + "(b, a) FROM x"));
     }
-    for (const char* sql : conversions) text.add(std::string(numbers) + sql);
+    for (const char* sql : conversions) text.add(std::string(test_arguments) + sql);
     build.add_text(sqlite3_sourceid());
     build.add(compile_options_query);
     return {math.checksum(), text.checksum(), build.checksum()};

@@ -11,10 +11,10 @@
 namespace serving {
 
 /// Returns whether the node's data directory, or the cluster that it joins, has this cluster name.
-bool belongs_to(const options& of, const std::string& cluster_name);
+bool belongs_to_cluster(const options& opts, const std::string& cluster_name);
 
-raftkit::node_options node_numbers(const options& of, raftkit::u64 command_bytes_max);
-raftkit::wal_options log_numbers(const options& of);
-raftkit::tcp_options wire_numbers(const options& of, const raftkit::node_options& numbers);
+raftkit::node_options make_node_options(const options& opts, raftkit::u64 command_bytes_max);
+raftkit::wal_options make_wal_options(const options& opts);
+raftkit::tcp_options make_tcp_options(const options& opts, const raftkit::node_options& node);
 
 }  // namespace serving

@@ -10,13 +10,13 @@ namespace sqlited {
 
 /// Normalizes `body` to a JSON list of statements, and returns "" on success. On failure, returns
 /// an error message and leaves `body` unchanged.
-std::string take_statements(std::string& body);
+std::string normalize_statements(std::string& body);
 
 /// Returns `answer`. If it reports an error that was caused by Unicode characters that only look
 /// like ASCII ones, an explanation is added.
-std::string with_cause(std::string answer);
+std::string explain_lookalikes(std::string answer);
 
 /// Returns why `body` cannot be the start of an SQLite database, or "" if it may be.
-std::string why_no_database(std::string_view body);
+std::string check_database_header(std::string_view body);
 
 }  // namespace sqlited

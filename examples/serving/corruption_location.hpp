@@ -12,13 +12,13 @@ namespace serving {
 /// Returns "PATH" or "PATH at offset N". The library also reports offset 0 when the offset is
 /// unknown. Offset 0 is therefore shown only if the description `what` mentions a header or a
 /// chunk, which can be at the start of a file. No offset is shown for a missing file.
-inline std::string damage_place(const std::string& path, raftkit::u64 offset,
-                                std::string_view what) {
-    const auto is_of = [&](std::string_view part) {
+inline std::string corruption_location(const std::string& path, raftkit::u64 offset,
+                                       std::string_view what) {
+    const auto mentions = [&](std::string_view part) {
         return what.find(part) != std::string_view::npos;
     };
     std::error_code ignored;
-    const bool has_offset = (offset != 0 || is_of("header") || is_of("chunk")) &&
+    const bool has_offset = (offset != 0 || mentions("header") || mentions("chunk")) &&
                             std::filesystem::exists(path, ignored);
     return has_offset ? path + " at offset " + std::to_string(offset) : path;
 }

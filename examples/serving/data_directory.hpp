@@ -12,7 +12,7 @@ namespace serving {
 
 /// Returns why `data` is unsuitable and what to use instead, or "". A directory that already
 /// belongs to a node is always accepted.
-inline std::string why_no_data_directory(const std::string& data) {
+inline std::string check_data_directory(const std::string& data) {
     namespace fs = std::filesystem;
     namespace layout = raftkit::snapshot_disk;
     // An unreadable path is accepted here, because the node reports the error when it opens the
@@ -21,29 +21,30 @@ inline std::string why_no_data_directory(const std::string& data) {
     const auto has_node = [&](const fs::path& at) {
         return fs::exists(at / "node.identity", unreadable);
     };
-    const fs::path place = fs::weakly_canonical(fs::absolute(data, unreadable), unreadable);
-    if (unreadable || has_node(place)) return {};
+    const fs::path resolved = fs::weakly_canonical(fs::absolute(data, unreadable), unreadable);
+    if (unreadable || has_node(resolved)) return {};
 
     const std::string restore =
         ", not a data directory. To start a new cluster from a snapshot, give an empty directory "
         "as --data, and --begin-with ";
-    if (fs::exists(place / layout::manifest_name, unreadable))
-        return "this is a snapshot" + restore + place.string();
+    if (fs::exists(resolved / layout::manifest_name, unreadable))
+        return "this is a snapshot" + restore + resolved.string();
 
-    for (fs::path inner = place; inner.has_relative_path(); inner = inner.parent_path()) {
+    for (fs::path inner = resolved; inner.has_relative_path(); inner = inner.parent_path()) {
         const fs::path outer = inner.parent_path();
         // A path inside another node's data directory is rejected if it leads through that node's
         // "snap" or "sqlite" folder, or through a folder that does not exist yet. An existing
         // folder with a different name is accepted, because the operator created or mounted it on
         // purpose.
-        const bool its_own = inner.filename() == "snap" || inner.filename() == "sqlite";
-        if (!has_node(outer) || (!its_own && fs::exists(inner, unreadable))) continue;
+        const bool is_node_subfolder = inner.filename() == "snap" || inner.filename() == "sqlite";
+        if (!has_node(outer) || (!is_node_subfolder && fs::exists(inner, unreadable))) continue;
         return "this path is inside the data directory of a node. Give --data " + outer.string() +
                " to start that node, or choose a directory outside it for a new node" +
-               (its_own ? "" : " (if this location is intended, create the directory first)");
+               (is_node_subfolder ? ""
+                                  : " (if this location is intended, create the directory first)");
     }
 
-    for (fs::directory_iterator each(place, unreadable), end; each != end;
+    for (fs::directory_iterator each(resolved, unreadable), end; each != end;
          each.increment(unreadable)) {
         if (layout::published_id(each->path().filename().string()))
             return "this is a snapshot store" + restore + "one of the snap-* directories in it";

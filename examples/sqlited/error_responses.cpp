@@ -1,4 +1,4 @@
-#include "refusals.hpp"
+#include "error_responses.hpp"
 
 #include <raftkit/base/error_text.hpp>
 
@@ -21,9 +21,9 @@ void answer_error(session& to, const request& asked, error why) {
         case raftkit::outcome::done: return to.answer(504, named("executed, but: ", why.code));
         case raftkit::outcome::not_done: break;
     }
-    if (why.code == errc::not_leader) return leave_to_leader(to, asked, {why.detail});
+    if (why.code == errc::not_leader) return forward_or_redirect(to, asked, {why.detail});
     if (why.code == errc::leader_changed)
-        return leave_to_leader(to, asked, to.host().status().leader);
+        return forward_or_redirect(to, asked, to.host().status().leader);
     to.answer(why.code == errc::too_large ? 413 : 503,
               error_json("not executed: " + to_string(why)));
 }

@@ -8,13 +8,13 @@
 
 namespace serving {
 
-class recent_lines {
+class recent_warnings {
 public:
     static constexpr std::size_t count_max = 20;
 
-    /// The callback for `presets::log_lines::keep`. `with` points to a `recent_lines`.
-    static void take(void* with, std::string_view line) noexcept {
-        std::deque<std::string>& all = static_cast<recent_lines*>(with)->all_;
+    /// The callback for `presets::log_lines::keep`. `self` points to a `recent_warnings`.
+    static void append(void* self, std::string_view line) noexcept {
+        std::deque<std::string>& all = static_cast<recent_warnings*>(self)->all_;
         if (all.size() == count_max) all.pop_front();
         all.emplace_back(line);
     }

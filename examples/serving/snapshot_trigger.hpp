@@ -7,31 +7,31 @@
 
 namespace serving {
 
-struct save_trigger {
+struct snapshot_trigger {
     /// The trigger for --snapshot-entries. A count of `trigger::by_hand` disables all automatic
     /// snapshots, including those of `by_growth`.
-    raftkit::trigger::entries by_option{};
+    raftkit::trigger::entries by_entries{};
     raftkit::trigger::standard by_growth{};
 
     raftkit::result<void> validate() const noexcept {
-        const raftkit::result<void> first = by_option.validate();
+        const raftkit::result<void> first = by_entries.validate();
         return first ? by_growth.validate() : first;
     }
     raftkit::trigger_verdict due(const raftkit::growth& since, raftkit::instant now) noexcept {
-        if (by_hand()) return {};
+        if (is_manual()) return {};
         // Always call `by_growth`, because it keeps state between calls.
-        const raftkit::trigger_verdict grown = by_growth.due(since, now);
-        const raftkit::trigger_verdict asked = by_option.due(since, now);
-        if (asked || since.closing)
-            return asked;  // at shutdown, growth alone does not justify the delay of a snapshot
-        return grown;
+        const raftkit::trigger_verdict growth_due = by_growth.due(since, now);
+        const raftkit::trigger_verdict entries_due = by_entries.due(since, now);
+        // At shutdown, growth alone does not justify the delay of a snapshot.
+        if (entries_due || since.closing) return entries_due;
+        return growth_due;
     }
     raftkit::instant wake_at(const raftkit::growth& since) const noexcept {
-        return by_hand() ? raftkit::never : by_growth.wake_at(since);
+        return is_manual() ? raftkit::never : by_growth.wake_at(since);
     }
 
 private:
-    bool by_hand() const noexcept { return by_option.count == raftkit::trigger::by_hand; }
+    bool is_manual() const noexcept { return by_entries.count == raftkit::trigger::by_hand; }
 };
 
 }  // namespace serving

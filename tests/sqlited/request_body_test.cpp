@@ -1,7 +1,7 @@
 // Tests of request bodies with artifacts from editors and pasting. The SQL itself must stay
 // unchanged.
 
-#include <sqlited/sent_text.hpp>
+#include <sqlited/request_body.hpp>
 
 #include <doctest/doctest.h>
 
@@ -12,7 +12,7 @@ using namespace sqlited;
 namespace {
 
 std::string normalized(std::string body) {
-    const std::string why = take_statements(body);
+    const std::string why = normalize_statements(body);
     return why.empty() ? body : "refused: " + why;
 }
 
@@ -68,7 +68,7 @@ TEST_CASE("the text after a NUL byte in a body is not dropped") {
 
 TEST_CASE("an SQL error points out look-alike characters") {
     const auto said = [](const std::string& error) {
-        return with_cause("{\"error\":\"" + error + "\",\"statement\":3}");
+        return explain_lookalikes("{\"error\":\"" + error + "\",\"statement\":3}");
     };
     CHECK(said("near \\\"SELECT\u00a01\\\": syntax error") ==
           "{\"error\":\"near \\\"SELECT\u00a01\\\": syntax error (the SQL contains a no-break "
@@ -83,17 +83,18 @@ TEST_CASE("an SQL error points out look-alike characters") {
     for (const char* each :
          {"no such table: t", "It\u2019s the user\u2019s own text", "no such table: \u8868"})
         CHECK(said(each) == "{\"error\":\"" + std::string(each) + "\",\"statement\":3}");
-    CHECK(with_cause("{\"results\":[\"near \u00a0\"]}") == "{\"results\":[\"near \u00a0\"]}");
+    CHECK(explain_lookalikes("{\"results\":[\"near \u00a0\"]}") ==
+          "{\"results\":[\"near \u00a0\"]}");
 }
 
 TEST_CASE("an upload that is not a database is identified by its format") {
     using namespace std::string_literals;
-    CHECK(why_no_database("SQLite format 3\0\x10"s).empty());
-    CHECK(why_no_database("\x01\x02\x03"s).empty());  // SQLite reports this error itself
-    CHECK(has_text(why_no_database("PRAGMA foreign_keys=OFF;\r\nBEGIN"), "the body is text"));
-    CHECK(has_text(why_no_database("\ufeffa;b\n1;2\n"), "the body is text"));
-    CHECK(has_text(why_no_database("\x1f\x8b\x08\0"s), "gunzip"));
-    CHECK(
-        has_text(why_no_database("--x\r\nContent-Disposition: form-data; name=\"f\"\r\n\r\nSQLite"),
-                 "--data-binary @FILE"));
+    CHECK(check_database_header("SQLite format 3\0\x10"s).empty());
+    CHECK(check_database_header("\x01\x02\x03"s).empty());  // SQLite reports this error itself
+    CHECK(has_text(check_database_header("PRAGMA foreign_keys=OFF;\r\nBEGIN"), "the body is text"));
+    CHECK(has_text(check_database_header("\ufeffa;b\n1;2\n"), "the body is text"));
+    CHECK(has_text(check_database_header("\x1f\x8b\x08\0"s), "gunzip"));
+    CHECK(has_text(
+        check_database_header("--x\r\nContent-Disposition: form-data; name=\"f\"\r\n\r\nSQLite"),
+        "--data-binary @FILE"));
 }

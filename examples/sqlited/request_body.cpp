@@ -1,9 +1,9 @@
-#include "sent_text.hpp"
+#include "request_body.hpp"
 
 #include <algorithm>
 
 #include <nlohmann/json.hpp>
-#include <serving/typed_text.hpp>
+#include <serving/pasted_text.hpp>
 
 #include "json_text.hpp"
 #include "statements.hpp"
@@ -11,54 +11,54 @@
 namespace sqlited {
 
 using nlohmann::json;
-using serving::letter;
-using serving::letter_kind;
+using serving::character;
+using serving::character_kind;
 
 namespace {
 
-constexpr const char* form = ". Send a list: [\"SELECT 1\", [\"SELECT ?\", 2]]";
+constexpr const char* usage_hint = ". Send a list: [\"SELECT 1\", [\"SELECT ?\", 2]]";
 
 // JSON allows only four whitespace characters. Outside strings, this replaces other blanks by a
 // space and removes invisible characters.
-std::string with_plain_spaces(std::string_view body) {
-    std::string made;
-    bool in_text = false, escaped = false;
-    for (const letter& each : serving::letters_of(body)) {
-        if (!in_text && each.is_space()) {
-            made += each.kind == letter_kind::blank ? " " : "";
+std::string normalize_whitespace(std::string_view body) {
+    std::string out;
+    bool in_string = false, escaped = false;
+    for (const character& each : serving::split_characters(body)) {
+        if (!in_string && each.is_space()) {
+            out += each.kind == character_kind::blank ? " " : "";
             continue;
         }
-        made += each.bytes;
-        if (each.bytes == "\"" && !escaped) in_text = !in_text;
-        escaped = in_text && each.bytes == "\\" && !escaped;
+        out += each.bytes;
+        if (each.bytes == "\"" && !escaped) in_string = !in_string;
+        escaped = in_string && each.bytes == "\\" && !escaped;
     }
-    return made;
+    return out;
 }
 
-std::string cause_of(const letter& of) {
-    if (of.kind == letter_kind::not_utf8)
+std::string describe_character(const character& symbol) {
+    if (symbol.kind == character_kind::not_utf8)
         return "a byte that is not valid UTF-8: save the text as UTF-8";
-    if (of.bytes == "`") return "a backtick: leave out the ``` lines around pasted code";
-    if (of.is_quote() && of.bytes != "\"")
-        return serving::shown(of.bytes) + ": JSON strings are quoted with \"";
-    if (of.bytes == "\n" || of.bytes == "\r")
+    if (symbol.bytes == "`") return "a backtick: leave out the ``` lines around pasted code";
+    if (symbol.is_quote() && symbol.bytes != "\"")
+        return serving::escape_for_message(symbol.bytes) + ": JSON strings are quoted with \"";
+    if (symbol.bytes == "\n" || symbol.bytes == "\r")
         return "a line break inside a string: write \\n, or a space";
-    if (of.bytes == "/" || of.bytes == "#")
+    if (symbol.bytes == "/" || symbol.bytes == "#")
         return "the start of a comment: JSON does not allow comments";
-    if (static_cast<unsigned char>(of.bytes[0]) < ' ')
+    if (static_cast<unsigned char>(symbol.bytes[0]) < ' ')
         return "a tab or another control character: leave it out, or write it as an escape (\\t)";
-    return of.bytes.size() > 1 ? serving::misleading(of.bytes) : "";
+    return symbol.bytes.size() > 1 ? serving::describe_lookalike(symbol.bytes) : "";
 }
 
 // Describes the first JSON syntax error in `body`.
-std::string why_no_json(std::string_view body) {
+std::string describe_json_error(std::string_view body) {
     if (body.empty()) return "the body is empty";
-    const bool wide = body.starts_with("\xff\xfe") || body.starts_with("\xfe\xff") ||
-                      body.substr(0, 4).find('\0') != body.npos;
-    if (wide) return "the body is UTF-16: save it as UTF-8";
+    const bool is_utf16 = body.starts_with("\xff\xfe") || body.starts_with("\xfe\xff") ||
+                          body.substr(0, 4).find('\0') != body.npos;
+    if (is_utf16) return "the body is UTF-16: save it as UTF-8";
     std::size_t end = body.size();
     try {
-        [[maybe_unused]] const json whole = json::parse(body);
+        [[maybe_unused]] const json document = json::parse(body);
     } catch (const json::parse_error& at) {
         end = std::min(end, at.byte);
     } catch (const json::out_of_range&) {
@@ -69,13 +69,13 @@ std::string why_no_json(std::string_view body) {
     std::size_t line = 1, column = 0, read = 0;
     std::string cause;
     bool after_comma = false;
-    for (const letter& each : serving::letters_of(body)) {
+    for (const character& each : serving::split_characters(body)) {
         if (read >= end) break;
         read += each.bytes.size();
         ++column;
-        cause = cause_of(each);
+        cause = describe_character(each);
         // The JSON parser reports this one byte later.
-        if (each.kind == letter_kind::not_utf8) break;
+        if (each.kind == character_kind::not_utf8) break;
         if (after_comma && (each.bytes == "]" || each.bytes == "}"))
             cause = "the end of a list: remove the comma before it";
         if (!each.is_space() && each.bytes != "\n" && each.bytes != "\r")
@@ -96,34 +96,34 @@ bool has_accents(std::string_view text) {
 
 }  // namespace
 
-std::string take_statements(std::string& body) {
+std::string normalize_statements(std::string& body) {
     std::string why = check_statements(body);
     if (why.empty()) return why;
-    std::string plain = with_plain_spaces(body);
+    std::string plain = normalize_whitespace(body);
     if (check_statements(plain).empty()) {
         body = std::move(plain);
         return {};
     }
     const bool is_json = body.find('\0') == body.npos && json::accept(body);
-    return (is_json ? why : why_no_json(body)) + form;
+    return (is_json ? why : describe_json_error(body)) + usage_hint;
 }
 
-std::string with_cause(std::string answer) {
+std::string explain_lookalikes(std::string answer) {
     if (!answer.starts_with("{\"error\"")) return answer;
-    json said = json::parse(answer, nullptr, false);
-    if (said.is_discarded() || !said["error"].is_string()) return answer;
-    auto& text = said["error"].get_ref<std::string&>();
+    json response = json::parse(answer, nullptr, false);
+    if (response.is_discarded() || !response["error"].is_string()) return answer;
+    auto& text = response["error"].get_ref<std::string&>();
     const bool unknown = text.starts_with("no such ");
     // Look for typographic or invisible characters only in syntax errors and "no such ..." errors.
     // Other errors can quote the user's data, in which such characters are intended.
     if (!unknown && !text.starts_with("near \"") && !text.starts_with("unrecognized token"))
         return answer;
     std::string cause;
-    for (const letter& each : serving::letters_of(text)) {
+    for (const character& each : serving::split_characters(text)) {
         if (each.bytes.size() == 1) continue;
         cause = each.is_quote()
                     ? "a typographic quote: SQL uses ' around strings and \" around names"
-                    : serving::misleading(each.bytes);
+                    : serving::describe_lookalike(each.bytes);
         if (!cause.empty()) break;
     }
     if (!cause.empty()) {
@@ -135,12 +135,12 @@ std::string with_cause(std::string answer) {
     } else {
         return answer;
     }
-    return json_text(said);
+    return json_text(response);
 }
 
-std::string why_no_database(std::string_view body) {
-    constexpr std::string_view begin("SQLite format 3");
-    if (body.starts_with(begin)) return {};
+std::string check_database_header(std::string_view body) {
+    constexpr std::string_view magic("SQLite format 3");
+    if (body.starts_with(magic)) return {};
     if (body.starts_with("\x1f\x8b"))
         return "the body is compressed with gzip: run gunzip on the file before you send it";
     if (body.starts_with("--") && body.substr(0, 4096).find("form-data") != body.npos)

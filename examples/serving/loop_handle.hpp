@@ -8,22 +8,22 @@
 
 namespace serving {
 
-struct loop_calls {
+struct loop_handle {
     std::function<bool(raftkit::watcher&, raftkit::u32 events)> watch;
     std::function<void(raftkit::watcher&, raftkit::u32 events)> change;
     std::function<void(raftkit::watcher&)> unwatch;
     /// Logs a warning, which the status page also shows.
     std::function<void(const std::string& line)> warn;
-    std::function<void(const std::string& line)> tell;
+    std::function<void(const std::string& line)> info;
 };
 
-struct calling_watcher : raftkit::watcher {
-    calling_watcher() {
+struct callback_watcher : raftkit::watcher {
+    callback_watcher() {
         ready = [](raftkit::watcher& self, raftkit::u32 events) noexcept {
-            static_cast<calling_watcher&>(self).call(events);
+            static_cast<callback_watcher&>(self).callback(events);
         };
     }
-    std::function<void(raftkit::u32 events)> call;
+    std::function<void(raftkit::u32 events)> callback;
 };
 
 }  // namespace serving

@@ -1,0 +1,77 @@
+#include "library_options.hpp"
+
+#include <algorithm>
+
+#include <raftkit/base/bytes.hpp>
+#include <raftkit/io/files.hpp>
+#include <raftkit/storage/identity.hpp>
+
+namespace serving {
+
+bool belongs_to_cluster(const options& opts, const std::string& cluster_name) {
+    raftkit::posix_files files;
+    const raftkit::wal_options wal = make_wal_options(opts);
+    const auto found =
+        raftkit::identity_store<raftkit::posix_files>(files, wal.directory, wal.file_mode).read();
+    const raftkit::u64 cluster = found && *found ? (*found)->self.cluster : opts.join;
+    return cluster != 0 &&
+           raftkit::same_cluster_name(cluster, raftkit::cluster_id_of(cluster_name, {}));
+}
+
+raftkit::node_options make_node_options(const options& opts, raftkit::u64 command_bytes_max) {
+    raftkit::node_options out;
+    out.who.self = opts.id;
+    out.cluster_name = opts.cluster_name;
+    out.who.cluster = opts.join;
+    raftkit::configuration members;
+    for (const auto& [id, address] : opts.cluster) {
+        raftkit::member each;
+        each.id = id;
+        each.address = address;
+        members.members.push_back(each);
+    }
+    if (opts.join == 0) out.bootstrap = members;
+    out.election_timeout_min = opts.election_min;
+    out.election_timeout_max = opts.election_max;
+    out.snapshot_lease = std::max(out.snapshot_lease, opts.election_max * 2);
+    out.heartbeat_interval = opts.heartbeat;
+    out.priority = static_cast<raftkit::u32>(opts.priority);
+    out.founds_cluster = !opts.founds_on_request;
+    if (opts.heal) out.first_start = raftkit::start_rule::returns;
+    out.care.takes_back = out.care.promotes = opts.heal;
+    out.care.stands_by = opts.stand_by;
+    out.care.replaces_after =
+        raftkit::seconds(static_cast<raftkit::i64>(opts.replace_after_seconds));
+    out.care.steady = opts.election_min * 10;
+    out.care.return_after = std::max(opts.election_min * 30, opts.election_max);
+    out.level_after = raftkit::seconds(static_cast<raftkit::i64>(opts.level_after_seconds));
+    out.lease_reads = opts.lease_reads;
+    out.lease_drift_max = std::min(out.lease_drift_max, opts.election_min / 2);
+    out.apply_slice = std::min(out.apply_slice, opts.heartbeat);
+    out.command_bytes_max =
+        std::max(out.command_bytes_max, static_cast<raftkit::u32>(command_bytes_max));
+    // The status page needs frequent snapshot progress reports. `server_log` logs only one every
+    // ten seconds.
+    out.progress_interval = raftkit::seconds(1);
+    return out;
+}
+
+raftkit::wal_options make_wal_options(const options& opts) {
+    raftkit::wal_options out;
+    out.directory = opts.data;
+    out.segment_bytes = raftkit::round_up(opts.segment_bytes, 4096);
+    out.background_rotation = opts.disk_format >= 2;
+    return out;
+}
+
+raftkit::tcp_options make_tcp_options(const options& opts, const raftkit::node_options& node) {
+    raftkit::tcp_options out;
+    out.listen = opts.listen.empty() ? opts.cluster.at(opts.id) : opts.listen;
+    for (const auto& [id, address] : opts.cluster) out.addresses.emplace_back(id, address);
+    out.message_bytes_max = node.message_bytes_max;
+    out.command_bytes_max = node.command_bytes_max;
+    out.buffer_bytes_max = std::max(out.buffer_bytes_max, 2 * raftkit::u64{out.body_bytes_max()});
+    return out;
+}
+
+}  // namespace serving
