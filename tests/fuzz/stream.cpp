@@ -39,7 +39,7 @@ verdict judged(byte_span stream, bool open) {
         const u64 there = stream.size() - seen.bytes;
         if (there < head->frame_bytes()) {
             seen.sound = there < head->head_bytes() ||
-                         detail::head_is_sound(*head, held.owner()->bytes() + at);
+                         detail::head_checksum_matches(*head, held.owner()->bytes() + at);
             break;
         }
         const auto decoded = decode_frame(*head, *held.owner(), at, sender, incarnation);

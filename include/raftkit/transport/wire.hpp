@@ -104,7 +104,7 @@ struct message_schema<refusal> : with_kind<frame_kind::refusal> {
 
 /// Returns true if the checksum of a frame's header and fixed part is correct. `at` must point to
 /// head.head_bytes() bytes.
-bool head_is_sound(const frame_head& head, const std::byte* at) noexcept;
+bool head_checksum_matches(const frame_head& head, const std::byte* at) noexcept;
 
 }  // namespace detail
 

@@ -184,7 +184,7 @@ public:
     // After an error of take_frames().
     bool greets_in_other_version() const noexcept {
         return phase == connection_phase::greeting && filled_ - parsed_ >= frame_header_bytes &&
-               detail::is_foreign_hello(input_->bytes() + parsed_);
+               detail::is_newer_version_hello(input_->bytes() + parsed_);
     }
 
 private:
@@ -205,7 +205,7 @@ private:
     // megabytes: the peer would seem silent.
     result<void> wait_for_rest(const frame_head& head, const std::byte* at) noexcept {
         if (head_checked_ || filled_ - parsed_ < head.head_bytes()) return {};
-        if (!detail::head_is_sound(head, at))
+        if (!detail::head_checksum_matches(head, at))
             return error{errc::corrupt, 0, transport_errors.head_checksum};
         head_checked_ = true;
         return {};

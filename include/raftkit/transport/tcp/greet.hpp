@@ -24,37 +24,38 @@ inline std::optional<refusal_reason> judge_hello(const hello& greeting, const id
 namespace detail {
 
 template <class Stream>
-void tcp_state<Stream>::greet(tcp_connection& which, node_id to) noexcept {
+void tcp_state<Stream>::send_hello(tcp_connection& connection, node_id to) noexcept {
     encoded_frame made;
-    encode(hello{self_.cluster, self_.group, self_.self, to, self_.incarnation, which.lane}, made);
-    if (!which.send(made, true) || !which.flush()) end(which);
+    encode(hello{self_.cluster, self_.group, self_.self, to, self_.incarnation, connection.lane},
+           made);
+    if (!connection.send(made, true) || !connection.flush()) disconnect(connection);
 }
 
 template <class Stream>
-void tcp_state<Stream>::take_hello(tcp_connection& from, const hello& greeting) noexcept {
+void tcp_state<Stream>::handle_hello(tcp_connection& from, const hello& greeting) noexcept {
     // Authenticate the sender first, because the node acts on the content of a hello even if the
     // hello is rejected.
     if constexpr (Stream::secures) {
         if (!from.dialled() && !from.stream.speaks_for(greeting.from))
-            return refuse(from, greeting.from, refusal_reason::certificate);
+            return reject(from, greeting.from, refusal_reason::certificate);
     }
     const tcp_peer* known = peers_.find(greeting.from);
     const auto bad = judge_hello(greeting, self_, known == nullptr ? 0 : known->incarnation);
     if (bad == refusal_reason::other_cluster && greeting.cluster >> 32 != self_.cluster >> 32)
-        return refuse(from, greeting.from, *bad, transport_errors.other_cluster_name);
+        return reject(from, greeting.from, *bad, transport_errors.other_cluster_name);
     if (bad) {
         const u64 cluster = *bad == refusal_reason::other_cluster ? greeting.cluster : 0;
-        refuse(from, greeting.from, *bad);
-        refusals_.back().cluster = cluster;
+        reject(from, greeting.from, *bad);
+        rejections_.back().cluster = cluster;
         if (from.dialled() && greeting.from == from.peer)
-            refusals_.back().answered_as = greeting.incarnation;
+            rejections_.back().answered_as = greeting.incarnation;
         return;
     }
     if (from.dialled() && (greeting.from != from.peer || greeting.lane != from.lane)) {
-        return refuse(from, from.peer, refusal_reason::wrong_target,
+        return reject(from, from.peer, refusal_reason::wrong_target,
                       transport_errors.wrong_node_answered);
     }
-    if (known == nullptr && peers_.size() >= peers_known_max) return end(from);
+    if (known == nullptr && peers_.size() >= peers_known_max) return disconnect(from);
     tcp_peer* peer = &peer_for(greeting.from);
     from.peer = greeting.from;
     from.lane = greeting.lane;
@@ -63,17 +64,18 @@ void tcp_state<Stream>::take_hello(tcp_connection& from, const hello& greeting) 
     from.opened = monotonic_now();
     tcp_link& link = peer->link(greeting.lane);
     if (!from.dialled()) {
-        if (link.accepted != nullptr && runs_twice(link, from)) {
+        if (link.accepted != nullptr && detect_duplicate_id(link, from)) {
             constexpr const char* place = transport_errors.duplicate;
-            const bool better = calls_from_listed_host(link, from);
-            if (!better || calls_from_listed_host(link, *link.accepted))
-                return refuse(from, greeting.from, refusal_reason::own_id, place);
-            refuse(*link.accepted, greeting.from, refusal_reason::own_id, place);
+            const bool better = is_from_configured_host(link, from);
+            if (!better || is_from_configured_host(link, *link.accepted))
+                return reject(from, greeting.from, refusal_reason::own_id, place);
+            reject(*link.accepted, greeting.from, refusal_reason::own_id, place);
         }
         if (link.accepted != nullptr)
-            end(*link.accepted);  // The peer dials again only if it has lost the old connection.
+            disconnect(
+                *link.accepted);  // The peer dials again only if it has lost the old connection.
         link.accepted = &from;
-        greet(from, greeting.from);
+        send_hello(from, greeting.from);
         if (from.is_closed()) return;
     }
     tcp_connection* const plain = link.trial == &from ? link.dialled : nullptr;
@@ -84,16 +86,16 @@ void tcp_state<Stream>::take_hello(tcp_connection& from, const hello& greeting) 
     if (!from.dialled() && !link.dropped)
         link.retry_at = earliest(link.retry_at, monotonic_now() + options_.reconnect_min);
     from.phase = connection_phase::open;
-    if (plain != nullptr) end(*plain);
+    if (plain != nullptr) disconnect(*plain);
     if (from.lane == wire_lane::control && from.dialled() && !from.plain) peer->bulk.trial_at = {};
     if (from.lane == wire_lane::control) {
         peer->opened_last = from.opened;
         peer->process = 0;
     }
-    send_marker(from);
+    send_version_marker(from);
     if (from.is_closed()) return;
-    note_reachable(greeting.from, *peer);
-    send_parked(link);
+    update_reachability(greeting.from, *peer);
+    send_queued_chunks(link);
 }
 
 // Records that `next` is about to replace the connection that the same peer dialled earlier.
@@ -101,46 +103,46 @@ void tcp_state<Stream>::take_hello(tcp_connection& from, const hello& greeting) 
 // leaves only one stale connection that seems alive, whereas two nodes with the same id replace
 // each other's connections repeatedly.
 template <class Stream>
-bool tcp_state<Stream>::runs_twice(tcp_link& link, const tcp_connection& next) noexcept {
+bool tcp_state<Stream>::detect_duplicate_id(tcp_link& link, const tcp_connection& next) noexcept {
     const instant now = next.opened;
     if (hung_up_on(link.accepted->socket())) return false;
-    if (now - link.taken_over_at > twin_memory) link.taken_over = 0;
+    if (now - link.taken_over_at > takeover_window) link.taken_over = 0;
     link.taken_over_at = now;
-    link.taken_over = std::min(link.taken_over + 1, taken_over_max + 1);
-    return link.taken_over > taken_over_max;
+    link.taken_over = std::min(link.taken_over + 1, takeovers_max + 1);
+    return link.taken_over > takeovers_max;
 }
 
-// Returns whether `which` comes from the host that this node reached by dialling the peer's
+// Returns whether `connection` comes from the host that this node reached by dialling the peer's
 // configured address.
 template <class Stream>
-bool tcp_state<Stream>::calls_from_listed_host(const tcp_link& link,
-                                               const tcp_connection& which) const noexcept {
+bool tcp_state<Stream>::is_from_configured_host(const tcp_link& link,
+                                                const tcp_connection& connection) const noexcept {
     if (link.dialled == nullptr || !link.dialled->is_open()) return false;
     const std::string listed = remote_host(link.dialled->socket());
-    return !listed.empty() && listed == remote_host(which.socket());
+    return !listed.empty() && listed == remote_host(connection.socket());
 }
 
 template <class Stream>
-std::string tcp_state<Stream>::address_of(node_id id, const tcp_connection& over) const {
-    if (!over.called.empty()) return over.called;
+std::string tcp_state<Stream>::address_of(node_id id, const tcp_connection& connection) const {
+    if (!connection.called.empty()) return connection.called;
     const tcp_peer* known = peers_.find(id);
     return known != nullptr && !known->address.empty() ? known->address
-                                                       : remote_host(over.socket());
+                                                       : remote_host(connection.socket());
 }
 
 // Reports a rejection and closes the connection. The peer is sent the reason first, so that it also
 // appears in the peer's log. `place`, if not null, replaces the default text of `error::where`.
 template <class Stream>
-void tcp_state<Stream>::refuse(tcp_connection& from, node_id who, refusal_reason reason,
+void tcp_state<Stream>::reject(tcp_connection& from, node_id who, refusal_reason reason,
                                const char* place) noexcept {
     if (reason != refusal_reason::certificate) {
         ++counters_.refused;
-        refusals_.push_back(
+        rejections_.push_back(
             {who, reason, false,
-             about_peer(errc::foreign, place != nullptr ? place : place_of(reason, false), who,
-                        address_of(who, from))});
+             peer_error(errc::foreign, place != nullptr ? place : rejection_text(reason, false),
+                        who, address_of(who, from))});
     } else if constexpr (Stream::secures) {
-        tell_failure(from, who);
+        report_stream_failure(from, who);
     }
     encoded_frame made;
     encode(refusal{reason}, made);

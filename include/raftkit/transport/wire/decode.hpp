@@ -171,14 +171,14 @@ inline result<frame_head> peek_frame(const std::byte* at, u32 body_bytes_max) no
     return detail::peek_head(at, body_bytes_max, known);
 }
 
-inline bool detail::head_is_sound(const frame_head& head, const std::byte* at) noexcept {
+inline bool detail::head_checksum_matches(const frame_head& head, const std::byte* at) noexcept {
     return head.head_crc == mask_crc(crc32c({at + 4, head.head_bytes() - 4}));
 }
 
 inline result<wire_frame> decode_frame(const frame_head& head, block& from, u32 offset,
                                        node_id peer, u64 incarnation) noexcept {
     const std::byte* at = from.bytes() + offset;
-    if (!detail::head_is_sound(head, at))
+    if (!detail::head_checksum_matches(head, at))
         return detail::bad_frame(detail::transport_errors.head_checksum);
     const auto kind = static_cast<u8>(head.kind);
     if (detail::has_kind<message>(kind)) {

@@ -150,7 +150,7 @@ private:
 /// Decodes an extension message, which borrows its bytes from the frame. `head` is the result of
 /// peek_note(), and `at` must point to the whole frame. Fails with `corrupt`.
 inline result<core::note> decode_note(const frame_head& head, const std::byte* at) noexcept {
-    if (!head_is_sound(head, at)) return bad_frame(transport_errors.head_checksum);
+    if (!head_checksum_matches(head, at)) return bad_frame(transport_errors.head_checksum);
     core::note body = dispatch_on_kind<core::note>(static_cast<u8>(head.kind),
                                                    [](auto empty) { return core::note(empty); });
     note_reader reader(head, at, nullptr);
@@ -170,7 +170,7 @@ inline result<core::note> decode_note(const frame_head& head, const std::byte* a
 
 /// Returns true if the frame header at `at` belongs to a hello (the first message on a connection)
 /// of a later protocol version, rather than to garbage.
-inline bool is_foreign_hello(const std::byte* at) noexcept {
+inline bool is_newer_version_hello(const std::byte* at) noexcept {
     return load_le<u8>(at + 8) > wire_version &&
            peek_head(at, note_body_max, load_le<u8>(at + 9) == kind_of<hello>);
 }

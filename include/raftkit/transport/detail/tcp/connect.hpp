@@ -11,7 +11,7 @@ namespace detail {
 // A peer that has left the configuration is no longer dialled. Its open connections remain, so that
 // it can learn of its removal.
 template <class Stream>
-bool tcp_state<Stream>::to_be_dialled(node_id id, const tcp_peer& peer) const noexcept {
+bool tcp_state<Stream>::should_dial(node_id id, const tcp_peer& peer) const noexcept {
     return id != self_.self && !peer.address.empty() && (peer.listed || !configured_);
 }
 
@@ -23,44 +23,44 @@ void tcp_state<Stream>::tick(instant now) noexcept {
     if (!open_) return;
     for (const auto& each : connections_) {
         if (each->is_closed() || each->give_up > now) continue;
-        unanswered(*each);
-        end(*each);
+        record_failed_dial(*each);
+        disconnect(*each);
     }
-    if (accept_again_ <= now) {
-        accept_again_ = never;
+    if (resume_accepting_at_ <= now) {
+        resume_accepting_at_ = never;
         (void)loop_->change(listener_, poll_in);
     }
-    if constexpr (Stream::secures) resume_strangers();
+    if constexpr (Stream::secures) resume_paused_handshakes();
     for (auto& [id, peer] : peers_) {
-        if (!to_be_dialled(id, peer)) continue;
+        if (!should_dial(id, peer)) continue;
         for (const wire_lane lane : {wire_lane::control, wire_lane::bulk}) {
             tcp_link& link = peer.link(lane);
             if (link.wanted && link.dialled == nullptr && !link.resolving && link.retry_at <= now)
                 dial(id, peer, lane, now);
             if constexpr (Stream::secures) {
-                if (trial_due(link) <= now) try_securing(link, now);
+                if (upgrade_attempt_due(link) <= now) dial_secure_upgrade(link, now);
             }
         }
     }
-    if (!draining_) free_ended();
-    rearm();
+    if (!draining_) free_closed_connections();
+    rearm_timer();
 }
 
 template <class Stream>
 instant tcp_state<Stream>::next_due() const noexcept {
     if (!open_) return never;
-    instant due = accept_again_;
+    instant due = resume_accepting_at_;
     for (const auto& each : connections_) {
         if (each->is_closed()) continue;
         due = earliest(due, each->give_up);
-        if (Stream::secures && each->is_paused()) due = earliest(due, strangers_time_.again());
+        if (Stream::secures && each->is_paused()) due = earliest(due, handshake_budget_.again());
     }
     for (const auto& [id, peer] : peers_) {
-        if (!to_be_dialled(id, peer)) continue;
+        if (!should_dial(id, peer)) continue;
         for (const tcp_link* link : {&peer.control, &peer.bulk}) {
             if (link->wanted && link->dialled == nullptr && !link->resolving)
                 due = earliest(due, link->retry_at);
-            if constexpr (Stream::secures) due = earliest(due, trial_due(*link));
+            if constexpr (Stream::secures) due = earliest(due, upgrade_attempt_due(*link));
         }
     }
     return due;
@@ -79,7 +79,7 @@ void tcp_state<Stream>::dial(node_id id, tcp_peer& peer, wire_lane lane, instant
         link.untried.clear();
         link.untried.push_back(*numeric);
     } else if (numeric.why().code != errc::not_found) {
-        return unreached(id, peer, numeric.why());
+        return record_unreachable(id, peer, numeric.why());
     } else if (!resolve(id, peer, lane)) {
         return;
     }
@@ -92,29 +92,30 @@ void tcp_state<Stream>::dial(node_id id, tcp_peer& peer, wire_lane lane, instant
 template <class Stream>
 bool tcp_state<Stream>::resolve(node_id id, tcp_peer& peer, wire_lane lane) noexcept {
     tcp_link& link = peer.link(lane);
-    const tcp_connection* beside = lane == wire_lane::bulk ? peer.control.dialled : nullptr;
-    if (beside != nullptr && beside->is_open()) {
-        if (const auto there = remote_address(beside->socket())) {
+    const tcp_connection* control_connection =
+        lane == wire_lane::bulk ? peer.control.dialled : nullptr;
+    if (control_connection != nullptr && control_connection->is_open()) {
+        if (const auto peer_address = remote_address(control_connection->socket())) {
             link.untried.clear();
-            link.untried.push_back(*there);
+            link.untried.push_back(*peer_address);
             return true;
         }
     }
-    const auto lookup = names_.ask(id.value * 2 + static_cast<u64>(lane), peer.address);
+    const auto lookup = resolver_.ask(id.value * 2 + static_cast<u64>(lane), peer.address);
     link.resolving = bool(lookup);
-    if (!lookup) unreached(id, peer, lookup.why());
-    if (names_found_.fd >= 0 || names_.fd() < 0) return false;
-    watch_own(names_found_, names_.fd(), [](watcher& answered, u32) noexcept {
-        static_cast<owned_watcher&>(answered).owner->resolved();
+    if (!lookup) record_unreachable(id, peer, lookup.why());
+    if (resolver_watcher_.fd >= 0 || resolver_.fd() < 0) return false;
+    init_watcher(resolver_watcher_, resolver_.fd(), [](watcher& answered, u32) noexcept {
+        static_cast<owned_watcher&>(answered).owner->on_names_resolved();
     });
-    (void)loop_->add(names_found_, poll_in);
+    (void)loop_->add(resolver_watcher_, poll_in);
     return false;
 }
 
 // Handles the completed lookups of host names.
 template <class Stream>
-void tcp_state<Stream>::resolved() noexcept {
-    for (const auto& each : names_.take()) {
+void tcp_state<Stream>::on_names_resolved() noexcept {
+    for (const auto& each : resolver_.take()) {
         const node_id id{each->key / 2};
         const wire_lane lane = each->key % 2 != 0 ? wire_lane::bulk : wire_lane::control;
         tcp_peer* peer = peers_.find(id);
@@ -125,13 +126,13 @@ void tcp_state<Stream>::resolved() noexcept {
             link.retry_at = {};
         } else if (each->why) {
             link.drop_parked();
-            unreached(id, *peer, each->why);
-        } else if (link.dialled == nullptr && to_be_dialled(id, *peer)) {
+            record_unreachable(id, *peer, each->why);
+        } else if (link.dialled == nullptr && should_dial(id, *peer)) {
             link.untried = std::move(each->found);
             dial_next(id, *peer, lane);
         }
     }
-    rearm();
+    rearm_timer();
 }
 
 // Dials the next untried address of the peer. A host name may resolve to several addresses, some of
@@ -150,7 +151,7 @@ void tcp_state<Stream>::dial_next(node_id id, tcp_peer& peer, wire_lane lane) no
         if (made == nullptr) continue;
         made->peer = id;
         made->lane = lane;
-        if constexpr (Stream::secures) made->plain = dials_plain(peer, lane);
+        if constexpr (Stream::secures) made->plain = choose_plain_tcp(peer, lane);
         made->called = peer.address;
         if (!parse_address(peer.address)) made->called += " (" + text_of(where) + ")";
         link.dialled = made;
@@ -158,14 +159,14 @@ void tcp_state<Stream>::dial_next(node_id id, tcp_peer& peer, wire_lane lane) no
     }
     link.drop_parked();
     if (!why) return;
-    unreached(id, peer, why);
-    if (lane == wire_lane::control) dial_failed(id, peer, why);
+    record_unreachable(id, peer, why);
+    if (lane == wire_lane::control) report_exit_if_refused(id, peer, why);
 }
 
 template <class Stream>
-void tcp_state<Stream>::accept_waiting() noexcept {
+void tcp_state<Stream>::accept_pending() noexcept {
     if constexpr (Stream::secures) {
-        if (setup_.mode() != tcp_streams::mode::plain) return accept_stranger();
+        if (setup_.mode() != tcp_streams::mode::plain) return accept_with_handshake();
     }
     for (int share = 0; share < 16 && accept_one() != nullptr;) ++share;
 }
@@ -176,21 +177,21 @@ auto tcp_state<Stream>::accept_one() noexcept -> tcp_connection* {
     auto taken = accept_tcp(listener_socket_);
     if (!taken) {  // The usual cause is that the process has run out of descriptors.
         ++counters_.accept_paused;
-        look_away_until(monotonic_now() + accept_pause);
+        pause_accepting_until(monotonic_now() + accept_pause);
     }
     if (!taken || !taken->is_open()) return nullptr;
     ++counters_.accepted;
-    end_oldest_stranger();
+    evict_oldest_unidentified();
     return adopt(*std::move(taken), false);
 }
 
 // Stops polling the listener until `again`. Otherwise a pending connection that is not accepted
 // would wake the event loop continuously.
 template <class Stream>
-void tcp_state<Stream>::look_away_until(instant again) noexcept {
-    accept_again_ = again;
+void tcp_state<Stream>::pause_accepting_until(instant again) noexcept {
+    resume_accepting_at_ = again;
     (void)loop_->change(listener_, 0);
-    rearm();
+    rearm_timer();
 }
 
 template <class Stream>
@@ -199,85 +200,91 @@ auto tcp_state<Stream>::adopt(tcp_socket socket, bool dialled) noexcept -> tcp_c
     (void)set_silence_limit(socket, options_.silence_seconds_max);
     auto made = make_owned<tcp_connection>(*loop_, blocks_, std::move(socket), dialled);
     made->owner = this;
-    made->ready = [](watcher& which, u32 events) noexcept {
-        auto& connection = static_cast<tcp_connection&>(which);
-        static_cast<tcp_state*>(connection.owner)->connection_ready(connection, events);
+    made->ready = [](watcher& source, u32 events) noexcept {
+        auto& connection = static_cast<tcp_connection&>(source);
+        static_cast<tcp_state*>(connection.owner)->on_connection_ready(connection, events);
     };
     made->give_up = monotonic_now() + options_.greeting_max;
     if (!made->watch()) return nullptr;
     connections_.push_back(std::move(made));
-    rearm();
+    rearm_timer();
     return connections_.back().get();
 }
 
 template <class Stream>
-void tcp_state<Stream>::connection_ready(tcp_connection& which, u32 events) noexcept {
-    if (which.phase == connection_phase::connecting) {
-        connected(which);
-    } else if (which.phase == connection_phase::securing) {
-        if constexpr (Stream::secures) securing_ready(which);
+void tcp_state<Stream>::on_connection_ready(tcp_connection& connection, u32 events) noexcept {
+    if (connection.phase == connection_phase::connecting) {
+        on_connect_completed(connection);
+    } else if (connection.phase == connection_phase::securing) {
+        if constexpr (Stream::secures) on_handshake_ready(connection);
     } else {
-        if ((events & poll_out) != 0 && !which.flush()) hung_up(which);
-        if ((events & (poll_in | poll_error)) != 0) mark_readable(which);
+        if ((events & poll_out) != 0 && !connection.flush()) on_connection_lost(connection);
+        if ((events & (poll_in | poll_error)) != 0) mark_readable(connection);
     }
-    if (!draining_) free_ended();
+    if (!draining_) free_closed_connections();
 }
 
 template <class Stream>
-void tcp_state<Stream>::connected(tcp_connection& which) noexcept {
-    if (const auto outcome = connect_outcome(which.socket()); !outcome) {
-        if (tcp_peer* peer = peers_.find(which.peer)) {
-            unreached(which.peer, *peer, about(outcome.why(), address_of(which.peer, which)));
-            if (which.lane == wire_lane::control) dial_failed(which.peer, *peer, outcome.why());
+void tcp_state<Stream>::on_connect_completed(tcp_connection& connection) noexcept {
+    if (const auto outcome = connect_outcome(connection.socket()); !outcome) {
+        if (tcp_peer* peer = peers_.find(connection.peer)) {
+            record_unreachable(connection.peer, *peer,
+                               about(outcome.why(), address_of(connection.peer, connection)));
+            if (connection.lane == wire_lane::control)
+                report_exit_if_refused(connection.peer, *peer, outcome.why());
         }
-        return end(which);
+        return disconnect(connection);
     }
     if constexpr (Stream::secures) {
-        if (!which.plain) return begin_securing(which);
-        if (tcp_peer* peer = peers_.find(which.peer)) peer->link(which.lane).plain_next = false;
+        if (!connection.plain) return begin_handshake(connection);
+        if (tcp_peer* peer = peers_.find(connection.peer))
+            peer->link(connection.lane).plain_next = false;
     }
-    which.phase = connection_phase::greeting;
-    greet(which, which.peer);
+    connection.phase = connection_phase::greeting;
+    send_hello(connection, connection.peer);
 }
 
 // Records that a dialled connection failed before it opened: the attempt timed out, or the peer
 // sent invalid data or closed the connection. Does nothing for any other connection.
 template <class Stream>
-void tcp_state<Stream>::unanswered(const tcp_connection& which) noexcept {
-    tcp_peer* peer = which.dialled() && !which.is_open() ? peers_.find(which.peer) : nullptr;
+void tcp_state<Stream>::record_failed_dial(const tcp_connection& connection) noexcept {
+    tcp_peer* peer =
+        connection.dialled() && !connection.is_open() ? peers_.find(connection.peer) : nullptr;
     if (peer == nullptr) return;
     if constexpr (Stream::secures) {
-        if (which.stream.failure()) return;  // tell_failure() reports a more specific error.
+        if (connection.stream.failure())
+            return;  // report_stream_failure() reports a more specific error.
     }
-    const bool connected =
-        which.phase == connection_phase::greeting || which.phase == connection_phase::securing;
-    unreached(which.peer, *peer,
-              connected
-                  ? about_peer(errc::foreign, transport_errors.no_hello, which.peer,
-                               address_of(which.peer, which))
-                  : about({errc::io, ETIMEDOUT, io_errors.connect}, address_of(which.peer, which)));
+    const bool connected = connection.phase == connection_phase::greeting ||
+                           connection.phase == connection_phase::securing;
+    record_unreachable(connection.peer, *peer,
+                       connected
+                           ? peer_error(errc::foreign, transport_errors.no_hello, connection.peer,
+                                        address_of(connection.peer, connection))
+                           : about({errc::io, ETIMEDOUT, io_errors.connect},
+                                   address_of(connection.peer, connection)));
 }
 
 // Records a failed attempt to reach a peer. Nodes rarely start at the same moment, so a failure is
-// reported only after it has lasted for `reconnect_max`, and then once per `unreached_again`.
+// reported only after it has lasted for `reconnect_max`, and then once per `unreachable_report_interval`.
 template <class Stream>
-void tcp_state<Stream>::unreached(node_id id, tcp_peer& peer, error why) noexcept {
+void tcp_state<Stream>::record_unreachable(node_id id, tcp_peer& peer, error why) noexcept {
     if (peer.reachable) return;
     const instant now = monotonic_now();
     if (peer.unreached_since == never) peer.unreached_since = now;
     const bool lasts = now - peer.unreached_since >= options_.reconnect_max;
-    const bool reported =
-        peer.unreached_reported != never && now - peer.unreached_reported < unreached_again;
+    const bool reported = peer.unreached_reported != never &&
+                          now - peer.unreached_reported < unreachable_report_interval;
     if (!lasts || reported) return;
     peer.unreached_reported = now;
-    unreached_.push_back({id, why});
+    unreachable_events_.push_back({id, why});
 }
 
 template <class Stream>
-void tcp_state<Stream>::mark_readable(tcp_connection& which) noexcept {
-    if (which.readable || which.is_closed()) return;
-    which.readable = true;
-    readable_.push_back(&which);
+void tcp_state<Stream>::mark_readable(tcp_connection& connection) noexcept {
+    if (connection.readable || connection.is_closed()) return;
+    connection.readable = true;
+    readable_.push_back(&connection);
 }
 
 }  // namespace detail

@@ -14,7 +14,7 @@ namespace detail {
 // process has exited. Such a dial happens at most once per `reconnect_max`, because a peer that
 // closes every connection right after the handshake would otherwise be dialled in a tight loop.
 template <class Stream>
-void tcp_state<Stream>::probe_soon(tcp_peer& peer) noexcept {
+void tcp_state<Stream>::schedule_exit_probe(tcp_peer& peer) noexcept {
     if (peer.process == 0 || peer.has_open_connection()) return;
     const instant now = monotonic_now();
     if (now < peer.probe_again) return;
@@ -26,10 +26,11 @@ void tcp_state<Stream>::probe_soon(tcp_peer& peer) noexcept {
 // Reports that the peer's process has exited if the dial failed with ECONNREFUSED. The report waits
 // until all addresses of the peer have been tried, because another one may still answer.
 template <class Stream>
-void tcp_state<Stream>::dial_failed(node_id id, tcp_peer& peer, const error& why) noexcept {
+void tcp_state<Stream>::report_exit_if_refused(node_id id, tcp_peer& peer,
+                                               const error& why) noexcept {
     if (why.os != ECONNREFUSED || !peer.control.untried.empty()) return;
     if (peer.process == 0 || peer.has_open_connection()) return;
-    gone_.push_back({id, std::exchange(peer.process, 0)});
+    exit_events_.push_back({id, std::exchange(peer.process, 0)});
 }
 
 }  // namespace detail

@@ -9,39 +9,39 @@ namespace detail {
 
 // Closes a connection, and reports the failure of its stream if there was one.
 template <class Stream>
-void tcp_state<Stream>::end(tcp_connection& which) noexcept {
-    if (which.is_closed()) return;
-    if constexpr (Stream::secures) tell_failure(which, which.peer);
-    close(which);
+void tcp_state<Stream>::disconnect(tcp_connection& connection) noexcept {
+    if (connection.is_closed()) return;
+    if constexpr (Stream::secures) report_stream_failure(connection, connection.peer);
+    close(connection);
 }
 
-// Closes the socket and detaches the connection from its peer. The object lives until free_ended(),
+// Closes the socket and detaches the connection from its peer. The object lives until free_closed_connections(),
 // because a caller up the stack may still refer to it or to bytes borrowed from its input buffer.
 template <class Stream>
-void tcp_state<Stream>::close(tcp_connection& which) noexcept {
-    tcp_peer* peer = which.peer ? peers_.find(which.peer) : nullptr;
+void tcp_state<Stream>::close(tcp_connection& connection) noexcept {
+    tcp_peer* peer = connection.peer ? peers_.find(connection.peer) : nullptr;
     if constexpr (Stream::secures) {
-        if (peer != nullptr) end_secured(which, peer->link(which.lane));
+        if (peer != nullptr) update_link_before_close(connection, peer->link(connection.lane));
     }
-    which.close();
+    connection.close();
     if (peer == nullptr) return;
-    tcp_link& link = peer->link(which.lane);
-    if (link.dialled == &which) {
+    tcp_link& link = peer->link(connection.lane);
+    if (link.dialled == &connection) {
         link.dialled = nullptr;
         // Reset the reconnection delay only if the connection stayed open for a while. The delay
         // thus keeps growing if the peer closes every connection soon after it opens.
-        const bool opened = which.opened != instant{};
-        link.dropped = opened && monotonic_now() - which.opened < options_.reconnect_max;
+        const bool opened = connection.opened != instant{};
+        link.dropped = opened && monotonic_now() - connection.opened < options_.reconnect_max;
         if (opened && !link.dropped) link.delay.reset();
         if (opened) link.untried.clear();
         if (!link.untried.empty()) link.retry_at = {};  // Try the next address immediately.
         link.drop_parked();
     }
-    if (link.accepted == &which) link.accepted = nullptr;
-    note_reachable(which.peer, *peer);
-    if (which.opened == instant{}) return;
-    report_program(which.peer, *peer);
-    probe_soon(*peer);
+    if (link.accepted == &connection) link.accepted = nullptr;
+    update_reachability(connection.peer, *peer);
+    if (connection.opened == instant{}) return;
+    report_capabilities(connection.peer, *peer);
+    schedule_exit_probe(*peer);
 }
 
 // Handles a connection that was closed by the peer or broken by the network. Older software
@@ -49,39 +49,41 @@ void tcp_state<Stream>::close(tcp_connection& which) noexcept {
 // disconnects soon after a large message, the transport therefore drops messages of that size for a
 // growing interval.
 template <class Stream>
-void tcp_state<Stream>::hung_up(tcp_connection& which) noexcept {
-    unanswered(which);
-    tcp_peer* peer = which.large_bytes != 0 ? peers_.find(which.peer) : nullptr;
-    if (peer != nullptr && !which.is_closed()) {
+void tcp_state<Stream>::on_connection_lost(tcp_connection& connection) noexcept {
+    record_failed_dial(connection);
+    tcp_peer* peer = connection.large_bytes != 0 ? peers_.find(connection.peer) : nullptr;
+    if (peer != nullptr && !connection.is_closed()) {
         const instant now = monotonic_now();
-        if (now - which.large_sent >= hang_up_soon) peer->hang_ups = 0;
-        peer->refused_bytes = which.large_bytes;
+        if (now - connection.large_sent >= size_rejection_window) peer->hang_ups = 0;
+        peer->refused_bytes = connection.large_bytes;
         const u32 before = std::min(peer->hang_ups++, 7U);
         if (before != 0) peer->large_again = now + milliseconds(250) * (i64{1} << before);
         if (before >= 2) {
             constexpr auto reason = refusal_reason::garbage;
-            refusals_.push_back({which.peer, reason, true,
-                                 about_peer(errc::too_large, place_of(reason, true), which.peer,
-                                            address_of(which.peer, which))});
+            rejections_.push_back(
+                {connection.peer, reason, true,
+                 peer_error(errc::too_large, rejection_text(reason, true), connection.peer,
+                            address_of(connection.peer, connection))});
         }
     }
-    end(which);
+    disconnect(connection);
 }
 
 // Closes a connection that delivered invalid data. If the peer had not yet identified itself with a
 // valid hello, the event is counted but not reported as a rejection, because any host can send data
 // to the port.
 template <class Stream>
-void tcp_state<Stream>::end_for_garbage(tcp_connection& which) noexcept {
+void tcp_state<Stream>::disconnect_for_invalid_data(tcp_connection& connection) noexcept {
     ++counters_.garbage;
-    unanswered(which);
-    if (which.is_open()) {
+    record_failed_dial(connection);
+    if (connection.is_open()) {
         constexpr auto reason = refusal_reason::garbage;
-        refusals_.push_back({which.peer, reason, false,
-                             about_peer(errc::corrupt, place_of(reason, false), which.peer,
-                                        address_of(which.peer, which))});
+        rejections_.push_back(
+            {connection.peer, reason, false,
+             peer_error(errc::corrupt, rejection_text(reason, false), connection.peer,
+                        address_of(connection.peer, connection))});
     }
-    end(which);
+    disconnect(connection);
 }
 
 // Closes the connection whose message the node is currently handling, if it belongs to `peer`. The
@@ -89,39 +91,40 @@ void tcp_state<Stream>::end_for_garbage(tcp_connection& which) noexcept {
 // detect that itself, because only the Raft core verifies the checksums of records.
 template <class Stream>
 void tcp_state<Stream>::distrust(node_id peer) noexcept {
-    if (reading_ != nullptr && reading_->peer == peer && !reading_->is_closed())
-        end_for_garbage(*reading_);
+    if (current_connection_ != nullptr && current_connection_->peer == peer &&
+        !current_connection_->is_closed())
+        disconnect_for_invalid_data(*current_connection_);
 }
 
 // Closes the oldest incoming connection that has not yet identified itself with a hello, if there
-// are at least `strangers_max` such connections.
+// are at least `unidentified_connections_max` such connections.
 template <class Stream>
-void tcp_state<Stream>::end_oldest_stranger() noexcept {
-    std::size_t strangers = 0;
+void tcp_state<Stream>::evict_oldest_unidentified() noexcept {
+    std::size_t unidentified = 0;
     tcp_connection* oldest = nullptr;
     for (const auto& each : connections_) {
         if (each->dialled() || each->is_open() || each->is_closed()) continue;
-        ++strangers;
+        ++unidentified;
         if (oldest == nullptr) oldest = each.get();  // The list is in order of arrival.
     }
-    if (strangers >= strangers_max) end(*oldest);
+    if (unidentified >= unidentified_connections_max) disconnect(*oldest);
 }
 
 // Queues a report if the peer's reachability has changed. A peer is reachable while it has an open
 // control connection.
 template <class Stream>
-void tcp_state<Stream>::note_reachable(node_id id, tcp_peer& peer) noexcept {
+void tcp_state<Stream>::update_reachability(node_id id, tcp_peer& peer) noexcept {
     const bool reachable = peer.control.sender() != nullptr;
     if (reachable == peer.reachable) return;
     peer.reachable = reachable;
     peer.unreached_since = peer.unreached_reported = never;
-    states_.push_back({id, reachable});
+    reachability_events_.push_back({id, reachable});
 }
 
 // Frees the closed connections. Also forgets each disconnected peer that is known only because it
 // once connected: it is not in the configuration, and has no fixed address or expected incarnation.
 template <class Stream>
-void tcp_state<Stream>::free_ended() noexcept {
+void tcp_state<Stream>::free_closed_connections() noexcept {
     const auto ended = [](const auto& each) { return each->is_closed(); };
     if (!some_of(connections_, ended)) return;
     readable_.erase_if([](const tcp_connection* each) { return each->is_closed(); });
@@ -132,7 +135,7 @@ void tcp_state<Stream>::free_ended() noexcept {
         const bool unknown = !peer.listed && !peer.pinned && peer.incarnation == 0;
         at = unknown && !peer.connected() ? peers_.erase(at) : at + 1;
     }
-    rearm();
+    rearm_timer();
 }
 
 }  // namespace detail

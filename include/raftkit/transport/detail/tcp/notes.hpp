@@ -14,44 +14,45 @@ namespace detail {
 
 template <class Stream>
 void tcp_state<Stream>::announce_program(const core::about& self) noexcept {
-    own_program_ = self;
+    own_capabilities_ = self;
     for (const auto& each : connections_) {
-        if (each->is_open() && each->speaks >= note_version) write_note(*each, self);
+        if (each->is_open() && each->speaks >= note_version) write_extension_message(*each, self);
     }
 }
 
 template <class Stream>
-void tcp_state<Stream>::send_marker(tcp_connection& over) noexcept {
-    if (!own_program_ || over.lane != wire_lane::control) return;
+void tcp_state<Stream>::send_version_marker(tcp_connection& connection) noexcept {
+    if (!own_capabilities_ || connection.lane != wire_lane::control) return;
     encoded_frame made;
     encode_marker({}, made);
-    over.marked = true;
-    if (!over.send(made, false)) hung_up(over);
+    connection.marked = true;
+    if (!connection.send(made, false)) on_connection_lost(connection);
 }
 
 template <class Stream>
-void tcp_state<Stream>::take_marker(tcp_connection& from, version_range theirs) noexcept {
+void tcp_state<Stream>::handle_version_marker(tcp_connection& from, version_range theirs) noexcept {
     if (from.speaks != 0 || theirs.min > theirs.max || theirs.max == 0)
-        return end_for_garbage(from);
+        return disconnect_for_invalid_data(from);
     const u8 ours = from.marked ? core::wire_newest : wire_version;
-    if (theirs.min > ours) return refuse(from, from.peer, refusal_reason::other_version);
+    if (theirs.min > ours) return reject(from, from.peer, refusal_reason::other_version);
     from.speaks = std::min(theirs.max, ours);
-    if (from.speaks < note_version) return take_about(from, {});
-    write_note(from, *own_program_);
+    if (from.speaks < note_version) return handle_capabilities(from, {});
+    write_extension_message(from, *own_capabilities_);
 }
 
 template <class Stream>
-void tcp_state<Stream>::take_about(tcp_connection& from, const core::about& theirs) noexcept {
+void tcp_state<Stream>::handle_capabilities(tcp_connection& from,
+                                            const core::about& theirs) noexcept {
     from.said = theirs;
     tcp_peer& peer = peer_for(from.peer);
     if (from.opened == peer.opened_last) peer.process = theirs.process;
-    report_program(from.peer, peer);
+    report_capabilities(from.peer, peer);
 }
 
 // Queues a report if the peer's capabilities have changed. The capabilities are taken from the
 // newest control connection, because an older one may lead to a process that has since exited.
 template <class Stream>
-void tcp_state<Stream>::report_program(node_id id, tcp_peer& peer) noexcept {
+void tcp_state<Stream>::report_capabilities(node_id id, tcp_peer& peer) noexcept {
     const tcp_connection* newest = nullptr;
     for (const tcp_connection* each : {peer.control.dialled, peer.control.accepted}) {
         if (each == nullptr || !each->said) continue;
@@ -59,11 +60,12 @@ void tcp_state<Stream>::report_program(node_id id, tcp_peer& peer) noexcept {
     }
     if (!peer.reachable) {  // The capabilities must be reported again after a reconnection.
         peer.program.reset();
-        programs_.erase_if([id](const core::note_envelope& each) { return each.peer == id; });
+        capability_events_.erase_if(
+            [id](const core::note_envelope& each) { return each.peer == id; });
     }
     if (newest == nullptr || peer.program == newest->said) return;
     peer.program = newest->said;
-    programs_.push_back({id, newest->incarnation, *newest->said});
+    capability_events_.push_back({id, newest->incarnation, *newest->said});
 }
 
 // Sends an extension message, or drops it if no connection supports protocol version 2. A request
@@ -78,8 +80,9 @@ void tcp_state<Stream>::send_note(const core::note_envelope& mail) noexcept {
     dispatch(mail.body, overloaded{[&](const core::read_ask&) { preferred = link.answerer(); },
                                    [&](const core::pass_ask&) { preferred = link.answerer(); },
                                    ignoring<core::about, core::read_tell, core::pass_tell>{}});
-    for (tcp_connection* over : {preferred, link.dialled, link.accepted}) {
-        if (over != nullptr && over->speaks >= note_version) return write_note(*over, mail.body);
+    for (tcp_connection* connection : {preferred, link.dialled, link.accepted}) {
+        if (connection != nullptr && connection->speaks >= note_version)
+            return write_extension_message(*connection, mail.body);
     }
     ++counters_.frames_dropped;
 }
@@ -88,11 +91,12 @@ void tcp_state<Stream>::send_note(const core::note_envelope& mail) noexcept {
 // node's capabilities, is never retransmitted. If it is dropped, the connection is therefore
 // closed, so that the next connection sends it again.
 template <class Stream>
-void tcp_state<Stream>::write_note(tcp_connection& over, const core::note& body) noexcept {
+void tcp_state<Stream>::write_extension_message(tcp_connection& connection,
+                                                const core::note& body) noexcept {
     encoded_frame made;
-    if (encode_note(body, made) && write_frame(over, made)) return;
+    if (encode_note(body, made) && write_frame(connection, made)) return;
     ++counters_.frames_dropped;
-    if (std::holds_alternative<core::about>(body)) end(over);
+    if (std::holds_alternative<core::about>(body)) disconnect(connection);
 }
 
 }  // namespace detail

@@ -14,11 +14,11 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-inline constexpr const char* unknown_refusal = transport_errors.rejected_unknown;
+inline constexpr const char* unknown_rejection_text = transport_errors.rejected_unknown;
 
 // Returns the text for `error::where` that describes a rejected connection. `by_peer` is true if
 // the peer rejected this node.
-constexpr const char* place_of(refusal_reason reason, bool by_peer) noexcept {
+constexpr const char* rejection_text(refusal_reason reason, bool by_peer) noexcept {
     switch (reason) {
         case refusal_reason::other_cluster:
             return by_peer ? transport_errors.rejected_cluster : transport_errors.other_cluster;
@@ -38,12 +38,12 @@ constexpr const char* place_of(refusal_reason reason, bool by_peer) noexcept {
         case refusal_reason::certificate:
             return by_peer ? transport_errors.rejected_unproven : transport_errors.unproven;
     }
-    return unknown_refusal;
+    return unknown_rejection_text;
 }
 
 // Returns an error whose message names the peer. `address` is the address at which the peer is
 // dialled, or the host from which it connected. It may be empty.
-inline error about_peer(errc code, const char* place, node_id peer, std::string_view address) {
+inline error peer_error(errc code, const char* place, node_id peer, std::string_view address) {
     std::string who = peer ? "node " + std::to_string(peer.value) : "a node";
     if (!address.empty()) who.append(" at ").append(address);
     return about({code, 0, place}, who);

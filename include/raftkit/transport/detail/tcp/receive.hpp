@@ -15,42 +15,43 @@ void tcp_state<Stream>::drain(Sink& sink) noexcept {
     if (timer_.fd() < 0 && open_) tick(monotonic_now());
     draining_ = true;
     if constexpr (Stream::secures) {
-        if (setup_.changed()) judge_again();
+        if (setup_.changed()) close_untrusted_connections();
     }
-    turn_.swap(readable_);
+    being_read_.swap(readable_);
     for (const wire_lane lane : {wire_lane::control, wire_lane::bulk}) {
-        for (tcp_connection* each : turn_) {
+        for (tcp_connection* each : being_read_) {
             if (!each->readable || each->lane != lane) continue;
             each->readable = false;
             if (!each->is_closed()) read_from(*each, sink);
         }
     }
-    turn_.clear();
-    report(sink);
+    being_read_.clear();
+    deliver_peer_events(sink);
     draining_ = false;
-    free_ended();
-    rearm();
+    free_closed_connections();
+    rearm_timer();
 }
 
 template <class Stream>
 template <class Sink>
 void tcp_state<Stream>::read_from(tcp_connection& from, Sink& sink) noexcept {
-    u64 left = from.lane == wire_lane::bulk ? bulk_bytes_a_drain : control_bytes_a_drain;
+    u64 left = from.lane == wire_lane::bulk ? bulk_bytes_per_drain : control_bytes_per_drain;
     constexpr u32 body_max = frame_body_max;
     for (;;) {
         const auto taken = from.read(body_max, options_.body_bytes_max());
         if (!taken) {
             if (taken.why().code == errc::busy) return;  // The poller will signal more input.
-            return taken.why().code == errc::too_large ? end_for_garbage(from) : hung_up(from);
+            return taken.why().code == errc::too_large ? disconnect_for_invalid_data(from)
+                                                       : on_connection_lost(from);
         }
-        reading_ = &from;
-        const auto sound = from.take_frames(
-            body_max, [&](wire_frame& frame) { take_frame(from, frame, sink); },
-            [&](const core::note& body) { take_note(from, body, sink); });
-        reading_ = nullptr;
-        if (!sound && from.greets_in_other_version())
-            return refuse(from, from.peer, refusal_reason::other_version);
-        if (!sound) return end_for_garbage(from);
+        current_connection_ = &from;
+        const auto valid = from.take_frames(
+            body_max, [&](wire_frame& frame) { handle_frame(from, frame, sink); },
+            [&](const core::note& body) { handle_extension_message(from, body, sink); });
+        current_connection_ = nullptr;
+        if (!valid && from.greets_in_other_version())
+            return reject(from, from.peer, refusal_reason::other_version);
+        if (!valid) return disconnect_for_invalid_data(from);
         if (from.is_closed()) return;
         if ((*taken >= left || from.read_all()) && !from.stream.unread()) return;
         left -= std::min(left, *taken);
@@ -59,32 +60,33 @@ void tcp_state<Stream>::read_from(tcp_connection& from, Sink& sink) noexcept {
 
 template <class Stream>
 template <class Sink>
-void tcp_state<Stream>::take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept {
+void tcp_state<Stream>::handle_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept {
     const bool awaits_hello = from.phase == connection_phase::greeting;
     // A well-formed message is treated as invalid data if the connection does not expect it, for
     // example a second hello, or a Raft message on the connection for snapshot chunks.
     const overloaded handlers{
         [&](const hello& greeting) {
-            if (!awaits_hello) return end_for_garbage(from);
+            if (!awaits_hello) return disconnect_for_invalid_data(from);
             // A derived transport inherits announce_program() even if its sink drops extension
             // messages. Such a transport must not negotiate protocol version 2.
-            if constexpr (!core::note_sink<Sink>) own_program_.reset();
-            take_hello(from, greeting);
+            if constexpr (!core::note_sink<Sink>) own_capabilities_.reset();
+            handle_hello(from, greeting);
         },
         [&](const refusal& refused) {
-            if (!from.peer) return end_for_garbage(from);
-            take_refusal(from, refused.reason);
+            if (!from.peer) return disconnect_for_invalid_data(from);
+            handle_rejection(from, refused.reason);
         },
         [&](const envelope& mail) {
-            if (awaits_hello || from.lane != wire_lane::control) return end_for_garbage(from);
-            if (const auto theirs = marker_in(mail)) return take_marker(from, *theirs);
-            if (from.speaks == 0) take_marker(from, {wire_version, wire_version});
+            if (awaits_hello || from.lane != wire_lane::control)
+                return disconnect_for_invalid_data(from);
+            if (const auto theirs = marker_in(mail)) return handle_version_marker(from, *theirs);
+            if (from.speaks == 0) handle_version_marker(from, {wire_version, wire_version});
             ++counters_.frames_received;
-            if (std::holds_alternative<append_request>(mail.body)) choose_answerer(from);
+            if (std::holds_alternative<append_request>(mail.body)) choose_reply_connection(from);
             sink(mail);
         },
         [&](const bulk_envelope& mail) {
-            if (awaits_hello) return end_for_garbage(from);
+            if (awaits_hello) return disconnect_for_invalid_data(from);
             ++counters_.frames_received;
             sink(mail);
         }};
@@ -92,23 +94,25 @@ void tcp_state<Stream>::take_frame(tcp_connection& from, wire_frame& frame, Sink
 }
 
 template <class Stream>
-void tcp_state<Stream>::take_refusal(tcp_connection& from, refusal_reason reason) noexcept {
+void tcp_state<Stream>::handle_rejection(tcp_connection& from, refusal_reason reason) noexcept {
     ++counters_.refused;
     // No software version sends `garbage` as the reason for a rejection, so treat that value like
     // an unknown reason code.
     const char* place =
-        reason != refusal_reason::garbage ? place_of(reason, true) : unknown_refusal;
-    refusals_.push_back({from.peer, reason, true,
-                         about_peer(errc::foreign, place, from.peer, address_of(from.peer, from))});
-    end(from);
+        reason != refusal_reason::garbage ? rejection_text(reason, true) : unknown_rejection_text;
+    rejections_.push_back(
+        {from.peer, reason, true,
+         peer_error(errc::foreign, place, from.peer, address_of(from.peer, from))});
+    disconnect(from);
 }
 
 template <class Stream>
 template <class Sink>
-void tcp_state<Stream>::take_note(tcp_connection& from, const core::note& body,
+void tcp_state<Stream>::handle_extension_message(tcp_connection& from, const core::note& body,
                                   Sink& sink) noexcept {
     ++counters_.frames_received;
-    if (const auto* theirs = std::get_if<core::about>(&body)) return take_about(from, *theirs);
+    if (const auto* theirs = std::get_if<core::about>(&body))
+        return handle_capabilities(from, *theirs);
     if constexpr (core::note_sink<Sink>) sink.take_note({from.peer, from.incarnation, body});
 }
 
@@ -116,7 +120,7 @@ void tcp_state<Stream>::take_note(tcp_connection& from, const core::note& body,
 // nodes have a connection dialled by each. If the leader sends on the one that this node dialled,
 // the leader has abandoned the other one, so replies must stop using it.
 template <class Stream>
-void tcp_state<Stream>::choose_answerer(tcp_connection& from) noexcept {
+void tcp_state<Stream>::choose_reply_connection(tcp_connection& from) noexcept {
     if (!from.dialled()) {
         from.brought_append = true;
     } else if (tcp_connection* theirs = peer_for(from.peer).control.accepted) {
@@ -128,33 +132,35 @@ void tcp_state<Stream>::choose_answerer(tcp_connection& from) noexcept {
 // dials) to the sink. An event is discarded if the sink has no handler for its type.
 template <class Stream>
 template <class Sink>
-void tcp_state<Stream>::report(Sink& sink) noexcept {
-    for (std::size_t i = 0; i < states_.size(); ++i) sink(peer_state(states_[i]));
-    states_.clear();
+void tcp_state<Stream>::deliver_peer_events(Sink& sink) noexcept {
+    for (std::size_t i = 0; i < reachability_events_.size(); ++i)
+        sink(peer_state(reachability_events_[i]));
+    reachability_events_.clear();
     if constexpr (core::note_sink<Sink>) {
-        for (std::size_t i = 0; i < programs_.size(); ++i)
-            sink.take_note(core::note_envelope(programs_[i]));
-        for (std::size_t i = 0; i < gone_.size(); ++i)
-            sink.process_ended(gone_[i].peer, gone_[i].process);
+        for (std::size_t i = 0; i < capability_events_.size(); ++i)
+            sink.take_note(core::note_envelope(capability_events_[i]));
+        for (std::size_t i = 0; i < exit_events_.size(); ++i)
+            sink.process_ended(exit_events_[i].peer, exit_events_[i].process);
     }
-    programs_.clear();
-    gone_.clear();
+    capability_events_.clear();
+    exit_events_.clear();
     if constexpr (requires(const peer_refused& refused) { sink(refused); }) {
-        for (std::size_t i = 0; i < refusals_.size(); ++i)
-            sink(static_cast<const peer_refused&>(refusals_[i]));
-        for (std::size_t i = 0; Stream::secures && i < explained_.size(); ++i) {
-            explained_refusal told = explained_[i];  // Copied: the sink may grow the vector.
-            told.what.text = told.text.c_str();
-            sink(static_cast<const peer_refused&>(told.what));
+        for (std::size_t i = 0; i < rejections_.size(); ++i)
+            sink(static_cast<const peer_refused&>(rejections_[i]));
+        for (std::size_t i = 0; Stream::secures && i < explained_rejections_.size(); ++i) {
+            explained_rejection rejection =
+                explained_rejections_[i];  // Copied: the sink may grow the vector.
+            rejection.what.text = rejection.text.c_str();
+            sink(static_cast<const peer_refused&>(rejection.what));
         }
     }
-    refusals_.clear();
-    explained_.clear();
+    rejections_.clear();
+    explained_rejections_.clear();
     if constexpr (requires(const peer_unreached& seen) { sink(seen); }) {
-        for (std::size_t i = 0; i < unreached_.size(); ++i)
-            sink(static_cast<const peer_unreached&>(unreached_[i]));
+        for (std::size_t i = 0; i < unreachable_events_.size(); ++i)
+            sink(static_cast<const peer_unreached&>(unreachable_events_[i]));
     }
-    unreached_.clear();
+    unreachable_events_.clear();
 }
 
 }  // namespace detail

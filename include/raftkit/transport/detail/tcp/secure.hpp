@@ -18,24 +18,24 @@ namespace detail {
 // While the budget is used up, new connections wait in the kernel's backlog. Accepting them could
 // close the oldest unauthenticated connections before their handshakes finish, because the number
 // of such connections is limited. As an exception, one connection is accepted after every
-// `steps_an_accept_max` handshake steps, so that slow handshakes cannot lock out new peers.
+// `steps_per_accept_max` handshake steps, so that slow handshakes cannot lock out new peers.
 template <class Stream>
-void tcp_state<Stream>::accept_stranger() noexcept {
+void tcp_state<Stream>::accept_with_handshake() noexcept {
     const instant now = monotonic_now();
-    if (!strangers_time_.has_some(now) && steps_since_accept_ < steps_an_accept_max)
-        return look_away_until(strangers_time_.again());
+    if (!handshake_budget_.has_some(now) && steps_since_accept_ < steps_per_accept_max)
+        return pause_accepting_until(handshake_budget_.again());
     steps_since_accept_ = 0;
     const duration before = thread_time();
-    if (tcp_connection* const made = accept_one()) begin_securing(*made);
-    strangers_time_.spend(now, thread_time() - before);
+    if (tcp_connection* const made = accept_one()) begin_handshake(*made);
+    handshake_budget_.spend(now, thread_time() - before);
 }
 
 template <class Stream>
-void tcp_state<Stream>::begin_securing(tcp_connection& which) noexcept {
-    which.phase = connection_phase::securing;
-    which.stream.begin(setup_, self_, which.peer);
-    if (which.dialled()) return secure_step(which);
-    which.caller = remote_host(which.socket());
+void tcp_state<Stream>::begin_handshake(tcp_connection& connection) noexcept {
+    connection.phase = connection_phase::securing;
+    connection.stream.begin(setup_, self_, connection.peer);
+    if (connection.dialled()) return run_handshake_step(connection);
+    connection.caller = remote_host(connection.socket());
 }
 
 // Continues the handshake of a connection whose socket is ready. A TLS server computes a signature
@@ -43,21 +43,21 @@ void tcp_state<Stream>::begin_securing(tcp_connection& which) noexcept {
 // therefore pause once they have used up their share of the event loop's time. Dialled connections
 // never pause.
 template <class Stream>
-void tcp_state<Stream>::securing_ready(tcp_connection& which) noexcept {
-    if (which.dialled()) return secure_step(which);
-    if (!stranger_step(which)) which.pause(), rearm();
+void tcp_state<Stream>::on_handshake_ready(tcp_connection& connection) noexcept {
+    if (connection.dialled()) return run_handshake_step(connection);
+    if (!run_budgeted_handshake_step(connection)) connection.pause(), rearm_timer();
 }
 
 // Runs one handshake step of an incoming connection and returns true. Returns false and does
 // nothing if unauthenticated connections have used up their share of the event loop's time.
 template <class Stream>
-bool tcp_state<Stream>::stranger_step(tcp_connection& which) noexcept {
+bool tcp_state<Stream>::run_budgeted_handshake_step(tcp_connection& connection) noexcept {
     const instant now = monotonic_now();
-    if (!strangers_time_.has_some(now)) return false;
+    if (!handshake_budget_.has_some(now)) return false;
     const duration before = thread_time();
     ++steps_since_accept_;
-    secure_step(which);
-    strangers_time_.spend(now, thread_time() - before);
+    run_handshake_step(connection);
+    handshake_budget_.spend(now, thread_time() - before);
     return true;
 }
 
@@ -65,44 +65,45 @@ bool tcp_state<Stream>::stranger_step(tcp_connection& which) noexcept {
 // event loop's time. The order is round-robin, so that a client that never stops sending cannot
 // take the entire share.
 template <class Stream>
-void tcp_state<Stream>::resume_strangers() noexcept {
+void tcp_state<Stream>::resume_paused_handshakes() noexcept {
     for (std::size_t left = connections_.size(); left > 0; --left, ++next_resumed_) {
         next_resumed_ %= connections_.size();
         tcp_connection& each = *connections_[next_resumed_];
-        if (!each.is_closed() && each.is_paused() && !stranger_step(each)) return;
+        if (!each.is_closed() && each.is_paused() && !run_budgeted_handshake_step(each)) return;
     }
 }
 
 template <class Stream>
-void tcp_state<Stream>::secure_step(tcp_connection& which) noexcept {
-    const result<void> done = which.secure();
+void tcp_state<Stream>::run_handshake_step(tcp_connection& connection) noexcept {
+    const result<void> done = connection.secure();
     if (!done && done.why().code == errc::busy) return;
-    if (!done) return hung_up(which);
-    which.phase = connection_phase::greeting;
-    if (which.dialled()) greet(which, which.peer);
-    mark_readable(which);  // A hello may have arrived with the end of the handshake.
+    if (!done) return on_connection_lost(connection);
+    connection.phase = connection_phase::greeting;
+    if (connection.dialled()) send_hello(connection, connection.peer);
+    mark_readable(connection);  // A hello may have arrived with the end of the handshake.
 }
 
 // Queues a report of the stream's failure, if it has one. `who` is 0 if the peer is unidentified.
 template <class Stream>
-void tcp_state<Stream>::tell_failure(const tcp_connection& which, node_id who) noexcept {
-    const std::optional<tcp_streams::failure> failed = which.stream.failure();
+void tcp_state<Stream>::report_stream_failure(const tcp_connection& connection,
+                                              node_id who) noexcept {
+    const std::optional<tcp_streams::failure> failed = connection.stream.failure();
     if (!failed) return;
     ++counters_.refused;
-    const std::string address = who ? address_of(who, which) : which.caller;
+    const std::string address = who ? address_of(who, connection) : connection.caller;
     const std::string name = who ? "node " + std::to_string(who.value) : "an unidentified peer";
-    explained_.push_back({{who, refusal_reason::certificate, failed->by_peer,
-                           about_peer(errc::foreign, failed->place, who, address)},
-                          name + (address.empty() ? "" : " at " + address) +
-                              (failed->by_peer ? " rejected this node: " : " was rejected: ") +
-                              failed->text});
+    explained_rejections_.push_back(
+        {{who, refusal_reason::certificate, failed->by_peer,
+          peer_error(errc::foreign, failed->place, who, address)},
+         name + (address.empty() ? "" : " at " + address) +
+             (failed->by_peer ? " rejected this node: " : " was rejected: ") + failed->text});
 }
 
 // Closes the connections whose peers are no longer trusted after a change of credentials.
 template <class Stream>
-void tcp_state<Stream>::judge_again() noexcept {
+void tcp_state<Stream>::close_untrusted_connections() noexcept {
     for (const auto& each : connections_) {
-        if (!each->is_closed() && !each->stream.still_trusted()) end(*each);
+        if (!each->is_closed() && !each->stream.still_trusted()) disconnect(*each);
     }
     for (auto& [id, peer] : peers_) {  // The new credentials may fix a link, so retry now.
         for (tcp_link* link : {&peer.control, &peer.bulk}) link->trial_at = link->retry_at = {};
@@ -114,7 +115,7 @@ void tcp_state<Stream>::judge_again() noexcept {
 // flag stays set until a dial connects, because some addresses of a host name may be unreachable.
 // The bulk connection is also plain if the control connection is.
 template <class Stream>
-bool tcp_state<Stream>::dials_plain(tcp_peer& peer, wire_lane lane) noexcept {
+bool tcp_state<Stream>::choose_plain_tcp(tcp_peer& peer, wire_lane lane) noexcept {
     if (setup_.mode() != tcp_streams::mode::both) return setup_.mode() == tcp_streams::mode::plain;
     tcp_link& link = peer.link(lane);
     link.trial_at = monotonic_now() + setup_.secure_again();
@@ -128,7 +129,7 @@ bool tcp_state<Stream>::is_plain(const tcp_link& link) const noexcept {
 }
 
 template <class Stream>
-instant tcp_state<Stream>::trial_due(const tcp_link& link) const noexcept {
+instant tcp_state<Stream>::upgrade_attempt_due(const tcp_link& link) const noexcept {
     const bool wanted = setup_.mode() == tcp_streams::mode::both && link.trial == nullptr;
     return wanted && is_plain(link) ? link.trial_at : never;
 }
@@ -136,10 +137,11 @@ instant tcp_state<Stream>::trial_due(const tcp_link& link) const noexcept {
 // Dials a secure connection to the same address as the link's plain connection. If this trial
 // connection opens, it replaces the plain one.
 template <class Stream>
-void tcp_state<Stream>::try_securing(tcp_link& link, instant now) noexcept {
+void tcp_state<Stream>::dial_secure_upgrade(tcp_link& link, instant now) noexcept {
     link.trial_at = now + setup_.secure_again();
-    const auto there = remote_address(link.dialled->socket());
-    auto socket = there ? connect_tcp(*there) : result<tcp_socket>(there.why());
+    const auto peer_address = remote_address(link.dialled->socket());
+    auto socket =
+        peer_address ? connect_tcp(*peer_address) : result<tcp_socket>(peer_address.why());
     link.trial = socket ? adopt(*std::move(socket), true) : nullptr;
     if (link.trial == nullptr) return;
     ++counters_.dials;
@@ -148,16 +150,17 @@ void tcp_state<Stream>::try_securing(tcp_link& link, instant now) noexcept {
     link.trial->called = link.dialled->called;
 }
 
-// Updates the link just before `which` is closed. In mode::both, a failed handshake makes the next
+// Updates the link just before `connection` is closed. In mode::both, a failed handshake makes the next
 // dial use plain TCP, so that a wrong certificate cannot partition a cluster that is migrating.
 template <class Stream>
-void tcp_state<Stream>::end_secured(tcp_connection& which, tcp_link& link) noexcept {
-    if (link.trial == &which) link.trial = nullptr;
-    if (link.dialled != &which) return;
+void tcp_state<Stream>::update_link_before_close(tcp_connection& connection,
+                                                 tcp_link& link) noexcept {
+    if (link.trial == &connection) link.trial = nullptr;
+    if (link.dialled != &connection) return;
     if (link.trial != nullptr) return void(link.dialled = std::exchange(link.trial, nullptr));
-    const bool shook =
-        which.phase == connection_phase::securing || which.phase == connection_phase::greeting;
-    if (setup_.mode() != tcp_streams::mode::both || !shook || which.plain) return;
+    const bool in_handshake = connection.phase == connection_phase::securing ||
+                              connection.phase == connection_phase::greeting;
+    if (setup_.mode() != tcp_streams::mode::both || !in_handshake || connection.plain) return;
     link.dialled = nullptr;
     link.plain_next = true;
     link.retry_at = {};

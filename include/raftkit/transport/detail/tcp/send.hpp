@@ -7,10 +7,10 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-inline bool answers_append(const envelope& mail) noexcept {
+inline bool is_append_reply(const envelope& mail) noexcept {
     return std::holds_alternative<append_reply>(mail.body);
 }
-inline bool answers_append(const bulk_envelope&) noexcept { return false; }
+inline bool is_append_reply(const bulk_envelope&) noexcept { return false; }
 
 template <class Stream>
 template <class Mail>
@@ -19,10 +19,12 @@ void tcp_state<Stream>::send(const Mail& mail, node_id to) noexcept {
     const wire_lane lane = lane_of(mail);
     if (peer != nullptr && open_) {
         const tcp_link& link = peer->link(lane);
-        tcp_connection* over = answers_append(mail) ? link.answerer() : link.sender();
-        if (write(over, mail)) return;
+        tcp_connection* connection = is_append_reply(mail) ? link.answerer() : link.sender();
+        if (write(connection, mail)) return;
         if constexpr (std::is_same_v<Mail, bulk_envelope>) {
-            if (over == nullptr && lane == wire_lane::bulk && park(to, *peer, mail)) return;
+            if (connection == nullptr && lane == wire_lane::bulk &&
+                queue_chunk_until_connected(to, *peer, mail))
+                return;
         }
     }
     ++counters_.frames_dropped;
@@ -30,10 +32,10 @@ void tcp_state<Stream>::send(const Mail& mail, node_id to) noexcept {
 
 template <class Stream>
 template <class Mail>
-bool tcp_state<Stream>::write(tcp_connection* over, const Mail& mail) noexcept {
-    if (over == nullptr) return false;
+bool tcp_state<Stream>::write(tcp_connection* connection, const Mail& mail) noexcept {
+    if (connection == nullptr) return false;
     encoded_frame made;
-    return encode(mail, made) && write_frame(*over, made);
+    return encode(mail, made) && write_frame(*connection, made);
 }
 
 // Writes or queues an encoded message (a frame). Returns false if the frame is dropped instead.
@@ -42,24 +44,26 @@ bool tcp_state<Stream>::write(tcp_connection* over, const Mail& mail) noexcept {
 // connection. A single frame is allowed to exceed the send buffer's limit, because its log entry
 // may have been accepted under a higher limit, either earlier or by another leader.
 template <class Stream>
-bool tcp_state<Stream>::write_frame(tcp_connection& over, encoded_frame& made) noexcept {
+bool tcp_state<Stream>::write_frame(tcp_connection& connection, encoded_frame& made) noexcept {
     if (made.size() > frame_body_max) return false;
-    const u64 room = std::max(options_.buffer_bytes_max / 2, made.size() + small_frames_max);
+    const u64 buffer_limit =
+        std::max(options_.buffer_bytes_max / 2, made.size() + small_frames_reserve);
     // If the send buffer is too full, flush it first. Data that is only waiting for the next
     // flush() must not cause this message to be dropped.
-    if (over.queued_bytes() + made.size() > room && !over.is_stuck() && !over.flush()) {
-        hung_up(over);
+    if (connection.queued_bytes() + made.size() > buffer_limit && !connection.is_stuck() &&
+        !connection.flush()) {
+        on_connection_lost(connection);
         return false;
     }
-    const u64 queued = over.queued_bytes();
-    if (queued + made.size() > room) return false;
-    const bool large = made.size() > options_.message_bytes_max + small_frames_max;
-    if (large && !takes_large(over, made.size())) return false;
+    const u64 queued = connection.queued_bytes();
+    if (queued + made.size() > buffer_limit) return false;
+    const bool large = made.size() > options_.message_bytes_max + small_frames_reserve;
+    if (large && !admit_large_frame(connection, made.size())) return false;
     ++counters_.frames_sent;
-    if (!over.send(made, host_flushes_, gathered_bytes_max)) {
-        hung_up(over);
-    } else if (host_flushes_ && queued == 0 && over.queued_bytes() != 0) {
-        unflushed_.push_back(&over);
+    if (!connection.send(made, host_flushes_, batched_bytes_max)) {
+        on_connection_lost(connection);
+    } else if (host_flushes_ && queued == 0 && connection.queued_bytes() != 0) {
+        unflushed_.push_back(&connection);
     }
     return true;
 }
@@ -68,16 +72,16 @@ bool tcp_state<Stream>::write_frame(tcp_connection& over, encoded_frame& made) n
 // If a message of at most this size recently made the peer disconnect, returns false until
 // `large_again`, so that the connection stays open for smaller messages.
 template <class Stream>
-bool tcp_state<Stream>::takes_large(tcp_connection& over, u64 bytes) noexcept {
-    tcp_peer& peer = peer_for(over.peer);
+bool tcp_state<Stream>::admit_large_frame(tcp_connection& connection, u64 bytes) noexcept {
+    tcp_peer& peer = peer_for(connection.peer);
     const instant now = monotonic_now();
-    if (over.large_bytes != 0 && now - over.large_sent >= hang_up_soon) {
+    if (connection.large_bytes != 0 && now - connection.large_sent >= size_rejection_window) {
         peer.refused_bytes = peer.hang_ups = 0;
     }
     if (peer.refused_bytes != 0 && bytes >= peer.refused_bytes && now < peer.large_again)
         return false;
-    over.large_bytes = bytes;
-    over.large_sent = now;
+    connection.large_bytes = bytes;
+    connection.large_sent = now;
     return true;
 }
 
@@ -85,20 +89,21 @@ template <class Stream>
 void tcp_state<Stream>::flush() noexcept {
     host_flushes_ = true;
     for (tcp_connection* each : unflushed_) {
-        if (!each->is_closed() && !each->flush()) hung_up(*each);
+        if (!each->is_closed() && !each->flush()) on_connection_lost(*each);
     }
     unflushed_.clear();
-    if (!draining_) free_ended();
+    if (!draining_) free_closed_connections();
 }
 
 // Keeps a snapshot chunk until the bulk connection to the peer opens, and dials that connection if
 // necessary. Returns false if the chunk cannot be kept. The bulk connection is dialled only on
 // demand, so dropping the first chunks would make every transfer begin with a timeout.
 template <class Stream>
-bool tcp_state<Stream>::park(node_id to, tcp_peer& peer, const bulk_envelope& mail) noexcept {
+bool tcp_state<Stream>::queue_chunk_until_connected(node_id to, tcp_peer& peer,
+                                                    const bulk_envelope& mail) noexcept {
     const auto* piece = std::get_if<snapshot_piece>(&mail.body);
     tcp_link& link = peer.bulk;
-    if (piece == nullptr || !to_be_dialled(to, peer)) return false;
+    if (piece == nullptr || !should_dial(to, peer)) return false;
     if (link.parked_bytes + piece->bytes.size > options_.buffer_bytes_max / 2) return false;
     link.wanted = true;
     if (link.dialled == nullptr && !link.resolving) {
@@ -115,7 +120,7 @@ bool tcp_state<Stream>::park(node_id to, tcp_peer& peer, const bulk_envelope& ma
 }
 
 template <class Stream>
-void tcp_state<Stream>::send_parked(tcp_link& link) noexcept {
+void tcp_state<Stream>::send_queued_chunks(tcp_link& link) noexcept {
     for (const parked_piece& each : link.parked) {
         if (!write(link.sender(), each.mail)) ++counters_.frames_dropped;
     }

@@ -24,12 +24,12 @@ result<void> tcp_state<Stream>::open(const identity& who) noexcept {
     }
     if (const auto timed = timer_.open(); !timed) return timed;
     if (timer_.fd() >= 0) {
-        watch_own(alarm_, timer_.fd(), [](watcher& rung, u32) noexcept {
-            tcp_state& me = *static_cast<owned_watcher&>(rung).owner;
+        init_watcher(timer_watcher_, timer_.fd(), [](watcher& expired, u32) noexcept {
+            tcp_state& me = *static_cast<owned_watcher&>(expired).owner;
             me.timer_.drain();
             me.tick(monotonic_now());
         });
-        if (const auto added = loop_->add(alarm_, poll_in); !added) return added;
+        if (const auto added = loop_->add(timer_watcher_, poll_in); !added) return added;
     }
     if (const auto listening = listen(); !listening) return listening;
     open_ = true;
@@ -44,15 +44,15 @@ result<void> tcp_state<Stream>::listen() noexcept {
     if (!listening) return listening.why();
     listener_socket_ = *std::move(listening);
     if (const auto bound = local_address(listener_socket_)) listening_at_ = text_of(*bound);
-    watch_own(listener_, listener_socket_.fd(), [](watcher& waiting, u32) noexcept {
-        static_cast<owned_watcher&>(waiting).owner->accept_waiting();
+    init_watcher(listener_, listener_socket_.fd(), [](watcher& waiting, u32) noexcept {
+        static_cast<owned_watcher&>(waiting).owner->accept_pending();
     });
     return loop_->add(listener_, poll_in);
 }
 
 template <class Stream>
-void tcp_state<Stream>::watch_own(owned_watcher& one, int fd,
-                                  void (*ready)(watcher&, u32) noexcept) noexcept {
+void tcp_state<Stream>::init_watcher(owned_watcher& one, int fd,
+                                     void (*ready)(watcher&, u32) noexcept) noexcept {
     one.fd = fd;
     one.ready = ready;
     one.owner = this;
@@ -63,9 +63,9 @@ void tcp_state<Stream>::close() noexcept {
     if (loop_ == nullptr) return;
     open_ = false;
     if (listener_.fd >= 0) loop_->remove(listener_);
-    if (alarm_.fd >= 0) loop_->remove(alarm_);
-    if (names_found_.fd >= 0) loop_->remove(names_found_);
-    listener_.fd = alarm_.fd = names_found_.fd = -1;
+    if (timer_watcher_.fd >= 0) loop_->remove(timer_watcher_);
+    if (resolver_watcher_.fd >= 0) loop_->remove(resolver_watcher_);
+    listener_.fd = timer_watcher_.fd = resolver_watcher_.fd = -1;
     listener_socket_.close();
     for (auto& [id, peer] : peers_) {
         peer.control = {};
@@ -89,7 +89,7 @@ void tcp_state<Stream>::pin_address(node_id id, const std::string& address) {
     tcp_peer& peer = peer_for(id);
     peer.moved_to(address);
     peer.pinned = true;
-    if (open_) rearm();
+    if (open_) rearm_timer();
 }
 
 template <class Stream>
@@ -103,7 +103,7 @@ void tcp_state<Stream>::members(const configuration& now) noexcept {
         if (!peer.pinned) peer.moved_to(each.address);
         if (each.incarnation != 0) know(each.id, each.incarnation);
     }
-    if (open_) rearm();
+    if (open_) rearm_timer();
 }
 
 // Adopts a new incarnation (data directory id) for this node. Closes all connections, because this
@@ -111,8 +111,8 @@ void tcp_state<Stream>::members(const configuration& now) noexcept {
 template <class Stream>
 void tcp_state<Stream>::begin_again(u64 incarnation) noexcept {
     self_.incarnation = incarnation;
-    for (const auto& each : connections_) end(*each);
-    if (open_) rearm();
+    for (const auto& each : connections_) disconnect(*each);
+    if (open_) rearm_timer();
 }
 
 // Sets the incarnation (data directory id) that a peer must present, and rejects the peer's open
@@ -126,8 +126,10 @@ void tcp_state<Stream>::know(node_id id, u64 incarnation) noexcept {
     }
     peer_for(id).incarnation = incarnation;
     for (const auto& each : connections_) {
-        const bool stranger = each->is_open() && !same_directory(each->incarnation, incarnation);
-        if (each->peer == id && stranger) refuse(*each, id, refusal_reason::other_incarnation);
+        const bool other_directory =
+            each->is_open() && !same_directory(each->incarnation, incarnation);
+        if (each->peer == id && other_directory)
+            reject(*each, id, refusal_reason::other_incarnation);
     }
 }
 

@@ -33,8 +33,8 @@ public:
     tcp_state(tcp_options options, typename Stream::setup setup)
         : options_(std::move(options)),
           setup_(std::move(setup)),
-          random_(draw_seed(options_.seed)),
-          names_(options_.resolve) {}
+          random_(seed_or_random(options_.seed)),
+          resolver_(options_.resolve) {}
     tcp_state(tcp_state&&) = delete;
     ~tcp_state() { close(); }
 
@@ -78,41 +78,41 @@ private:
         tcp_state* owner = nullptr;
     };
     // The maximum number of incoming connections that have not yet identified themselves.
-    static constexpr std::size_t strangers_max = 64;
+    static constexpr std::size_t unidentified_connections_max = 64;
     // Once this many peers are known, a connection from an unknown node is closed.
     static constexpr std::size_t peers_known_max = 2 * peers_max;
-    static constexpr u64 control_bytes_a_drain = 4u << 20, bulk_bytes_a_drain = 1u << 20;
+    static constexpr u64 control_bytes_per_drain = 4u << 20, bulk_bytes_per_drain = 1u << 20;
     // The maximum number of bytes that are batched for one write. Larger batches are no faster.
-    static constexpr u64 gathered_bytes_max = 1u << 20;
+    static constexpr u64 batched_bytes_max = 1u << 20;
     // The extra send buffer space for small messages that are queued ahead of a message that fills
     // the buffer by itself.
-    static constexpr u64 small_frames_max = 64u << 10;
+    static constexpr u64 small_frames_reserve = 64u << 10;
     // After this many handshake steps, a new connection is accepted even if unauthenticated
     // connections have used up their share of the event loop's time.
-    static constexpr u64 steps_an_accept_max = 8;
+    static constexpr u64 steps_per_accept_max = 8;
     static constexpr u32 spare_blocks_max = 8;
     static constexpr duration accept_pause = milliseconds(100);
     // A new incoming connection from a peer replaces the peer's previous one. If a live connection
-    // is replaced more than `taken_over_max` times in a row, at most `twin_memory` apart, two nodes
+    // is replaced more than `takeovers_max` times in a row, at most `takeover_window` apart, two nodes
     // are assumed to share an id. A node that restarts replaces its connection only once.
-    static constexpr duration twin_memory = seconds(10);
-    static constexpr u32 taken_over_max = 2;
+    static constexpr duration takeover_window = seconds(10);
+    static constexpr u32 takeovers_max = 2;
     // If a peer disconnects within this time after it was sent a large message, the transport
     // assumes that the message exceeded the peer's size limit.
-    static constexpr duration hang_up_soon = seconds(5);
-    static constexpr duration unreached_again = minutes(1);
+    static constexpr duration size_rejection_window = seconds(5);
+    static constexpr duration unreachable_report_interval = minutes(1);
 
-    static u64 draw_seed(u64 wanted) noexcept { return wanted != 0 ? wanted : os_random(); }
+    static u64 seed_or_random(u64 wanted) noexcept { return wanted != 0 ? wanted : os_random(); }
 
     // ---- setup.hpp
     result<void> listen() noexcept;
-    void watch_own(owned_watcher& one, int fd, void (*ready)(watcher&, u32) noexcept) noexcept;
+    void init_watcher(owned_watcher& one, int fd, void (*ready)(watcher&, u32) noexcept) noexcept;
     tcp_peer& peer_for(node_id id);
 
     // ---- connect.hpp
-    bool to_be_dialled(node_id id, const tcp_peer& peer) const noexcept;
+    bool should_dial(node_id id, const tcp_peer& peer) const noexcept;
     void tick(instant now) noexcept;
-    void rearm() noexcept {
+    void rearm_timer() noexcept {
 #if RAFTKIT_DETAIL_LINUX
         timer_.arm(next_due());
 #else
@@ -124,120 +124,125 @@ private:
     [[gnu::cold]] void dial(node_id id, tcp_peer& peer, wire_lane lane, instant now) noexcept;
     [[gnu::cold]] void dial_next(node_id id, tcp_peer& peer, wire_lane lane) noexcept;
     bool resolve(node_id id, tcp_peer& peer, wire_lane lane) noexcept;
-    void resolved() noexcept;
-    void accept_waiting() noexcept;
+    void on_names_resolved() noexcept;
+    void accept_pending() noexcept;
     tcp_connection* accept_one() noexcept;
-    void look_away_until(instant again) noexcept;
+    void pause_accepting_until(instant again) noexcept;
     tcp_connection* adopt(tcp_socket socket, bool dialled) noexcept;
-    void connection_ready(tcp_connection& which, u32 events) noexcept;
-    void connected(tcp_connection& which) noexcept;
-    void unanswered(const tcp_connection& which) noexcept;
-    void unreached(node_id id, tcp_peer& peer, error why) noexcept;
-    void mark_readable(tcp_connection& which) noexcept;
+    void on_connection_ready(tcp_connection& connection, u32 events) noexcept;
+    void on_connect_completed(tcp_connection& connection) noexcept;
+    void record_failed_dial(const tcp_connection& connection) noexcept;
+    void record_unreachable(node_id id, tcp_peer& peer, error why) noexcept;
+    void mark_readable(tcp_connection& connection) noexcept;
 
     // ---- secure.hpp: used only if Stream::secures is true
-    void accept_stranger() noexcept;
-    void begin_securing(tcp_connection& which) noexcept;
-    void securing_ready(tcp_connection& which) noexcept;
-    bool stranger_step(tcp_connection& which) noexcept;
-    void resume_strangers() noexcept;
-    void secure_step(tcp_connection& which) noexcept;
-    void tell_failure(const tcp_connection& which, node_id who) noexcept;
-    void judge_again() noexcept;
-    bool dials_plain(tcp_peer& peer, wire_lane lane) noexcept;
+    void accept_with_handshake() noexcept;
+    void begin_handshake(tcp_connection& connection) noexcept;
+    void on_handshake_ready(tcp_connection& connection) noexcept;
+    bool run_budgeted_handshake_step(tcp_connection& connection) noexcept;
+    void resume_paused_handshakes() noexcept;
+    void run_handshake_step(tcp_connection& connection) noexcept;
+    void report_stream_failure(const tcp_connection& connection, node_id who) noexcept;
+    void close_untrusted_connections() noexcept;
+    bool choose_plain_tcp(tcp_peer& peer, wire_lane lane) noexcept;
     bool is_plain(const tcp_link& link) const noexcept;
-    instant trial_due(const tcp_link& link) const noexcept;
-    void try_securing(tcp_link& link, instant now) noexcept;
-    void end_secured(tcp_connection& which, tcp_link& link) noexcept;
+    instant upgrade_attempt_due(const tcp_link& link) const noexcept;
+    void dial_secure_upgrade(tcp_link& link, instant now) noexcept;
+    void update_link_before_close(tcp_connection& connection, tcp_link& link) noexcept;
 
     // ---- transport/tcp/greet.hpp
-    void greet(tcp_connection& which, node_id to) noexcept;
-    [[gnu::cold]] void take_hello(tcp_connection& from, const hello& greeting) noexcept;
-    void refuse(tcp_connection& from, node_id who, refusal_reason reason,
+    void send_hello(tcp_connection& connection, node_id to) noexcept;
+    [[gnu::cold]] void handle_hello(tcp_connection& from, const hello& greeting) noexcept;
+    void reject(tcp_connection& from, node_id who, refusal_reason reason,
                 const char* place = nullptr) noexcept;
-    bool runs_twice(tcp_link& link, const tcp_connection& next) noexcept;
-    bool calls_from_listed_host(const tcp_link& link, const tcp_connection& which) const noexcept;
-    std::string address_of(node_id id, const tcp_connection& over) const;
+    bool detect_duplicate_id(tcp_link& link, const tcp_connection& next) noexcept;
+    bool is_from_configured_host(const tcp_link& link,
+                                 const tcp_connection& connection) const noexcept;
+    std::string address_of(node_id id, const tcp_connection& connection) const;
 
     // ---- notes.hpp
-    void send_marker(tcp_connection& over) noexcept;
-    [[gnu::cold]] void take_marker(tcp_connection& from, version_range theirs) noexcept;
-    [[gnu::cold]] void take_about(tcp_connection& from, const core::about& theirs) noexcept;
-    void report_program(node_id id, tcp_peer& peer) noexcept;
-    void write_note(tcp_connection& over, const core::note& body) noexcept;
+    void send_version_marker(tcp_connection& connection) noexcept;
+    [[gnu::cold]] void handle_version_marker(tcp_connection& from, version_range theirs) noexcept;
+    [[gnu::cold]] void handle_capabilities(tcp_connection& from,
+                                           const core::about& theirs) noexcept;
+    void report_capabilities(node_id id, tcp_peer& peer) noexcept;
+    void write_extension_message(tcp_connection& connection, const core::note& body) noexcept;
 
     // ---- crash.hpp
-    void probe_soon(tcp_peer& peer) noexcept;
-    void dial_failed(node_id id, tcp_peer& peer, const error& why) noexcept;
+    void schedule_exit_probe(tcp_peer& peer) noexcept;
+    void report_exit_if_refused(node_id id, tcp_peer& peer, const error& why) noexcept;
 
     // ---- send.hpp
-    bool write_frame(tcp_connection& over, encoded_frame& made) noexcept;
+    bool write_frame(tcp_connection& connection, encoded_frame& made) noexcept;
     template <class Mail>
-    bool write(tcp_connection* over, const Mail& mail) noexcept;
-    bool takes_large(tcp_connection& over, u64 bytes) noexcept;
-    bool park(node_id to, tcp_peer& peer, const bulk_envelope& mail) noexcept;
-    void send_parked(tcp_link& link) noexcept;
+    bool write(tcp_connection* connection, const Mail& mail) noexcept;
+    bool admit_large_frame(tcp_connection& connection, u64 bytes) noexcept;
+    bool queue_chunk_until_connected(node_id to, tcp_peer& peer,
+                                     const bulk_envelope& mail) noexcept;
+    void send_queued_chunks(tcp_link& link) noexcept;
 
     // ---- receive.hpp
     template <class Sink>
     void read_from(tcp_connection& from, Sink& sink) noexcept;
     template <class Sink>
-    void take_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept;
+    void handle_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept;
     template <class Sink>
-    void take_note(tcp_connection& from, const core::note& body, Sink& sink) noexcept;
-    void take_refusal(tcp_connection& from, refusal_reason reason) noexcept;
-    void choose_answerer(tcp_connection& from) noexcept;
+    void handle_extension_message(tcp_connection& from, const core::note& body,
+                                  Sink& sink) noexcept;
+    void handle_rejection(tcp_connection& from, refusal_reason reason) noexcept;
+    void choose_reply_connection(tcp_connection& from) noexcept;
     template <class Sink>
-    void report(Sink& sink) noexcept;
+    void deliver_peer_events(Sink& sink) noexcept;
 
     // ---- disconnect.hpp
-    void end(tcp_connection& which) noexcept;
-    void close(tcp_connection& which) noexcept;
-    void hung_up(tcp_connection& which) noexcept;
-    void end_for_garbage(tcp_connection& which) noexcept;
-    void end_oldest_stranger() noexcept;
-    void note_reachable(node_id id, tcp_peer& peer) noexcept;
-    void free_ended() noexcept;
+    void disconnect(tcp_connection& connection) noexcept;
+    void close(tcp_connection& connection) noexcept;
+    void on_connection_lost(tcp_connection& connection) noexcept;
+    void disconnect_for_invalid_data(tcp_connection& connection) noexcept;
+    void evict_oldest_unidentified() noexcept;
+    void update_reachability(node_id id, tcp_peer& peer) noexcept;
+    void free_closed_connections() noexcept;
 
     tcp_options options_;
     typename Stream::setup setup_;
     prng random_;
-    resolver names_;
+    resolver resolver_;
     poller* loop_ = nullptr;
     identity self_;
     bool open_ = false, host_flushes_ = false, configured_ = false, draining_ = false;
     tcp_socket listener_socket_;
     std::string listening_at_;
-    owned_watcher listener_, alarm_, names_found_;
+    owned_watcher listener_, timer_watcher_, resolver_watcher_;
     timer timer_;
-    instant accept_again_ = never;
+    instant resume_accepting_at_ = never;
     flat_map<node_id, tcp_peer> peers_;
     // The input buffers. The pool is declared first because it must outlive the connections.
     block_pool blocks_{spare_blocks_max};
     connection_list connections_;
-    lean_vector<tcp_connection*> readable_, turn_, unflushed_;
-    lean_vector<peer_state> states_;
-    lean_vector<peer_refused> refusals_;
-    struct explained_refusal {
+    lean_vector<tcp_connection*> readable_, being_read_, unflushed_;
+    lean_vector<peer_state> reachability_events_;
+    lean_vector<peer_refused> rejections_;
+    struct explained_rejection {
         peer_refused what;
         std::string text;
     };
-    lean_vector<explained_refusal> explained_;
+    lean_vector<explained_rejection> explained_rejections_;
     // The time budget for accepting unauthenticated connections and running their handshakes.
-    time_share strangers_time_{10, microseconds(100)};
+    time_share handshake_budget_{10, microseconds(100)};
     u64 steps_since_accept_ = 0;
     std::size_t next_resumed_ = 0;
-    lean_vector<peer_unreached> unreached_;
+    lean_vector<peer_unreached> unreachable_events_;
     // The capabilities that this node announces. Empty if it offers only protocol version 1.
-    std::optional<core::about> own_program_;
-    lean_vector<core::note_envelope> programs_;
-    struct ended_process {
+    std::optional<core::about> own_capabilities_;
+    lean_vector<core::note_envelope> capability_events_;
+    struct exited_process {
         node_id peer;
         u64 process;
     };
-    lean_vector<ended_process> gone_;
+    lean_vector<exited_process> exit_events_;
     tcp_counters counters_;
-    tcp_connection* reading_ = nullptr;  // The connection whose message is being delivered.
+    tcp_connection* current_connection_ =
+        nullptr;  // The connection whose message is being delivered.
 };
 
 }  // namespace detail
