@@ -41,7 +41,7 @@ struct diagnose_open {
         runs_in_poll<decltype(Policies::apply_on)>,
         "raftkit: open() applies commands on the event loop, so `apply_on` cannot name another "
         "thread; use node<> with drive::loop instead; see docs/guides/threading.md");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 
 // Creates and starts the object that owns a node and its event loop. Moves from all three

@@ -48,7 +48,7 @@ using detail::utc_text;
 /// Returns the offset, index or id that an error carries in `detail`, or 0 if it carries none.
 using detail::number_in;
 /// Returns a description of the corruption that the given `error::where` string reports.
-inline constexpr auto& corruption_text = detail::damage_words;
+inline constexpr auto& corruption_text = detail::corruption_text;
 
 /// The application's own wording for the steps that add a node to a cluster.
 using detail::join_steps;

@@ -27,7 +27,7 @@ macro(raftkit_adapter_tests found library package) # tests...
         endif()
     endforeach()
 endmacro()
-raftkit_adapter_tests(TRUE raftkit::raftkit "" s3_checksum s3_listing s3_refusal)
+raftkit_adapter_tests(TRUE raftkit::raftkit "" s3_checksum s3_listing s3_failure)
 raftkit_adapter_tests(CURL_FOUND CURL::libcurl libcurl4-openssl-dev s3_client)
 raftkit_adapter_tests(OPENSSL_FOUND OpenSSL::SSL libssl-dev tls_context tls_session tls_stream)
 raftkit_adapter_tests(RAFTKIT_ZSTD "${RAFTKIT_ZSTD}" libzstd-dev zstd_codec)

@@ -335,7 +335,7 @@ TEST_CASE("credentials are asked for before each request, and again when they ha
 TEST_CASE("a request is sent on inside of the domain alone") {
     const std::string home = "https://s3.eu-west-1.amazonaws.com/b/a";
     const auto to = [&](const std::string& there) {
-        return detail::s3_redirected(home, there).value_or("");
+        return detail::s3_redirect_target(home, there).value_or("");
     };
     const std::string there = "https://b.s3-gztb4pa9sq.amazonaws.com/a";
     CHECK(to(there) == there);
@@ -347,8 +347,8 @@ TEST_CASE("a request is sent on inside of the domain alone") {
         CAPTURE(other);
         CHECK(to(other).empty());
     }
-    CHECK_FALSE(detail::s3_redirected("https://store.example/b", "https://other.example/b"));
-    CHECK(detail::s3_redirected("https://store.example/b", "https://b.store.example/"));
+    CHECK_FALSE(detail::s3_redirect_target("https://store.example/b", "https://other.example/b"));
+    CHECK(detail::s3_redirect_target("https://store.example/b", "https://b.store.example/"));
 }
 
 TEST_CASE("who can't be reached is named, without a password") {

@@ -36,6 +36,6 @@ struct without_seal : cipher {
 struct without_open : cipher {
     WITHOUT(int open = 0;)
 };
-static_assert(diagnose_cipher<without_copies>::said && diagnose_cipher<without_id>::said);
-static_assert(diagnose_cipher<without_overhead>::said && diagnose_cipher<without_key>::said);
-static_assert(diagnose_cipher<without_seal>::said && diagnose_cipher<without_open>::said);
+static_assert(diagnose_cipher<without_copies>::checked && diagnose_cipher<without_id>::checked);
+static_assert(diagnose_cipher<without_overhead>::checked && diagnose_cipher<without_key>::checked);
+static_assert(diagnose_cipher<without_seal>::checked && diagnose_cipher<without_open>::checked);

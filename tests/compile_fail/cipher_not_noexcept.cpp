@@ -23,6 +23,6 @@ struct seal_may_throw : archetype::cipher {
 struct open_may_throw : archetype::cipher {
     bool open(u64, byte_span, byte_span, mutable_byte_span) QUALIFIED;
 };
-static_assert(detail::diagnose_cipher<key_may_throw>::said);
-static_assert(detail::diagnose_cipher<seal_may_throw>::said);
-static_assert(detail::diagnose_cipher<open_may_throw>::said);
+static_assert(detail::diagnose_cipher<key_may_throw>::checked);
+static_assert(detail::diagnose_cipher<seal_may_throw>::checked);
+static_assert(detail::diagnose_cipher<open_may_throw>::checked);

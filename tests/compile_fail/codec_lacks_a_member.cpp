@@ -33,6 +33,6 @@ struct without_encode : codec {
 struct without_decode : codec {
     WITHOUT(int decode = 0;)
 };
-static_assert(diagnose_codec<without_copies>::said && diagnose_codec<without_id>::said);
-static_assert(diagnose_codec<without_room>::said && diagnose_codec<without_encode>::said);
-static_assert(diagnose_codec<without_decode>::said);
+static_assert(diagnose_codec<without_copies>::checked && diagnose_codec<without_id>::checked);
+static_assert(diagnose_codec<without_room>::checked && diagnose_codec<without_encode>::checked);
+static_assert(diagnose_codec<without_decode>::checked);

@@ -28,7 +28,7 @@ struct decode_may_throw : archetype::codec {
 struct key_may_throw : archetype::codec {
     u64 key() QUALIFIED;
 };
-static_assert(detail::diagnose_codec<room_may_throw>::said);
-static_assert(detail::diagnose_codec<encode_may_throw>::said);
-static_assert(detail::diagnose_codec<decode_may_throw>::said);
-static_assert(detail::diagnose_codec<key_may_throw>::said);
+static_assert(detail::diagnose_codec<room_may_throw>::checked);
+static_assert(detail::diagnose_codec<encode_may_throw>::checked);
+static_assert(detail::diagnose_codec<decode_may_throw>::checked);
+static_assert(detail::diagnose_codec<key_may_throw>::checked);

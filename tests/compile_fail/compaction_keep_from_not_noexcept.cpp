@@ -8,4 +8,4 @@ struct compaction_keep_from_not_noexcept : raftkit::archetype::compaction {
     raftkit::index_t keep_from(const raftkit::log_shape&);
 #endif
 };
-static_assert(raftkit::detail::diagnose_compaction<compaction_keep_from_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_compaction<compaction_keep_from_not_noexcept>::checked);

@@ -8,4 +8,4 @@ struct compaction_lacks_keep_from : raftkit::archetype::compaction {
     int keep_from = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_compaction<compaction_lacks_keep_from>::said);
+static_assert(raftkit::detail::diagnose_compaction<compaction_lacks_keep_from>::checked);

@@ -8,4 +8,4 @@ struct compaction_wake_at_not_noexcept : raftkit::archetype::compaction {
     raftkit::instant wake_at(const raftkit::log_shape&) const;
 #endif
 };
-static_assert(raftkit::detail::diagnose_compaction<compaction_wake_at_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_compaction<compaction_wake_at_not_noexcept>::checked);

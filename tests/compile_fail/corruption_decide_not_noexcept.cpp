@@ -8,4 +8,4 @@ struct corruption_decide_not_noexcept : raftkit::archetype::corruption {
     raftkit::damage_verdict decide(const raftkit::damage&) const;
 #endif
 };
-static_assert(raftkit::detail::diagnose_corruption<corruption_decide_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_corruption<corruption_decide_not_noexcept>::checked);

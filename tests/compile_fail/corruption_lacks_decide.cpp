@@ -8,4 +8,4 @@ struct corruption_lacks_decide : raftkit::archetype::corruption {
     int decide = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_corruption<corruption_lacks_decide>::said);
+static_assert(raftkit::detail::diagnose_corruption<corruption_lacks_decide>::checked);

@@ -8,4 +8,4 @@ struct corruption_lacks_repairs : raftkit::archetype::corruption {
     void repairs();
 #endif
 };
-static_assert(raftkit::detail::diagnose_corruption<corruption_lacks_repairs>::said);
+static_assert(raftkit::detail::diagnose_corruption<corruption_lacks_repairs>::checked);

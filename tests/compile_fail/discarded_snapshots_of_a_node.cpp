@@ -11,4 +11,4 @@ struct rules : raftkit::archetype::policies {
 #endif
 };
 static_assert(raftkit::detail::diagnose_together<raftkit::archetype::state_machine,
-                                                 raftkit::discard_snapshots, rules>::said);
+                                                 raftkit::discard_snapshots, rules>::checked);

@@ -8,4 +8,4 @@ struct executor_bind_not_noexcept : raftkit::archetype::executor {
     void bind(raftkit::completion_port);
 #endif
 };
-static_assert(raftkit::detail::diagnose_executor<executor_bind_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_executor<executor_bind_not_noexcept>::checked);

@@ -8,4 +8,4 @@ struct executor_lacks_run : raftkit::archetype::executor {
     int run = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_executor<executor_lacks_run>::said);
+static_assert(raftkit::detail::diagnose_executor<executor_lacks_run>::checked);

@@ -8,4 +8,4 @@ struct executor_run_not_noexcept : raftkit::archetype::executor {
     void run(raftkit::operation&);
 #endif
 };
-static_assert(raftkit::detail::diagnose_executor<executor_run_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_executor<executor_run_not_noexcept>::checked);

@@ -11,4 +11,4 @@ struct part : raftkit::archetype::image {
 struct image_at_not_noexcept : raftkit::archetype::state_machine {
     raftkit::result<part> capture();
 };
-static_assert(raftkit::detail::diagnose_state_machine<image_at_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_state_machine<image_at_not_noexcept>::checked);

@@ -11,4 +11,4 @@ struct part : raftkit::archetype::image {
 struct image_lacks_next : raftkit::archetype::state_machine {
     raftkit::result<part> capture();
 };
-static_assert(raftkit::detail::diagnose_state_machine<image_lacks_next>::said);
+static_assert(raftkit::detail::diagnose_state_machine<image_lacks_next>::checked);

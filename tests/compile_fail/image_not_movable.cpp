@@ -12,4 +12,4 @@ struct part : raftkit::archetype::image {
 struct image_not_movable : raftkit::archetype::state_machine {
     raftkit::result<part> capture();
 };
-static_assert(raftkit::detail::diagnose_state_machine<image_not_movable>::said);
+static_assert(raftkit::detail::diagnose_state_machine<image_not_movable>::checked);

@@ -11,4 +11,4 @@ struct part : raftkit::archetype::image {
 struct image_section_not_const : raftkit::archetype::state_machine {
     raftkit::result<part> capture();
 };
-static_assert(raftkit::detail::diagnose_state_machine<image_section_not_const>::said);
+static_assert(raftkit::detail::diagnose_state_machine<image_section_not_const>::checked);

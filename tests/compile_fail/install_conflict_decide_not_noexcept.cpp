@@ -9,4 +9,4 @@ struct install_conflict_decide_not_noexcept : raftkit::archetype::install_confli
 #endif
 };
 static_assert(
-    raftkit::detail::diagnose_install_conflict<install_conflict_decide_not_noexcept>::said);
+    raftkit::detail::diagnose_install_conflict<install_conflict_decide_not_noexcept>::checked);

@@ -8,4 +8,4 @@ struct install_conflict_lacks_decide : raftkit::archetype::install_conflict {
     int decide = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_install_conflict<install_conflict_lacks_decide>::said);
+static_assert(raftkit::detail::diagnose_install_conflict<install_conflict_lacks_decide>::checked);

@@ -9,4 +9,4 @@ struct machine_apply_returns_a_value : raftkit::archetype::state_machine {
     int apply(const raftkit::command&, raftkit::reply_sink&);
 #endif
 };
-static_assert(raftkit::detail::diagnose_state_machine<machine_apply_returns_a_value>::said);
+static_assert(raftkit::detail::diagnose_state_machine<machine_apply_returns_a_value>::checked);

@@ -9,4 +9,4 @@ struct machine_capture_delta_of_an_index : raftkit::archetype::incremental_machi
     raftkit::result<raftkit::archetype::sectioned_image> capture_delta(raftkit::index_t since);
 #endif
 };
-static_assert(raftkit::detail::diagnose_state_machine<machine_capture_delta_of_an_index>::said);
+static_assert(raftkit::detail::diagnose_state_machine<machine_capture_delta_of_an_index>::checked);

@@ -7,4 +7,4 @@ struct machine_capture_returns_no_result : raftkit::archetype::state_machine {
     raftkit::archetype::image capture();
 #endif
 };
-static_assert(raftkit::detail::diagnose_state_machine<machine_capture_returns_no_result>::said);
+static_assert(raftkit::detail::diagnose_state_machine<machine_capture_returns_no_result>::checked);

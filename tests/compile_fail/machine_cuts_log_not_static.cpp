@@ -12,4 +12,4 @@ struct machine : raftkit::archetype::state_machine {
     bool cuts_log_at_durable_index = true;
 #endif
 };
-static_assert(raftkit::detail::diagnose_state_machine<machine>::said);
+static_assert(raftkit::detail::diagnose_state_machine<machine>::checked);

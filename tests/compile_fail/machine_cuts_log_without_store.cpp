@@ -10,4 +10,4 @@ struct machine : raftkit::archetype::state_machine {
 #endif
 };
 struct rules {};
-static_assert(raftkit::detail::diagnose_together<machine, raftkit::no_snapshots, rules>::said);
+static_assert(raftkit::detail::diagnose_together<machine, raftkit::no_snapshots, rules>::checked);

@@ -8,4 +8,4 @@ struct machine_digest_not_noexcept : raftkit::archetype::state_machine {
     raftkit::u64 digest() const;
 #endif
 };
-static_assert(raftkit::detail::diagnose_state_machine<machine_digest_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_state_machine<machine_digest_not_noexcept>::checked);

@@ -8,4 +8,4 @@ struct machine_durable_index_not_const : raftkit::archetype::state_machine {
     raftkit::log_id durable_index() noexcept;
 #endif
 };
-static_assert(raftkit::detail::diagnose_state_machine<machine_durable_index_not_const>::said);
+static_assert(raftkit::detail::diagnose_state_machine<machine_durable_index_not_const>::checked);

@@ -9,4 +9,4 @@ struct machine_lacks_apply : raftkit::archetype::state_machine {
     int apply = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_state_machine<machine_lacks_apply>::said);
+static_assert(raftkit::detail::diagnose_state_machine<machine_lacks_apply>::checked);

@@ -7,4 +7,4 @@ struct machine_lacks_capture : raftkit::archetype::state_machine {
     int capture = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_state_machine<machine_lacks_capture>::said);
+static_assert(raftkit::detail::diagnose_state_machine<machine_lacks_capture>::checked);

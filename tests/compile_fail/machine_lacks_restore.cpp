@@ -8,4 +8,4 @@ struct machine_lacks_restore : raftkit::archetype::state_machine {
     int restore = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_state_machine<machine_lacks_restore>::said);
+static_assert(raftkit::detail::diagnose_state_machine<machine_lacks_restore>::checked);

@@ -9,4 +9,4 @@ struct machine_reads_without_schema : raftkit::archetype::state_machine {
     static constexpr raftkit::u32 schema = 1;
 #endif
 };
-static_assert(raftkit::detail::diagnose_state_machine<machine_reads_without_schema>::said);
+static_assert(raftkit::detail::diagnose_state_machine<machine_reads_without_schema>::checked);

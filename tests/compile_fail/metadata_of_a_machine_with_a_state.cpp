@@ -11,4 +11,4 @@ using machine = raftkit::archetype::state_machine;
 #endif
 using store = raftkit::metadata_snapshots<raftkit::archetype::snapshot_store>;
 using rules = raftkit::archetype::policies;
-static_assert(raftkit::detail::diagnose_together<machine, store, rules>::said);
+static_assert(raftkit::detail::diagnose_together<machine, store, rules>::checked);

@@ -34,8 +34,8 @@ struct without_list : object_client {
 struct without_erase : object_client {
     WITHOUT(int erase = 0;)
 };
-static_assert(diagnose_object_client<without_copies>::said &&
-              diagnose_object_client<without_put>::said);
-static_assert(diagnose_object_client<without_get>::said &&
-              diagnose_object_client<without_list>::said);
-static_assert(diagnose_object_client<without_erase>::said);
+static_assert(diagnose_object_client<without_copies>::checked &&
+              diagnose_object_client<without_put>::checked);
+static_assert(diagnose_object_client<without_get>::checked &&
+              diagnose_object_client<without_list>::checked);
+static_assert(diagnose_object_client<without_erase>::checked);

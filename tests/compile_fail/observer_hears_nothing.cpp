@@ -10,4 +10,4 @@ struct observer_hears_nothing {
     void on(const raftkit::committed&) noexcept;
 #endif
 };
-static_assert(raftkit::detail::diagnose_observer<observer_hears_nothing>::said);
+static_assert(raftkit::detail::diagnose_observer<observer_hears_nothing>::checked);

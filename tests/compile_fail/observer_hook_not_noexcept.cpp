@@ -10,4 +10,4 @@ struct observer_hook_not_noexcept {
     void on(const raftkit::committed&) noexcept;
 #endif
 };
-static_assert(raftkit::detail::diagnose_observer<observer_hook_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_observer<observer_hook_not_noexcept>::checked);

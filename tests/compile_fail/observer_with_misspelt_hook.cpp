@@ -10,4 +10,4 @@ struct observer_with_misspelt_hook {
     void on(const raftkit::committed&) noexcept;
 #endif
 };
-static_assert(raftkit::detail::diagnose_observer<observer_with_misspelt_hook>::said);
+static_assert(raftkit::detail::diagnose_observer<observer_with_misspelt_hook>::checked);

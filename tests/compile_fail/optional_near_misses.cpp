@@ -43,7 +43,7 @@ private:
     bool readyFor(u64);
 #endif
 };
-static_assert(detail::diagnose_storage<own_storage>::said);
+static_assert(detail::diagnose_storage<own_storage>::checked);
 
 struct own_transport : archetype::transport {
 #ifndef FIXED
@@ -51,28 +51,28 @@ struct own_transport : archetype::transport {
     void Flush();
 #endif
 };
-static_assert(detail::diagnose_transport<own_transport>::said);
+static_assert(detail::diagnose_transport<own_transport>::checked);
 
 struct own_snapshot_store : archetype::snapshot_store {
 #ifndef FIXED
     u64 free_bytes();
 #endif
 };
-static_assert(detail::diagnose_snapshot_store<own_snapshot_store>::said);
+static_assert(detail::diagnose_snapshot_store<own_snapshot_store>::checked);
 
 struct own_snapshot_writer : archetype::snapshot_writer {
 #ifndef FIXED
     bool holds(u32, u64, u64);
 #endif
 };
-static_assert(detail::diagnose_snapshot_writer<own_snapshot_writer>::said);
+static_assert(detail::diagnose_snapshot_writer<own_snapshot_writer>::checked);
 
 struct own_snapshot_reader : archetype::snapshot_reader {
 #ifndef FIXED
     result<void> read_from_disk();
 #endif
 };
-static_assert(detail::diagnose_snapshot_reader<own_snapshot_reader>::said);
+static_assert(detail::diagnose_snapshot_reader<own_snapshot_reader>::checked);
 
 struct own_policies : default_policies {
 #ifdef FIXED
@@ -82,4 +82,4 @@ struct own_policies : default_policies {
     inline_executor applyOn;
 #endif
 };
-static_assert(detail::diagnose_policies<own_policies>::said);
+static_assert(detail::diagnose_policies<own_policies>::checked);

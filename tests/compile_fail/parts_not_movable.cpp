@@ -11,18 +11,18 @@ struct own_storage : archetype::storage {
     std::mutex guard;
 #endif
 };
-static_assert(detail::diagnose_storage<own_storage>::said);
+static_assert(detail::diagnose_storage<own_storage>::checked);
 
 struct own_transport : archetype::transport {
 #ifndef FIXED
     std::mutex guard;
 #endif
 };
-static_assert(detail::diagnose_transport<own_transport>::said);
+static_assert(detail::diagnose_transport<own_transport>::checked);
 
 struct own_snapshot_store : archetype::snapshot_store {
 #ifndef FIXED
     std::mutex guard;
 #endif
 };
-static_assert(detail::diagnose_owned_store<own_snapshot_store>::said);
+static_assert(detail::diagnose_owned_store<own_snapshot_store>::checked);

@@ -7,4 +7,4 @@ struct policies_lack_apply_on : raftkit::archetype::policies {
     void apply_on();
 #endif
 };
-static_assert(raftkit::detail::diagnose_policies<policies_lack_apply_on>::said);
+static_assert(raftkit::detail::diagnose_policies<policies_lack_apply_on>::checked);

@@ -7,4 +7,4 @@ struct policies_lack_compaction : raftkit::archetype::policies {
     void compaction();
 #endif
 };
-static_assert(raftkit::detail::diagnose_policies<policies_lack_compaction>::said);
+static_assert(raftkit::detail::diagnose_policies<policies_lack_compaction>::checked);

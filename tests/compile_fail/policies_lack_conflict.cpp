@@ -7,4 +7,4 @@ struct policies_lack_conflict : raftkit::archetype::policies {
     void conflict();
 #endif
 };
-static_assert(raftkit::detail::diagnose_policies<policies_lack_conflict>::said);
+static_assert(raftkit::detail::diagnose_policies<policies_lack_conflict>::checked);

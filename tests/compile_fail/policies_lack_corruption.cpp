@@ -7,4 +7,4 @@ struct policies_lack_corruption : raftkit::archetype::policies {
     void corruption();
 #endif
 };
-static_assert(raftkit::detail::diagnose_policies<policies_lack_corruption>::said);
+static_assert(raftkit::detail::diagnose_policies<policies_lack_corruption>::checked);

@@ -7,4 +7,4 @@ struct policies_lack_observer : raftkit::archetype::policies {
     void observer();
 #endif
 };
-static_assert(raftkit::detail::diagnose_policies<policies_lack_observer>::said);
+static_assert(raftkit::detail::diagnose_policies<policies_lack_observer>::checked);

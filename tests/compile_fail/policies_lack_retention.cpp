@@ -7,4 +7,4 @@ struct policies_lack_retention : raftkit::archetype::policies {
     void retention();
 #endif
 };
-static_assert(raftkit::detail::diagnose_policies<policies_lack_retention>::said);
+static_assert(raftkit::detail::diagnose_policies<policies_lack_retention>::checked);

@@ -7,4 +7,4 @@ struct policies_lack_throttle : raftkit::archetype::policies {
     void throttle();
 #endif
 };
-static_assert(raftkit::detail::diagnose_policies<policies_lack_throttle>::said);
+static_assert(raftkit::detail::diagnose_policies<policies_lack_throttle>::checked);

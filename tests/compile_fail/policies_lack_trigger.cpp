@@ -7,4 +7,4 @@ struct policies_lack_trigger : raftkit::archetype::policies {
     void trigger();
 #endif
 };
-static_assert(raftkit::detail::diagnose_policies<policies_lack_trigger>::said);
+static_assert(raftkit::detail::diagnose_policies<policies_lack_trigger>::checked);

@@ -7,4 +7,4 @@ struct policies_lack_work_on : raftkit::archetype::policies {
     void work_on();
 #endif
 };
-static_assert(raftkit::detail::diagnose_policies<policies_lack_work_on>::said);
+static_assert(raftkit::detail::diagnose_policies<policies_lack_work_on>::checked);

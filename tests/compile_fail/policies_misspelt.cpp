@@ -11,4 +11,4 @@ struct rules : raftkit::default_policies {
     raftkit::trigger::entries triger{};
 #endif
 };
-static_assert(raftkit::detail::diagnose_policies<rules>::said);
+static_assert(raftkit::detail::diagnose_policies<rules>::checked);

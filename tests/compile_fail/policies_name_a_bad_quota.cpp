@@ -8,4 +8,4 @@ struct policies_name_a_bad_quota : raftkit::archetype::policies {
     int quota = 2;
 #endif
 };
-static_assert(raftkit::detail::diagnose_policies<policies_name_a_bad_quota>::said);
+static_assert(raftkit::detail::diagnose_policies<policies_name_a_bad_quota>::checked);

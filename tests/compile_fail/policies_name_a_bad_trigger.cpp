@@ -8,4 +8,4 @@ struct policies_name_a_bad_trigger : raftkit::archetype::policies {
     raftkit::archetype::throttle trigger;
 #endif
 };
-static_assert(raftkit::detail::diagnose_policies<policies_name_a_bad_trigger>::said);
+static_assert(raftkit::detail::diagnose_policies<policies_name_a_bad_trigger>::checked);

@@ -9,4 +9,4 @@ struct pollable_transport_drain_not_a_template : raftkit::archetype::pollable_tr
 #endif
 };
 static_assert(
-    raftkit::detail::diagnose_pollable_transport<pollable_transport_drain_not_a_template>::said);
+    raftkit::detail::diagnose_pollable_transport<pollable_transport_drain_not_a_template>::checked);

@@ -10,4 +10,4 @@ struct pollable_transport_drain_not_noexcept : raftkit::archetype::pollable_tran
 #endif
 };
 static_assert(
-    raftkit::detail::diagnose_pollable_transport<pollable_transport_drain_not_noexcept>::said);
+    raftkit::detail::diagnose_pollable_transport<pollable_transport_drain_not_noexcept>::checked);

@@ -8,4 +8,5 @@ struct pollable_transport_lacks_attach : raftkit::archetype::pollable_transport 
     int attach = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_pollable_transport<pollable_transport_lacks_attach>::said);
+static_assert(
+    raftkit::detail::diagnose_pollable_transport<pollable_transport_lacks_attach>::checked);

@@ -8,4 +8,5 @@ struct pollable_transport_lacks_drain : raftkit::archetype::pollable_transport {
     int drain = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_pollable_transport<pollable_transport_lacks_drain>::said);
+static_assert(
+    raftkit::detail::diagnose_pollable_transport<pollable_transport_lacks_drain>::checked);

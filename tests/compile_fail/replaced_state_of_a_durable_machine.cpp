@@ -9,4 +9,4 @@ struct machine : raftkit::archetype::state_machine {
     raftkit::log_id durable_index() const noexcept;
 #endif
 };
-static_assert(raftkit::detail::diagnose_replacement<machine>::said);
+static_assert(raftkit::detail::diagnose_replacement<machine>::checked);

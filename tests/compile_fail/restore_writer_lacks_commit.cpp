@@ -11,4 +11,4 @@ struct part : raftkit::archetype::restore_writer {
 struct restore_writer_lacks_commit : raftkit::archetype::state_machine {
     raftkit::result<part> restore(const raftkit::snapshot_meta&);
 };
-static_assert(raftkit::detail::diagnose_state_machine<restore_writer_lacks_commit>::said);
+static_assert(raftkit::detail::diagnose_state_machine<restore_writer_lacks_commit>::checked);

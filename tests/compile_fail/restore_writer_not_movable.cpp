@@ -12,4 +12,4 @@ struct part : raftkit::archetype::restore_writer {
 struct restore_writer_not_movable : raftkit::archetype::state_machine {
     raftkit::result<part> restore(const raftkit::snapshot_meta&);
 };
-static_assert(raftkit::detail::diagnose_state_machine<restore_writer_not_movable>::said);
+static_assert(raftkit::detail::diagnose_state_machine<restore_writer_not_movable>::checked);

@@ -8,4 +8,4 @@ struct retention_keeps_not_noexcept : raftkit::archetype::retention {
     bool keeps(const raftkit::kept_snapshot&, raftkit::instant) const;
 #endif
 };
-static_assert(raftkit::detail::diagnose_retention<retention_keeps_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_retention<retention_keeps_not_noexcept>::checked);

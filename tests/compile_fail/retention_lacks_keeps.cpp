@@ -8,4 +8,4 @@ struct retention_lacks_keeps : raftkit::archetype::retention {
     int keeps = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_retention<retention_lacks_keeps>::said);
+static_assert(raftkit::detail::diagnose_retention<retention_lacks_keeps>::checked);

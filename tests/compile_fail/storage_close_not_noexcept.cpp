@@ -8,4 +8,4 @@ struct storage_close_not_noexcept : raftkit::archetype::storage {
     void close();
 #endif
 };
-static_assert(raftkit::detail::diagnose_storage<storage_close_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_storage<storage_close_not_noexcept>::checked);

@@ -8,4 +8,4 @@ struct storage_compact_not_noexcept : raftkit::archetype::storage {
     void compact(const raftkit::log_base&);
 #endif
 };
-static_assert(raftkit::detail::diagnose_storage<storage_compact_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_storage<storage_compact_not_noexcept>::checked);

@@ -7,4 +7,4 @@ struct storage_lacks_close : raftkit::archetype::storage {
     int close = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_storage<storage_lacks_close>::said);
+static_assert(raftkit::detail::diagnose_storage<storage_lacks_close>::checked);

@@ -8,4 +8,4 @@ struct storage_lacks_compact : raftkit::archetype::storage {
     int compact = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_storage<storage_lacks_compact>::said);
+static_assert(raftkit::detail::diagnose_storage<storage_lacks_compact>::checked);

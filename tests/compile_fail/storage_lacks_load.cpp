@@ -7,4 +7,4 @@ struct storage_lacks_load : raftkit::archetype::storage {
     int load = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_storage<storage_lacks_load>::said);
+static_assert(raftkit::detail::diagnose_storage<storage_lacks_load>::checked);

@@ -8,4 +8,4 @@ struct storage_lacks_open : raftkit::archetype::storage {
     int open = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_storage<storage_lacks_open>::said);
+static_assert(raftkit::detail::diagnose_storage<storage_lacks_open>::checked);

@@ -8,4 +8,4 @@ struct storage_lacks_persist : raftkit::archetype::storage {
     int persist = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_storage<storage_lacks_persist>::said);
+static_assert(raftkit::detail::diagnose_storage<storage_lacks_persist>::checked);

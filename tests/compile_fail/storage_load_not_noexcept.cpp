@@ -8,4 +8,4 @@ struct storage_load_not_noexcept : raftkit::archetype::storage {
     void load(raftkit::load_request);
 #endif
 };
-static_assert(raftkit::detail::diagnose_storage<storage_load_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_storage<storage_load_not_noexcept>::checked);

@@ -8,4 +8,4 @@ struct storage_open_returns_no_result : raftkit::archetype::storage {
     raftkit::recovered_log open(const raftkit::identity&, raftkit::completion_port);
 #endif
 };
-static_assert(raftkit::detail::diagnose_storage<storage_open_returns_no_result>::said);
+static_assert(raftkit::detail::diagnose_storage<storage_open_returns_no_result>::checked);

@@ -29,38 +29,38 @@ struct usable : archetype::storage {
     result<void> ready_for(u64);
     u32 prepare_failures();
 };
-static_assert(detail::diagnose_storage<usable>::said);
+static_assert(detail::diagnose_storage<usable>::checked);
 #else
 struct bad_flush : archetype::storage {
     void flush();
 };
-static_assert(detail::diagnose_storage<bad_flush>::said);
+static_assert(detail::diagnose_storage<bad_flush>::checked);
 struct bad_flush_waits : archetype::storage {
     void flush_waits();
 };
-static_assert(detail::diagnose_storage<bad_flush_waits>::said);
+static_assert(detail::diagnose_storage<bad_flush_waits>::checked);
 struct bad_tick : archetype::storage {
     duration tick(instant);
 };
-static_assert(detail::diagnose_storage<bad_tick>::said);
+static_assert(detail::diagnose_storage<bad_tick>::checked);
 struct bad_ready_for : archetype::storage {
     void ready_for(u64);
 };
-static_assert(detail::diagnose_storage<bad_ready_for>::said);
+static_assert(detail::diagnose_storage<bad_ready_for>::checked);
 struct bad_prepare_failures : archetype::storage {
     void prepare_failures();
 };
-static_assert(detail::diagnose_storage<bad_prepare_failures>::said);
+static_assert(detail::diagnose_storage<bad_prepare_failures>::checked);
 struct bad_stored_identity : archetype::storage {
     u64 stored_identity();
 };
-static_assert(detail::diagnose_storage<bad_stored_identity>::said);
+static_assert(detail::diagnose_storage<bad_stored_identity>::checked);
 struct bad_repair : archetype::storage {
     bool repair(const identity&, completion_port, const log_base*, index_t);
 };
-static_assert(detail::diagnose_storage<bad_repair>::said);
+static_assert(detail::diagnose_storage<bad_repair>::checked);
 struct bad_scrub : archetype::storage {
     void scrub();
 };
-static_assert(detail::diagnose_storage<bad_scrub>::said);
+static_assert(detail::diagnose_storage<bad_scrub>::checked);
 #endif

@@ -8,4 +8,4 @@ struct storage_persist_not_noexcept : raftkit::archetype::storage {
     raftkit::persisted persist(const raftkit::persist_batch&);
 #endif
 };
-static_assert(raftkit::detail::diagnose_storage<storage_persist_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_storage<storage_persist_not_noexcept>::checked);

@@ -8,4 +8,4 @@ struct store_lacks_create : raftkit::archetype::snapshot_store {
     int create = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_store<store_lacks_create>::said);
+static_assert(raftkit::detail::diagnose_snapshot_store<store_lacks_create>::checked);

@@ -8,4 +8,4 @@ struct store_lacks_list : raftkit::archetype::snapshot_store {
     int list = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_store<store_lacks_list>::said);
+static_assert(raftkit::detail::diagnose_snapshot_store<store_lacks_list>::checked);

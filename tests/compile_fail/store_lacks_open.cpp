@@ -8,4 +8,4 @@ struct store_lacks_open : raftkit::archetype::snapshot_store {
     int open = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_store<store_lacks_open>::said);
+static_assert(raftkit::detail::diagnose_snapshot_store<store_lacks_open>::checked);

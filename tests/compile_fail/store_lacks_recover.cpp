@@ -8,4 +8,4 @@ struct store_lacks_recover : raftkit::archetype::snapshot_store {
     int recover = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_store<store_lacks_recover>::said);
+static_assert(raftkit::detail::diagnose_snapshot_store<store_lacks_recover>::checked);

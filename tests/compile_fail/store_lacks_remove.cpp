@@ -8,4 +8,4 @@ struct store_lacks_remove : raftkit::archetype::snapshot_store {
     int remove = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_store<store_lacks_remove>::said);
+static_assert(raftkit::detail::diagnose_snapshot_store<store_lacks_remove>::checked);

@@ -8,4 +8,4 @@ struct store_lacks_settle : raftkit::archetype::snapshot_store {
     int settle = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_store<store_lacks_settle>::said);
+static_assert(raftkit::detail::diagnose_snapshot_store<store_lacks_settle>::checked);

@@ -14,4 +14,4 @@ struct store_lacks_writer {
     raftkit::result<void> remove(raftkit::snapshot_id);
     raftkit::result<void> settle(raftkit::snapshot_id);
 };
-static_assert(raftkit::detail::diagnose_snapshot_store<store_lacks_writer>::said);
+static_assert(raftkit::detail::diagnose_snapshot_store<store_lacks_writer>::checked);

@@ -13,4 +13,4 @@ struct store_names_a_bad_writer : raftkit::archetype::snapshot_store {
     using writer = part;
     raftkit::result<writer> create(const raftkit::snapshot_manifest&);
 };
-static_assert(raftkit::detail::diagnose_snapshot_store<store_names_a_bad_writer>::said);
+static_assert(raftkit::detail::diagnose_snapshot_store<store_names_a_bad_writer>::checked);

@@ -8,4 +8,4 @@ struct store_reader_lacks_manifest : raftkit::archetype::snapshot_reader {
     int manifest = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_reader<store_reader_lacks_manifest>::said);
+static_assert(raftkit::detail::diagnose_snapshot_reader<store_reader_lacks_manifest>::checked);

@@ -8,4 +8,4 @@ struct store_reader_lacks_read : raftkit::archetype::snapshot_reader {
     int read = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_reader<store_reader_lacks_read>::said);
+static_assert(raftkit::detail::diagnose_snapshot_reader<store_reader_lacks_read>::checked);

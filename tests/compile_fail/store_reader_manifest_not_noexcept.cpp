@@ -8,4 +8,5 @@ struct store_reader_manifest_not_noexcept : raftkit::archetype::snapshot_reader 
     const raftkit::snapshot_manifest& manifest() const;
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_reader<store_reader_manifest_not_noexcept>::said);
+static_assert(
+    raftkit::detail::diagnose_snapshot_reader<store_reader_manifest_not_noexcept>::checked);

@@ -8,4 +8,4 @@ struct store_reader_not_movable : raftkit::archetype::snapshot_reader {
     store_reader_not_movable& operator=(const store_reader_not_movable&) = delete;
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_reader<store_reader_not_movable>::said);
+static_assert(raftkit::detail::diagnose_snapshot_reader<store_reader_not_movable>::checked);

@@ -8,4 +8,4 @@ struct store_writer_lacks_begin_section : raftkit::archetype::snapshot_writer {
     int begin_section = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_writer<store_writer_lacks_begin_section>::said);
+static_assert(raftkit::detail::diagnose_snapshot_writer<store_writer_lacks_begin_section>::checked);

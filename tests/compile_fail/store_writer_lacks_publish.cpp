@@ -8,4 +8,4 @@ struct store_writer_lacks_publish : raftkit::archetype::snapshot_writer {
     int publish = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_writer<store_writer_lacks_publish>::said);
+static_assert(raftkit::detail::diagnose_snapshot_writer<store_writer_lacks_publish>::checked);

@@ -8,4 +8,4 @@ struct store_writer_lacks_write : raftkit::archetype::snapshot_writer {
     int write = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_writer<store_writer_lacks_write>::said);
+static_assert(raftkit::detail::diagnose_snapshot_writer<store_writer_lacks_write>::checked);

@@ -8,4 +8,4 @@ struct store_writer_not_movable : raftkit::archetype::snapshot_writer {
     store_writer_not_movable& operator=(const store_writer_not_movable&) = delete;
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_writer<store_writer_not_movable>::said);
+static_assert(raftkit::detail::diagnose_snapshot_writer<store_writer_not_movable>::checked);

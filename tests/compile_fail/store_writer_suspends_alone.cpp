@@ -11,4 +11,4 @@ struct store_writer_suspends_alone : raftkit::archetype::snapshot_writer {
     bool holds(raftkit::u32, raftkit::u64, raftkit::u64) const noexcept;
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_writer<store_writer_suspends_alone>::said);
+static_assert(raftkit::detail::diagnose_snapshot_writer<store_writer_suspends_alone>::checked);

@@ -10,4 +10,4 @@ struct store_writer_took_not_noexcept : raftkit::archetype::snapshot_writer {
     void took(raftkit::duration);
 #endif
 };
-static_assert(raftkit::detail::diagnose_snapshot_writer<store_writer_took_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_snapshot_writer<store_writer_took_not_noexcept>::checked);

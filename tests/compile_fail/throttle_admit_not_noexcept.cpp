@@ -8,4 +8,4 @@ struct throttle_admit_not_noexcept : raftkit::archetype::throttle {
     raftkit::instant admit(const raftkit::bulk_request&, raftkit::instant);
 #endif
 };
-static_assert(raftkit::detail::diagnose_throttle<throttle_admit_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_throttle<throttle_admit_not_noexcept>::checked);

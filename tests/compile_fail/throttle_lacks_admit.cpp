@@ -8,4 +8,4 @@ struct throttle_lacks_admit : raftkit::archetype::throttle {
     int admit = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_throttle<throttle_lacks_admit>::said);
+static_assert(raftkit::detail::diagnose_throttle<throttle_lacks_admit>::checked);

@@ -8,4 +8,4 @@ struct throttle_log_synced_not_noexcept : raftkit::archetype::throttle {
     void log_synced(raftkit::duration took, raftkit::instant now);
 #endif
 };
-static_assert(raftkit::detail::diagnose_throttle<throttle_log_synced_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_throttle<throttle_log_synced_not_noexcept>::checked);

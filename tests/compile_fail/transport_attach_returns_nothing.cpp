@@ -10,4 +10,4 @@ struct own_pollable_transport : archetype::pollable_transport {
     void attach(poller&);
 #endif
 };
-static_assert(detail::diagnose_transport<own_pollable_transport>::said);
+static_assert(detail::diagnose_transport<own_pollable_transport>::checked);

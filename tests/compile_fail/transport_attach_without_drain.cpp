@@ -8,4 +8,4 @@ struct transport_attach_without_drain : raftkit::archetype::pollable_transport {
     int drain = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_transport<transport_attach_without_drain>::said);
+static_assert(raftkit::detail::diagnose_transport<transport_attach_without_drain>::checked);

@@ -9,4 +9,4 @@ struct transport_bulk_send_not_noexcept : raftkit::archetype::transport {
     void send(const raftkit::bulk_envelope&);
 #endif
 };
-static_assert(raftkit::detail::diagnose_transport<transport_bulk_send_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_transport<transport_bulk_send_not_noexcept>::checked);

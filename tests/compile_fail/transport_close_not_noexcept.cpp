@@ -8,4 +8,4 @@ struct transport_close_not_noexcept : raftkit::archetype::transport {
     void close();
 #endif
 };
-static_assert(raftkit::detail::diagnose_transport<transport_close_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_transport<transport_close_not_noexcept>::checked);

@@ -11,4 +11,4 @@ struct own_transport : archetype::transport {
     void drain(auto&);
 #endif
 };
-static_assert(detail::diagnose_transport<own_transport>::said);
+static_assert(detail::diagnose_transport<own_transport>::checked);

@@ -7,4 +7,4 @@ struct transport_lacks_close : raftkit::archetype::transport {
     int close = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_transport<transport_lacks_close>::said);
+static_assert(raftkit::detail::diagnose_transport<transport_lacks_close>::checked);

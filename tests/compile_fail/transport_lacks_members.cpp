@@ -8,4 +8,4 @@ struct transport_lacks_members : raftkit::archetype::transport {
     int members = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_transport<transport_lacks_members>::said);
+static_assert(raftkit::detail::diagnose_transport<transport_lacks_members>::checked);

@@ -8,4 +8,4 @@ struct transport_lacks_open : raftkit::archetype::transport {
     int open = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_transport<transport_lacks_open>::said);
+static_assert(raftkit::detail::diagnose_transport<transport_lacks_open>::checked);

@@ -8,4 +8,4 @@ struct transport_lacks_send : raftkit::archetype::transport {
     void send(const raftkit::bulk_envelope&) noexcept;
 #endif
 };
-static_assert(raftkit::detail::diagnose_transport<transport_lacks_send>::said);
+static_assert(raftkit::detail::diagnose_transport<transport_lacks_send>::checked);

@@ -8,4 +8,4 @@ struct transport_members_not_noexcept : raftkit::archetype::transport {
     void members(const raftkit::configuration&);
 #endif
 };
-static_assert(raftkit::detail::diagnose_transport<transport_members_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_transport<transport_members_not_noexcept>::checked);

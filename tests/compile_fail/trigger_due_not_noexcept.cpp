@@ -8,4 +8,4 @@ struct trigger_due_not_noexcept : raftkit::archetype::trigger {
     raftkit::trigger_verdict due(const raftkit::growth&, raftkit::instant);
 #endif
 };
-static_assert(raftkit::detail::diagnose_trigger<trigger_due_not_noexcept>::said);
+static_assert(raftkit::detail::diagnose_trigger<trigger_due_not_noexcept>::checked);

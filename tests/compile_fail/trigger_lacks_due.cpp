@@ -8,4 +8,4 @@ struct trigger_lacks_due : raftkit::archetype::trigger {
     int due = 0;
 #endif
 };
-static_assert(raftkit::detail::diagnose_trigger<trigger_lacks_due>::said);
+static_assert(raftkit::detail::diagnose_trigger<trigger_lacks_due>::checked);

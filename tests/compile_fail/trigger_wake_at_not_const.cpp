@@ -8,4 +8,4 @@ struct trigger_wake_at_not_const : raftkit::archetype::trigger {
     raftkit::instant wake_at(const raftkit::growth&) noexcept;
 #endif
 };
-static_assert(raftkit::detail::diagnose_trigger<trigger_wake_at_not_const>::said);
+static_assert(raftkit::detail::diagnose_trigger<trigger_wake_at_not_const>::checked);

@@ -11,4 +11,4 @@ struct rules : raftkit::archetype::policies {
 };
 using store = raftkit::metadata_snapshots<raftkit::archetype::snapshot_store>;
 using machine = raftkit::witness_machine;
-static_assert(raftkit::detail::diagnose_together<machine, store, rules>::said);
+static_assert(raftkit::detail::diagnose_together<machine, store, rules>::checked);

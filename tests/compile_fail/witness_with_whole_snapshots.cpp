@@ -11,4 +11,4 @@ using store = raftkit::archetype::snapshot_store;
 #endif
 using machine = raftkit::witness_machine;
 using rules = raftkit::archetype::policies;
-static_assert(raftkit::detail::diagnose_together<machine, store, rules>::said);
+static_assert(raftkit::detail::diagnose_together<machine, store, rules>::checked);

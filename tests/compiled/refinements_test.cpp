@@ -482,8 +482,8 @@ TEST_CASE("the type-erased policy proxies forward the remaining calls and return
         CHECK_MESSAGE(calls.of(name) == 1, name);
     CHECK(seen.archive.every() == milliseconds(1));
     CHECK(seen.archive.piece_bytes() == 12'345);
-    CHECK(seen.observer.is_heard<role_changed>());
-    CHECK_FALSE(seen.observer.is_heard<snapshot_removed>());
+    CHECK(seen.observer.observes_event<role_changed>());
+    CHECK_FALSE(seen.observer.observes_event<snapshot_removed>());
     CHECK(seen.compaction.keeps_for_ever());
     CHECK_FALSE(seen.apply_on.runs_in_poll());
 

@@ -22,26 +22,26 @@ struct two_hooks {
 }  // namespace
 
 TEST_CASE("diagnose has nothing against the archetypes") {
-    CHECK(detail::diagnose_storage<archetype::storage>::said);
-    CHECK(detail::diagnose_transport<archetype::transport>::said);
-    CHECK(detail::diagnose_transport<archetype::pollable_transport>::said);
-    CHECK(detail::diagnose_pollable_transport<archetype::pollable_transport>::said);
-    CHECK(detail::diagnose_state_machine<archetype::state_machine>::said);
-    CHECK(detail::diagnose_state_machine<archetype::batch_machine>::said);
-    CHECK(detail::diagnose_state_machine<archetype::failing_machine>::said);
-    CHECK(detail::diagnose_snapshot_store<archetype::snapshot_store>::said);
-    CHECK(detail::diagnose_codec<archetype::codec>::said);
-    CHECK(detail::diagnose_codec<archetype::keyed_codec>::said);
-    CHECK(detail::diagnose_cipher<archetype::cipher>::said);
-    CHECK(detail::diagnose_policies<archetype::policies>::said);
-    CHECK(detail::diagnose_trigger<archetype::timed_trigger>::said);
-    CHECK(detail::diagnose_compaction<archetype::timed_compaction>::said);
-    CHECK(detail::diagnose_executor<archetype::bindable_executor>::said);
-    CHECK(detail::diagnose_observer<archetype::observer>::said);
-    CHECK(detail::diagnose_observer<null_observer>::said);
+    CHECK(detail::diagnose_storage<archetype::storage>::checked);
+    CHECK(detail::diagnose_transport<archetype::transport>::checked);
+    CHECK(detail::diagnose_transport<archetype::pollable_transport>::checked);
+    CHECK(detail::diagnose_pollable_transport<archetype::pollable_transport>::checked);
+    CHECK(detail::diagnose_state_machine<archetype::state_machine>::checked);
+    CHECK(detail::diagnose_state_machine<archetype::batch_machine>::checked);
+    CHECK(detail::diagnose_state_machine<archetype::failing_machine>::checked);
+    CHECK(detail::diagnose_snapshot_store<archetype::snapshot_store>::checked);
+    CHECK(detail::diagnose_codec<archetype::codec>::checked);
+    CHECK(detail::diagnose_codec<archetype::keyed_codec>::checked);
+    CHECK(detail::diagnose_cipher<archetype::cipher>::checked);
+    CHECK(detail::diagnose_policies<archetype::policies>::checked);
+    CHECK(detail::diagnose_trigger<archetype::timed_trigger>::checked);
+    CHECK(detail::diagnose_compaction<archetype::timed_compaction>::checked);
+    CHECK(detail::diagnose_executor<archetype::bindable_executor>::checked);
+    CHECK(detail::diagnose_observer<archetype::observer>::checked);
+    CHECK(detail::diagnose_observer<null_observer>::checked);
 }
 
 TEST_CASE("diagnose has nothing against refinements that fit") {
-    CHECK(detail::diagnose_state_machine<refined_machine>::said);
-    CHECK(detail::diagnose_observer<two_hooks>::said);
+    CHECK(detail::diagnose_state_machine<refined_machine>::checked);
+    CHECK(detail::diagnose_observer<two_hooks>::checked);
 }

@@ -18,7 +18,7 @@ void feed(once::table& table, byte_reader entries) {
         const fuzz::exact_copy held(entries.take_bytes(entries.take_u8()));
         once::request_key key;
         if (!detail::read_command_frame(held.bytes(), key)) continue;
-        const byte_span command = detail::behind_frame(held.bytes());
+        const byte_span command = detail::command_after_header(held.bytes());
         FUZZ_PROPERTY(detail::command_frame(key).bytes().size() + command.size() ==
                       held.bytes().size());
         stamp += seconds(1).ns;

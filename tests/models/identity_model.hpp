@@ -161,18 +161,18 @@ private:
             disk(now, id).founder != 0 && (members[id] == 'u' || !rules_.history_founds_nothing);
         return founder || is_named(now, members, id);
     }
-    bool waits_to_found(const state& now, u8 id) const {
+    bool waits_to_bootstrap(const state& now, u8 id) const {
         const char role = members_at(now, id)[id];
         if (may_vote(now, id) || !is_voter(role)) return false;
         return !rules_.history_founds_nothing || (disk(now, id).has_list != 0 && role == 'u');
     }
     bool may_acknowledge(const state& now, u8 id) const {
-        return disk(now, id).has_list == 0 || !waits_to_found(now, id);
+        return disk(now, id).has_list == 0 || !waits_to_bootstrap(now, id);
     }
     bool registers(const state& now, u8 judge, u8 asker) const {
         if (!recognizes(now, judge, asker)) return false;
         if ((story_.old_version & bit(judge)) != 0) return true;
-        const bool entitled = may_vote(now, judge) || waits_to_found(now, judge);
+        const bool entitled = may_vote(now, judge) || waits_to_bootstrap(now, judge);
         if (!entitled) return !rules_.newcomers_register_nobody;
         return is_voter(members_at(now, judge)[asker]) || !rules_.registers_only_voters;
     }
@@ -218,7 +218,7 @@ private:
 
     template <class Step>
     void found(const state& now, u8 id, const Step& step) const {
-        if (!waits_to_found(now, id)) return;
+        if (!waits_to_bootstrap(now, id)) return;
         const configuration members = members_at(now, id);
         const u8 answers = disk(now, id).answers | bit(id);
         for (u8 judge = 0; judge < ids(); ++judge) {

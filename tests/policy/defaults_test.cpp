@@ -73,9 +73,9 @@ TEST_CASE("no policy has a virtual function") {
 }
 
 TEST_CASE("the policies of the box leave nothing for diagnose to say") {
-    CHECK(detail::diagnose_policies<default_policies>::said);
-    CHECK(detail::diagnose_policies<manual_policies>::said);
-    CHECK(detail::diagnose_policies<kv_policies>::said);
+    CHECK(detail::diagnose_policies<default_policies>::checked);
+    CHECK(detail::diagnose_policies<manual_policies>::checked);
+    CHECK(detail::diagnose_policies<kv_policies>::checked);
     CHECK(policies<kv_policies>);
     CHECK(policies<served_policies>);
     CHECK(std::is_nothrow_move_constructible_v<default_policies>);

@@ -14,7 +14,7 @@ constexpr install_phase last = install_phase::committed;
 std::vector<install_phase> after(install_phase now) {
     std::vector<install_phase> found;
     for (u8 next = 0; next <= static_cast<u8>(last); ++next) {
-        if (detail::may_follow(static_cast<install_phase>(next), now))
+        if (detail::is_valid_transition(static_cast<install_phase>(next), now))
             found.push_back(static_cast<install_phase>(next));
     }
     return found;
@@ -44,12 +44,12 @@ TEST_CASE("an install replaces the state only after the entire snapshot is store
           install_phase::fetching, install_phase::publishing}) {
         one.enter(next);
         CHECK_FALSE(one.stored());
-        CHECK_FALSE(one.past_return());
+        CHECK_FALSE(one.is_irreversible());
     }
     one.enter(install_phase::deciding);
     CHECK(one.stored());
     one.enter(install_phase::restoring);
-    CHECK_FALSE(one.past_return());
+    CHECK_FALSE(one.is_irreversible());
     one.enter(install_phase::filled);
-    CHECK(one.past_return());
+    CHECK(one.is_irreversible());
 }

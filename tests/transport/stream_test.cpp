@@ -156,7 +156,7 @@ TEST_CASE("time_share allows a burst after an idle period and then its fixed fra
     duration worked{};
     const instant begin = instant{} + minutes(1);
     for (instant now = begin; now < begin + seconds(1); now = now + milliseconds(1)) {
-        if (!tenth.has_some(now)) continue;
+        if (!tenth.has_budget(now)) continue;
         tenth.spend(now, milliseconds(1));
         worked = worked + milliseconds(1);
         if (worked == milliseconds(5)) CHECK(now == begin + milliseconds(4));
@@ -164,5 +164,5 @@ TEST_CASE("time_share allows a burst after an idle period and then its fixed fra
     CHECK(worked == milliseconds(105));
     // An expensive handshake step counts in full against the time budget.
     tenth.spend(begin + seconds(2), milliseconds(200));
-    CHECK(tenth.again() == begin + seconds(4) - milliseconds(50));
+    CHECK(tenth.available_at() == begin + seconds(4) - milliseconds(50));
 }

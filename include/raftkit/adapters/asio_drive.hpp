@@ -93,7 +93,7 @@ public:
 
     /// Starts to close the node, and returns immediately. The leadership transfer and the final
     /// snapshot may take at most `patience`. Thread-safe; call it after open().
-    void stop(duration patience) { state_->post_turn(monotonic_now() + patience); }
+    void stop(duration patience) { state_->post_poll(monotonic_now() + patience); }
     template <class Rep, class Period>
     void stop(std::chrono::duration<Rep, Period> patience) {
         stop(duration::from(patience));
@@ -103,7 +103,7 @@ public:
     /// Schedules one more poll on the strand, in which the operations that were submitted after the
     /// node closed fail with errc::stopped. Call it if ended() is true after submitting an
     /// operation. Thread-safe.
-    void refuse_late() { state_->post_turn(); }
+    void refuse_late() { state_->post_poll(); }
 
 private:
     class state;
@@ -118,26 +118,26 @@ public:
         : strand(on), node_(driven), manual_(std::in_place, driven) {}
 
     result<void> open(std::function<void(error)> on_closed) {
-        const std::lock_guard hold(guard_);
+        const std::lock_guard hold(mutex_);
         if (result<void> opened = manual_->open_with_descriptor(); !opened) return opened;
         try {
             timer_.emplace(strand);
             descriptor_.emplace(strand, manual_->fd());
         } catch (const asio_errors::system_error& failed) {
-            return cannot_wait(failed.code());
+            return wait_error(failed.code());
         }
         on_closed_ = std::move(on_closed);
-        post_turn();
+        post_poll();
         return {};
     }
-    void post_turn(std::optional<instant> close_by = {}) {
-        asio_names::post(strand,
-                         [self = this->shared_from_this(), close_by] { self->turn(close_by); });
+    void post_poll(std::optional<instant> close_by = {}) {
+        asio_names::post(
+            strand, [self = this->shared_from_this(), close_by] { self->poll_and_wait(close_by); });
     }
     void detach() noexcept {
         const bool destroyed_by_a_callback = polled_by_ == std::this_thread::get_id();
         RAFTKIT_ASSERT(!destroyed_by_a_callback);
-        const std::lock_guard hold(guard_);
+        const std::lock_guard hold(mutex_);
         stop_waiting();
         manual_.reset();
         on_closed_ = nullptr;
@@ -147,12 +147,12 @@ public:
     std::atomic<bool> ended{false};
 
 private:
-    static error cannot_wait(const asio_errors::error_code& why) noexcept {
+    static error wait_error(const asio_errors::error_code& why) noexcept {
         return {errc::io, why.value(), detail::io_errors.asio_watch};
     }
 
-    void turn(std::optional<instant> close_by = {}) {
-        std::unique_lock hold(guard_);
+    void poll_and_wait(std::optional<instant> close_by = {}) {
+        std::unique_lock hold(mutex_);
         // The drive may have been destroyed, or never opened.
         if (!manual_ || (!descriptor_ && !ended)) return;
         instant next = poll();
@@ -160,15 +160,15 @@ private:
             node_.close(*close_by);
             next = poll();
         }
-        if (!node_.closed()) return wait(next);
+        if (!node_.closed()) return schedule_next_poll(next);
         if (ended.exchange(true)) return;
         poll();  // rejects operations that were submitted before ended() became true
         stop_waiting();
         const error cause = node_.status().stop_cause;
         const error why = cause && cause.code != errc::stopped ? cause : wait_failed_;
-        const std::function<void(error)> tell = std::exchange(on_closed_, nullptr);
+        const std::function<void(error)> notify_closed = std::exchange(on_closed_, nullptr);
         hold.unlock();
-        if (tell) tell(why);
+        if (notify_closed) notify_closed(why);
     }
     instant poll() noexcept {
         polled_by_ = std::this_thread::get_id();
@@ -178,21 +178,21 @@ private:
         return next;
     }
 
-    void wait(instant next) {
+    void schedule_next_poll(instant next) {
         const auto self = this->shared_from_this();
         // Asio's epoll is edge-triggered, but each async_wait rearms the descriptor. Events that
         // poll() left unread therefore complete the next wait.
         if (!std::exchange(watching_, true)) {
             descriptor_->async_wait(
                 asio_names::posix::descriptor_base::wait_read,
-                [self](const asio_errors::error_code& why) { self->readable(why); });
+                [self](const asio_errors::error_code& why) { self->on_readable(why); });
         }
         const instant now = monotonic_now();
         if (next <= now) {  // post, so that the application's handlers can run in between
             if (std::exchange(posted_, true)) return;
             asio_names::post(strand, [self] {
                 self->posted_ = false;
-                self->turn();
+                self->poll_and_wait();
             });
             // The timer is only ever moved to an earlier time. If the deadline has moved later, one
             // needless poll is cheaper than resetting the timer after every poll.
@@ -202,16 +202,16 @@ private:
             timer_->async_wait([self](const asio_errors::error_code& cancelled) {
                 if (cancelled) return;
                 self->timer_at_ = never;
-                self->turn();
+                self->poll_and_wait();
             });
         }
     }
-    void readable(const asio_errors::error_code& why) {
+    void on_readable(const asio_errors::error_code& why) {
         watching_ = false;
-        if (!why) return turn();
+        if (!why) return poll_and_wait();
         if (why == asio_names::error::operation_aborted) return;
-        wait_failed_ = cannot_wait(why);
-        turn(monotonic_now());
+        wait_failed_ = wait_error(why);
+        poll_and_wait(monotonic_now());
     }
     void stop_waiting() noexcept {
         // Release the file descriptor without closing it, because `manual_` owns it.
@@ -222,7 +222,7 @@ private:
 
     // The strand serializes the polls. The lock covers open() and the destructor, which run outside
     // the strand.
-    std::mutex guard_;
+    std::mutex mutex_;
     Node& node_;
     std::optional<manual<Node>> manual_;
     std::optional<asio_names::posix::stream_descriptor> descriptor_;

@@ -32,9 +32,9 @@
 #include <vector>
 
 #include <raftkit/adapters/detail/s3_checksum.hpp>
+#include <raftkit/adapters/detail/s3_failure.hpp>
 #include <raftkit/adapters/detail/s3_listing.hpp>
 #include <raftkit/adapters/detail/s3_redirect.hpp>
-#include <raftkit/adapters/detail/s3_refusal.hpp>
 #include <raftkit/base/detail/error_subject.hpp>
 #include <raftkit/base/instant.hpp>
 #include <raftkit/concepts/object_client.hpp>
@@ -94,7 +94,7 @@ private:
         std::size_t sent = 0, got = 0;
         std::string text{};
         long status = 0;
-        detail::s3_repeat repeat = detail::s3_repeat::no;
+        detail::s3_retry repeat = detail::s3_retry::no;
     };
     static constexpr std::size_t text_bytes_max = std::size_t{16} << 20;
 
@@ -173,7 +173,7 @@ inline result<std::vector<std::string>> s3_client::list(const std::string& prefi
         const std::string goes_on =
             token.empty() ? "" : "continuation-token=" + escaped(token) + "&";
         if (const error why = ask("GET", "?" + goes_on + query, with)) return why;
-        std::optional<detail::s3_page> page = detail::s3_page_of(with.text);
+        std::optional<detail::s3_page> page = detail::parse_s3_page(with.text);
         if (!page) return not_from_s3(detail::s3_errors.partial_listing, with);
         if (page->last || !page->names.empty()) return std::move(page->names);
         if (page->next.empty() || page->next == token)
@@ -198,13 +198,13 @@ inline error s3_client::ask(const char* method, const std::string& what, exchang
     for (u32 made = 1;; ++made) {
         const error why = ask_once(method, url, with);
         const bool again =
-            with.repeat == detail::s3_repeat::later ||
-            (with.repeat == detail::s3_repeat::with_credentials && options_.credentials != nullptr);
+            with.repeat == detail::s3_retry::later ||
+            (with.repeat == detail::s3_retry::with_credentials && options_.credentials != nullptr);
         if (!why || !again || made >= options_.attempts) return why;
         url = home;  // a redirection is for one request
         if (with.status == 307) {
             const std::optional<std::string> there =
-                detail::s3_redirected(home, header(with, "Location"));
+                detail::s3_redirect_target(home, header(with, "Location"));
             if (!there)
                 return from_there({errc::io, 0, detail::s3_errors.redirected}, "HTTP status 307");
             url = *there;
@@ -297,7 +297,7 @@ inline std::string s3_client::header(const exchange& answered, const char* name)
 }
 
 inline error s3_client::refusal(exchange& answered) const {
-    const detail::s3_refusal said = detail::s3_refusal_of(answered.status, answered.text);
+    const detail::s3_failure said = detail::classify_s3_response(answered.status, answered.text);
     answered.repeat = said.repeat;
     // That an object is missing is ordinary, and its name is the caller's.
     if (!said.why || said.why.code == errc::not_found) return said.why;

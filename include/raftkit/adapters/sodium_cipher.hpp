@@ -58,14 +58,14 @@ public:
     error refusal(u64 with) const noexcept;
 
 private:
-    struct wipes {
+    struct wiping_deleter {
         std::size_t bytes;
-        void operator()(std::byte* gone) const noexcept {
-            sodium_memzero(gone, bytes);
-            sodium_free(gone);
+        void operator()(std::byte* memory) const noexcept {
+            sodium_memzero(memory, bytes);
+            sodium_free(memory);
         }
     };
-    using secret_bytes = std::unique_ptr<std::byte, wipes>;
+    using secret_bytes = std::unique_ptr<std::byte, wiping_deleter>;
 
     // The keys from one reading of the file. They are immutable, so encryption needs no lock.
     struct key_ring {
@@ -81,7 +81,7 @@ private:
         }
     };
     using shared_ring = std::shared_ptr<const key_ring>;
-    struct home {
+    struct shared_state {
         std::string path;
         std::mutex reloading;  // held during file I/O, so encryption never takes it
         std::mutex guard;      // protects `ring`
@@ -91,11 +91,11 @@ private:
     sodium_cipher() = default;
     static result<shared_ring> read_keys(const std::string& path);
     shared_ring keys() const noexcept {
-        const std::lock_guard held(home_->guard);
-        return home_->ring;
+        const std::lock_guard held(state_->guard);
+        return state_->ring;
     }
     static secret_bytes allocate(std::size_t bytes) noexcept {
-        return {static_cast<std::byte*>(sodium_malloc(bytes)), wipes{bytes}};
+        return {static_cast<std::byte*>(sodium_malloc(bytes)), wiping_deleter{bytes}};
     }
     static unsigned char* raw(std::byte* at) noexcept {
         return reinterpret_cast<unsigned char*>(at);
@@ -104,7 +104,7 @@ private:
         return reinterpret_cast<const unsigned char*>(at);
     }
 
-    std::shared_ptr<home> home_ = std::make_shared<home>();
+    std::shared_ptr<shared_state> state_ = std::make_shared<shared_state>();
 };
 
 static_assert(explaining_cipher<sodium_cipher>);
@@ -118,18 +118,18 @@ inline result<sodium_cipher> sodium_cipher::from_file(const std::string& path) {
     result<shared_ring> found = read_keys(path);
     if (!found) return found.why();
     sodium_cipher made;
-    made.home_->path = path;
-    made.home_->ring = std::move(*found);
+    made.state_->path = path;
+    made.state_->ring = std::move(*found);
     return made;
 }
 
 inline auto sodium_cipher::read_keys(const std::string& path) -> result<shared_ring> {
     const error no_memory{errc::no_space, 0, "codec::sodium_cipher: no memory for keys"};
     // the extra byte detects an oversized file
-    constexpr std::size_t room = key_file::bytes_max + 1;
-    const secret_bytes text = allocate(room);
+    constexpr std::size_t capacity = key_file::bytes_max + 1;
+    const secret_bytes text = allocate(capacity);
     if (text == nullptr) return no_memory;
-    const auto file = raftkit::detail::read_private_file(path, {text.get(), room});
+    const auto file = raftkit::detail::read_private_file(path, {text.get(), capacity});
     if (!file) return file.why();
     const auto lines = key_file::parse(as_text(byte_span(text.get(), file->bytes)), path);
     if (!lines) return lines.why();
@@ -146,8 +146,8 @@ inline auto sodium_cipher::read_keys(const std::string& path) -> result<shared_r
 }
 
 inline result<void> sodium_cipher::reload() {
-    const std::lock_guard alone(home_->reloading);
-    const std::string& path = home_->path;
+    const std::lock_guard reload_lock(state_->reloading);
+    const std::string& path = state_->path;
     const shared_ring before = keys();
     if (!before->repeatable)
         return raftkit::detail::about({errc::invalid_option, 0, detail::key_file_errors.pipe},
@@ -163,8 +163,8 @@ inline result<void> sodium_cipher::reload() {
         const error changed{errc::invalid_option, 0, detail::key_file_errors.changed_key, each};
         return raftkit::detail::about_numbered(changed, path);
     }
-    const std::lock_guard held(home_->guard);
-    home_->ring = std::move(*now);
+    const std::lock_guard held(state_->guard);
+    state_->ring = std::move(*now);
     return {};
 }
 
@@ -196,7 +196,7 @@ inline error sodium_cipher::refusal(u64 with) const noexcept {
     const bool known = keys()->find(with) != nullptr;
     const char* const why =
         known ? detail::key_file_errors.wrong_key : detail::key_file_errors.missing_key;
-    return raftkit::detail::about_numbered({errc::unauthentic, 0, why, with}, home_->path);
+    return raftkit::detail::about_numbered({errc::unauthentic, 0, why, with}, state_->path);
 }
 
 }  // namespace codec

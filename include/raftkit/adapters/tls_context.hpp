@@ -77,7 +77,9 @@ public:
     SSL_CTX* native() const noexcept { return native_.get(); }
     X509_STORE* trusted() const noexcept { return SSL_CTX_get_cert_store(native_.get()); }
     const std::vector<shared_secret>& secrets() const noexcept { return secrets_; }
-    X509* leaf() const noexcept { return own_ == nullptr ? nullptr : sk_X509_value(own_.get(), 0); }
+    X509* leaf() const noexcept {
+        return own_chain_ == nullptr ? nullptr : sk_X509_value(own_chain_.get(), 0);
+    }
     /// Returns certificate requirements (a `question`) in which only the file name and the option
     /// name for error messages are filled in.
     question asking() const {
@@ -96,15 +98,16 @@ public:
     std::vector<ending> endings() const;
 
 private:
-    std::string take_certificates(const inner::texts& read);
-    void set_rules() noexcept;
-    static inner::handshake& going_on(const SSL* at) noexcept {
+    std::string load_certificates(const inner::texts& read);
+    void configure_protocol() noexcept;
+    static inner::handshake& handshake_of(const SSL* at) noexcept {
         return *static_cast<inner::handshake*>(SSL_get_ex_data(at, 0));
     }
-    static int prefer_quick_groups(SSL* ssl, int*, void*) noexcept;
-    static int verify(X509_STORE_CTX* shown, void*) noexcept;
-    static SSL_TICKET_RETURN take_ticket(SSL* ssl, SSL_SESSION* earlier, const unsigned char*,
-                                         std::size_t, SSL_TICKET_STATUS state, void*) noexcept;
+    static int prefer_fast_groups(SSL* ssl, int*, void*) noexcept;
+    static int verify(X509_STORE_CTX* presented, void*) noexcept;
+    static SSL_TICKET_RETURN check_session_ticket(SSL* ssl, SSL_SESSION* earlier,
+                                                  const unsigned char*, std::size_t,
+                                                  SSL_TICKET_STATUS state, void*) noexcept;
     static int use_secret(SSL* ssl, const EVP_MD*, const unsigned char** name, std::size_t* size,
                           SSL_SESSION** made) noexcept;
     static int find_secret(SSL* ssl, const unsigned char* name, std::size_t size,
@@ -113,7 +116,7 @@ private:
 
     files from_;
     inner::held<SSL_CTX, SSL_CTX_free> native_;
-    inner::held_chain own_, authorities_;
+    inner::held_chain own_chain_, authorities_;
     std::vector<shared_secret> secrets_;
 };
 
@@ -121,15 +124,15 @@ inline std::string context::make(const files& from, const inner::texts& read) {
     from_ = from;
     native_.reset(SSL_CTX_new(TLS_method()));
     if (native_ == nullptr) return "can't initialize OpenSSL. Check OPENSSL_CONF and its providers";
-    set_rules();
-    if (from.secret_file.empty()) return take_certificates(read);
+    configure_protocol();
+    if (from.secret_file.empty()) return load_certificates(read);
     SSL_CTX_set_psk_use_session_callback(native(), &use_secret);
     SSL_CTX_set_psk_find_session_callback(native(), &find_secret);
     const std::string why = inner::read_secrets(read.secrets.text().reveal(), secrets_);
     return why.empty() ? why : from.names.secret_file + (' ' + from.secret_file) + ": " + why;
 }
 
-inline void context::set_rules() noexcept {
+inline void context::configure_protocol() noexcept {
     SSL_CTX* const to = native_.get();
     SSL_CTX_set_min_proto_version(to, from_.for_clients ? TLS1_2_VERSION : TLS1_3_VERSION);
     SSL_CTX_set_security_level(to, std::max(SSL_CTX_get_security_level(to), 2));
@@ -142,7 +145,7 @@ inline void context::set_rules() noexcept {
     // Finite-field groups are excluded, because an unauthenticated client that selects ffdhe8192
     // could block the event loop for 0.1 s.
     SSL_CTX_set1_groups_list(to, from_.for_clients ? "X25519:P-256:P-384" : "X25519:P-256");
-    if (from_.for_clients) SSL_CTX_set_client_hello_cb(to, &prefer_quick_groups, nullptr);
+    if (from_.for_clients) SSL_CTX_set_client_hello_cb(to, &prefer_fast_groups, nullptr);
     // An unexpected EOF is harmless, because the protocols inside TLS detect truncation by length.
     SSL_CTX_set_options(to, SSL_OP_IGNORE_UNEXPECTED_EOF | SSL_OP_NO_RENEGOTIATION |
                                 SSL_OP_CIPHER_SERVER_PREFERENCE);
@@ -152,42 +155,45 @@ inline void context::set_rules() noexcept {
     SSL_CTX_set_max_cert_list(to, 32 << 10);
     SSL_CTX_set_session_cache_mode(to, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_num_tickets(to, from_.for_clients ? 1 : 0);
-    if (from_.for_clients) SSL_CTX_set_session_ticket_cb(to, nullptr, &take_ticket, nullptr);
+    if (from_.for_clients)
+        SSL_CTX_set_session_ticket_cb(to, nullptr, &check_session_ticket, nullptr);
     // Without a session id context, OpenSSL does not resume sessions with a client certificate.
     SSL_CTX_set_session_id_context(to, inner::sessions_name, sizeof inner::sessions_name);
-    const client_certificates asks =
+    const client_certificates requirement =
         from_.for_clients ? from_.auth_clients : client_certificates::yes;
-    const int required = asks == client_certificates::yes ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
+    const int required =
+        requirement == client_certificates::yes ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
     SSL_CTX_set_verify(
-        to, asks == client_certificates::no ? SSL_VERIFY_NONE : SSL_VERIFY_PEER | required,
+        to, requirement == client_certificates::no ? SSL_VERIFY_NONE : SSL_VERIFY_PEER | required,
         nullptr);
     SSL_CTX_set_cert_verify_callback(to, &verify, nullptr);
 }
 
-inline std::string context::take_certificates(const inner::texts& read) {
+inline std::string context::load_certificates(const inner::texts& read) {
     const std::string certificate = from_.names.cert_file + (' ' + from_.cert_file);
     const std::string key_file = from_.names.key_file + (' ' + from_.key_file);
-    std::string why = inner::read_certificates(read.certificate.text().reveal(), own_);
+    std::string why = inner::read_certificates(read.certificate.text().reveal(), own_chain_);
     if (!why.empty()) return certificate + ": " + why;
     inner::held<EVP_PKEY, EVP_PKEY_free> key;
     why = inner::read_key(read.key.text().reveal(), from_, key);
     if (!why.empty()) return key_file + ": " + why;
     // The leaf is the certificate that matches the private key. It need not be the first in the
     // file, because some CAs put their own certificate first.
-    int fits = 0;
-    const int count = sk_X509_num(own_.get());
-    while (fits < count && X509_check_private_key(sk_X509_value(own_.get(), fits), key.get()) != 1)
-        ++fits;
+    int leaf_index = 0;
+    const int count = sk_X509_num(own_chain_.get());
+    while (leaf_index < count &&
+           X509_check_private_key(sk_X509_value(own_chain_.get(), leaf_index), key.get()) != 1)
+        ++leaf_index;
     ERR_clear_error();
-    if (fits == count)
+    if (leaf_index == count)
         return key_file + " is not the key of " + certificate +
                ". Use a matching certificate and key";
-    sk_X509_unshift(own_.get(), sk_X509_delete(own_.get(), fits));
-    bool taken = SSL_CTX_use_certificate(native(), leaf()) == 1 &&
-                 SSL_CTX_use_PrivateKey(native(), key.get()) == 1;
-    for (int at = 1; taken && at < count; ++at)
-        taken = SSL_CTX_add1_chain_cert(native(), sk_X509_value(own_.get(), at)) == 1;
-    if (!taken) {
+    sk_X509_unshift(own_chain_.get(), sk_X509_delete(own_chain_.get(), leaf_index));
+    bool installed = SSL_CTX_use_certificate(native(), leaf()) == 1 &&
+                     SSL_CTX_use_PrivateKey(native(), key.get()) == 1;
+    for (int at = 1; installed && at < count; ++at)
+        installed = SSL_CTX_add1_chain_cert(native(), sk_X509_value(own_chain_.get(), at)) == 1;
+    if (!installed) {
         const char* reason = ERR_reason_error_string(ERR_peek_last_error());
         ERR_clear_error();
         return certificate + " can't be used (" + (reason != nullptr ? reason : "no reason given") +
@@ -205,7 +211,7 @@ inline std::string context::take_certificates(const inner::texts& read) {
 // which the client sent a key share. But P-384 takes 4 ms, twenty times as long as the others, so
 // an extra round trip to request another key share is cheaper. TLS 1.2 handshakes are not changed,
 // because in that version the list of groups also restricts the curves of certificates.
-inline int context::prefer_quick_groups(SSL* ssl, int*, void*) noexcept {
+inline int context::prefer_fast_groups(SSL* ssl, int*, void*) noexcept {
     const unsigned char* list = nullptr;
     std::size_t bytes = 0;
     if (SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_key_share, &list, &bytes) != 1 ||
@@ -220,33 +226,33 @@ inline int context::prefer_quick_groups(SSL* ssl, int*, void*) noexcept {
     return SSL_CLIENT_HELLO_SUCCESS;
 }
 
-inline int context::verify(X509_STORE_CTX* shown, void*) noexcept {
-    const auto* connection =
-        static_cast<SSL*>(X509_STORE_CTX_get_ex_data(shown, SSL_get_ex_data_X509_STORE_CTX_idx()));
-    inner::handshake& going = going_on(connection);
-    if (going.of->secrets_.empty()) {
-        going.found = judge(going.of->trusted(), X509_STORE_CTX_get0_cert(shown),
-                            X509_STORE_CTX_get0_untrusted(shown), going.asked);
+inline int context::verify(X509_STORE_CTX* presented, void*) noexcept {
+    const auto* connection = static_cast<SSL*>(
+        X509_STORE_CTX_get_ex_data(presented, SSL_get_ex_data_X509_STORE_CTX_idx()));
+    inner::handshake& pending = handshake_of(connection);
+    if (pending.of->secrets_.empty()) {
+        pending.found = judge(pending.of->trusted(), X509_STORE_CTX_get0_cert(presented),
+                              X509_STORE_CTX_get0_untrusted(presented), pending.asked);
     } else {
-        going.found = {fault::other_secret,
-                       "it uses a certificate, but this node uses a shared secret. Use the same "
-                       "method on all members",
-                       X509_V_ERR_APPLICATION_VERIFICATION};
+        pending.found = {fault::other_secret,
+                         "it uses a certificate, but this node uses a shared secret. Use the same "
+                         "method on all members",
+                         X509_V_ERR_APPLICATION_VERIFICATION};
     }
-    X509_STORE_CTX_set_error(shown, going.found.code);
-    return going.found ? 0 : 1;
+    X509_STORE_CTX_set_error(presented, pending.found.code);
+    return pending.found ? 0 : 1;
 }
 
 // Ignores a session ticket whose client certificate has expired. A resumed session presents no
 // certificate and receives a new ticket, so it could otherwise outlive its certificate forever. A
 // removed CA needs no check, because a context cannot decrypt the tickets of an earlier context.
-inline SSL_TICKET_RETURN context::take_ticket(SSL* ssl, SSL_SESSION* earlier, const unsigned char*,
-                                              std::size_t, SSL_TICKET_STATUS state,
-                                              void*) noexcept {
+inline SSL_TICKET_RETURN context::check_session_ticket(SSL* ssl, SSL_SESSION* earlier,
+                                                       const unsigned char*, std::size_t,
+                                                       SSL_TICKET_STATUS state, void*) noexcept {
     if (state != SSL_TICKET_SUCCESS && state != SSL_TICKET_SUCCESS_RENEW)
         return SSL_TICKET_RETURN_IGNORE_RENEW;
-    X509* const shown = SSL_SESSION_get0_peer(earlier);
-    if (shown != nullptr && judge_dates(shown, "", going_on(ssl).asked.now))
+    X509* const presented = SSL_SESSION_get0_peer(earlier);
+    if (presented != nullptr && judge_dates(presented, "", handshake_of(ssl).asked.now))
         return SSL_TICKET_RETURN_IGNORE_RENEW;
     return state == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
 }
@@ -255,7 +261,7 @@ inline SSL_SESSION* context::session_of(SSL* ssl, const shared_secret& which) no
     const unsigned char aes_128_gcm_sha256[] = {0x13, 0x01};
     const std::string_view key = which.key.reveal();
     inner::held<SSL_SESSION, SSL_SESSION_free> made(SSL_SESSION_new());
-    const bool whole =
+    const bool is_complete =
         made != nullptr &&
         SSL_SESSION_set1_master_key(made.get(), reinterpret_cast<const unsigned char*>(key.data()),
                                     key.size()) == 1 &&
@@ -263,13 +269,13 @@ inline SSL_SESSION* context::session_of(SSL* ssl, const shared_secret& which) no
         SSL_SESSION_set1_id_context(made.get(), inner::sessions_name,
                                     sizeof inner::sessions_name) == 1 &&
         SSL_SESSION_set_protocol_version(made.get(), TLS1_3_VERSION) == 1;
-    going_on(ssl).used = which;
-    return whole ? made.release() : nullptr;
+    handshake_of(ssl).used = which;
+    return is_complete ? made.release() : nullptr;
 }
 
 inline int context::use_secret(SSL* ssl, const EVP_MD*, const unsigned char** name,
                                std::size_t* size, SSL_SESSION** made) noexcept {
-    const shared_secret& first = going_on(ssl).of->secrets().front();
+    const shared_secret& first = handshake_of(ssl).of->secrets().front();
     *name = reinterpret_cast<const unsigned char*>(first.name.data());
     *size = first.name.size();
     *made = session_of(ssl, first);
@@ -279,7 +285,7 @@ inline int context::use_secret(SSL* ssl, const EVP_MD*, const unsigned char** na
 inline int context::find_secret(SSL* ssl, const unsigned char* name, std::size_t size,
                                 SSL_SESSION** made) noexcept {
     *made = nullptr;
-    for (const shared_secret& each : going_on(ssl).of->secrets()) {
+    for (const shared_secret& each : handshake_of(ssl).of->secrets()) {
         if (each.name == std::string_view(reinterpret_cast<const char*>(name), size))
             *made = session_of(ssl, each);
     }
@@ -309,7 +315,7 @@ inline verdict context::own_fault(const std::string& own_name, i64 now) const {
     asked.as_client = !from_.for_clients;
     asked.name = own_name;
     asked.now = now;
-    if (!from_.for_clients) return judge(trusted(), leaf(), own_.get(), asked);
+    if (!from_.for_clients) return judge(trusted(), leaf(), own_chain_.get(), asked);
     const verdict dates = judge_dates(leaf(), asked.whose, now);
     return dates ? dates : judge_usage(leaf(), asked);
 }
@@ -322,10 +328,10 @@ inline std::vector<ending> context::endings() const {
     ending own{from_.cert_file, inner::expiry_of(leaf())};
     X509* anchor = nullptr;
     X509* link = leaf();
-    for (int steps = sk_X509_num(own_.get()); steps > 0; --steps) {
+    for (int steps = sk_X509_num(own_chain_.get()); steps > 0; --steps) {
         if (anchor == nullptr) anchor = inner::longest_lived_issuer(authorities_.get(), link);
         if (anchor != nullptr && !from_.for_clients) break;
-        link = inner::longest_lived_issuer(own_.get(), link);
+        link = inner::longest_lived_issuer(own_chain_.get(), link);
         // The expiry of a self-signed root is ignored, because a peer verifies against its own copy
         // of the root, not against the copy that this side sends.
         if (link == nullptr || X509_check_issued(link, link) == X509_V_OK) break;

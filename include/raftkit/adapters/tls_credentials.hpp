@@ -26,8 +26,8 @@ class credentials {
 public:
     credentials() : credentials(files{}) {}
     /// Remembers the paths in `from`. The files are not read until load().
-    explicit credentials(files from) : all_(std::make_shared<shared>()) {
-        all_->from = std::move(from);
+    explicit credentials(files from) : shared_(std::make_shared<shared>()) {
+        shared_->from = std::move(from);
     }
 
     /// Reads or rereads the files, and blocks while doing so. Returns an error message, or an empty
@@ -43,28 +43,28 @@ public:
 
     /// Returns the context in use, or null before the first successful load().
     std::shared_ptr<const context> in_force() const {
-        const std::lock_guard<std::mutex> guard(all_->using_it);
-        return all_->now;
+        const std::lock_guard<std::mutex> guard(shared_->context_mutex);
+        return shared_->now;
     }
     /// Returns a counter that increases each time load() installs a new context.
-    u64 generation() const noexcept { return all_->generation.load(std::memory_order_acquire); }
+    u64 generation() const noexcept { return shared_->generation.load(std::memory_order_acquire); }
     /// Returns the number of connections that have failed for the reason `why`.
-    u64 refused(fault why) const noexcept { return all_->refused[static_cast<u8>(why)]; }
+    u64 refused(fault why) const noexcept { return shared_->refused[static_cast<u8>(why)]; }
 
     /// Counts a connection that failed for the reason `why`. tls::session calls this.
-    void count(fault why) const noexcept { ++all_->refused[static_cast<u8>(why)]; }
+    void count(fault why) const noexcept { ++shared_->refused[static_cast<u8>(why)]; }
     /// Sets the DNS name that this node's certificate must have. The transport calls this.
     void set_own_name(std::string name) const {
-        const std::lock_guard<std::mutex> guard(all_->using_it);
-        all_->own_name = std::move(name);
+        const std::lock_guard<std::mutex> guard(shared_->context_mutex);
+        shared_->own_name = std::move(name);
     }
 
 private:
     struct shared {
         files from;
         std::mutex loading;
-        inner::texts read, taken;  // the contents that were last read, and those in use
-        std::mutex using_it;       // never held while a file is read
+        inner::texts read, in_use;  // the contents that were last read, and those in use
+        std::mutex context_mutex;   // never held while a file is read
         std::shared_ptr<const context> now;
         std::string own_name;
         std::atomic<u64> generation{0};
@@ -72,18 +72,18 @@ private:
     };
 
     // Returns an error message if a required file is not configured, or if options conflict.
-    std::string missing() const;
+    std::string check_required_options() const;
     std::string read_files() const;
     std::string own_name() const {
-        const std::lock_guard<std::mutex> guard(all_->using_it);
-        return all_->own_name;
+        const std::lock_guard<std::mutex> guard(shared_->context_mutex);
+        return shared_->own_name;
     }
 
-    std::shared_ptr<shared> all_;
+    std::shared_ptr<shared> shared_;
 };
 
-inline std::string credentials::missing() const {
-    const files& from = all_->from;
+inline std::string credentials::check_required_options() const {
+    const files& from = shared_->from;
     const option_names& names = from.names;
     if (!from.secret_file.empty()) {
         const bool alone = from.cert_file.empty() && from.key_file.empty() && !from.for_clients;
@@ -92,13 +92,13 @@ inline std::string credentials::missing() const {
                            " is only for connections between nodes that have no certificates. " +
                            "Remove either that option or " + names.cert_file;
     }
-    const bool judges = !from.for_clients || from.auth_clients != client_certificates::no;
+    const bool verifies_peers = !from.for_clients || from.auth_clients != client_certificates::no;
     if (from.cert_file.empty())
         return std::string(names.cert_file) + " is missing. Set it to this node's certificate";
     if (from.key_file.empty())
         return std::string(names.key_file) + " is missing. Set it to the private key of " +
                from.cert_file;
-    if (from.ca_file.empty() && judges) {
+    if (from.ca_file.empty() && verifies_peers) {
         return std::string(names.ca_file) +
                " is missing. Set it to the CA that signs the certificates of " +
                (from.for_clients ? "clients, or turn off client certificates" : "the members");
@@ -107,15 +107,15 @@ inline std::string credentials::missing() const {
 }
 
 inline std::string credentials::read_files() const {
-    const files& from = all_->from;
-    std::string why = missing();
+    const files& from = shared_->from;
+    std::string why = check_required_options();
     const auto read = [&](detail::kept_file& into, const char* option, const std::string& path,
                           detail::readers who) {
         if (!why.empty() || path.empty()) return;
         why = into.read(path, who, inner::file_bytes_max);
         if (!why.empty()) why = option + (": " + why);
     };
-    inner::texts& into = all_->read;
+    inner::texts& into = shared_->read;
     read(into.certificate, from.names.cert_file, from.cert_file, detail::readers::anybody);
     read(into.key, from.names.key_file, from.key_file, detail::readers::owner);
     read(into.ca, from.names.ca_file, from.ca_file, detail::readers::anybody);
@@ -124,19 +124,19 @@ inline std::string credentials::read_files() const {
 }
 
 inline std::string credentials::load(i64 now) {
-    const std::lock_guard<std::mutex> one_at_a_time(all_->loading);
+    const std::lock_guard<std::mutex> one_at_a_time(shared_->loading);
     if (std::string why = read_files(); !why.empty()) return why;
     const std::shared_ptr<const context> before = in_force();
-    if (before != nullptr && all_->read == all_->taken) return {};
+    if (before != nullptr && shared_->read == shared_->in_use) return {};
     const auto next = std::make_shared<context>();
-    if (std::string why = next->make(all_->from, all_->read); !why.empty()) return why;
+    if (std::string why = next->make(shared_->from, shared_->read); !why.empty()) return why;
     if (before != nullptr && !before->own_fault(own_name(), now)) {
         if (const verdict wrong = next->own_fault(own_name(), now)) return wrong.text;
     }
-    all_->taken = all_->read;
-    const std::lock_guard<std::mutex> guard(all_->using_it);
-    all_->now = next;
-    all_->generation.fetch_add(1, std::memory_order_release);
+    shared_->in_use = shared_->read;
+    const std::lock_guard<std::mutex> guard(shared_->context_mutex);
+    shared_->now = next;
+    shared_->generation.fetch_add(1, std::memory_order_release);
     return {};
 }
 

@@ -117,14 +117,14 @@ inline std::string read_certificates(std::string_view text, held_chain& into) {
     into.reset(sk_X509_new_null());
     if (from == nullptr || into == nullptr) return "out of memory while reading the file";
     ERR_clear_error();
-    const auto no_terminal = [](char*, int, int, void*) { return -1; };
-    while (X509* next = PEM_read_bio_X509_AUX(from.get(), nullptr, no_terminal, nullptr)) {
+    const auto no_passphrase = [](char*, int, int, void*) { return -1; };
+    while (X509* next = PEM_read_bio_X509_AUX(from.get(), nullptr, no_passphrase, nullptr)) {
         if (sk_X509_push(into.get(), next) == 0) X509_free(next);
     }
-    const bool whole = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
+    const bool reached_end = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
     ERR_clear_error();
     const int count = sk_X509_num(into.get());
-    if (!whole) {
+    if (!reached_end) {
         return "certificate " + std::to_string(count + 1) +
                " in the file is truncated or corrupt. Copy the file again";
     }
@@ -138,12 +138,12 @@ inline std::string read_key(std::string_view text, const files& from,
     const auto reader = reader_of(pem);
     if (reader == nullptr) return "out of memory while reading the file";
     std::string_view passphrase = from.passphrase.reveal();
-    const auto tell = [](char* to, int room, int, void* known) {
+    const auto supply_passphrase = [](char* to, int room, int, void* known) {
         const std::string_view words = *static_cast<std::string_view*>(known);
         return words.empty() ? -1
                              : static_cast<int>(words.copy(to, static_cast<std::size_t>(room)));
     };
-    into.reset(PEM_read_bio_PrivateKey(reader.get(), nullptr, tell, &passphrase));
+    into.reset(PEM_read_bio_PrivateKey(reader.get(), nullptr, supply_passphrase, &passphrase));
     ERR_clear_error();
     if (into != nullptr) return {};
     if (text.find("ENCRYPTED") != text.npos) {

@@ -80,13 +80,13 @@ public:
             return error{errc::invalid_option, 0, detail::tls_errors.peer_name};
         if (try_again <= duration{}) return detail::tls_errors.try_again.with(try_again);
         keys_.set_own_name(name_of(peer_name_, who.self, who.group));
-        seen_ = keys_.generation();
+        seen_generation_ = keys_.generation();
         return {};
     }
     /// Returns whether the credentials were replaced since the previous call or validate().
     bool changed() noexcept {
         const u64 now = keys_.generation();
-        return std::exchange(seen_, now) != now;
+        return std::exchange(seen_generation_, now) != now;
     }
 
 private:
@@ -95,7 +95,7 @@ private:
     credentials keys_;
     std::string peer_name_;
     tls::mode mode_ = mode::plain;
-    u64 seen_ = 0;
+    u64 seen_generation_ = 0;
 };
 
 /// One connection of tls::transport. transport/stream.hpp documents the members of a stream.
@@ -105,7 +105,7 @@ public:
     static constexpr bool secures = true;
 
     void begin(const peers& all, const identity& self, node_id dialled) {
-        all_ = &all;
+        setup_ = &all;
         group_ = self.group;
         dialled_ = bool(dialled);
         tls_ = std::make_unique<session>(all.keys_, dialled_, dialled ? name_for(dialled) : "");
@@ -118,13 +118,13 @@ public:
         // hello. A TLS ClientHello has the first byte of its version here.
         constexpr std::size_t kind_at = 9;
         if (first.size() < session::first_bytes || first[kind_at] != char{1}) return done;
-        if (all_->mode() == mode::both) {
-            first_ = first;
+        if (setup_->mode() == mode::both) {
+            plaintext_prefix_ = first;
             tls_ = nullptr;
             return {};
         }
         tls_->fail({fault::plain, std::string("it uses plain TCP, but ") +
-                                      all_->keys_.in_force()->source().names.only_tls +
+                                      setup_->keys_.in_force()->source().names.only_tls +
                                       " requires TLS. If it is a member, enable TLS on it"});
         return done;
     }
@@ -135,12 +135,15 @@ public:
     bool unsent() const noexcept { return tls_ != nullptr && tls_->unsent(); }
     result<u64> read(const tcp_socket& from, mutable_byte_span into) noexcept {
         if (tls_ != nullptr) return tls_->read(from, into);
-        if (first_.empty()) return receive_some(from, into);
-        const std::size_t given = first_.copy(reinterpret_cast<char*>(into.data()), into.size());
-        first_.erase(0, given);
+        if (plaintext_prefix_.empty()) return receive_some(from, into);
+        const std::size_t given =
+            plaintext_prefix_.copy(reinterpret_cast<char*>(into.data()), into.size());
+        plaintext_prefix_.erase(0, given);
         return u64{given};
     }
-    bool unread() const noexcept { return tls_ != nullptr ? tls_->unread() : !first_.empty(); }
+    bool unread() const noexcept {
+        return tls_ != nullptr ? tls_->unread() : !plaintext_prefix_.empty();
+    }
 
     bool secured() const noexcept { return tls_ != nullptr; }
     bool speaks_for(node_id id) { return tls_ == nullptr || tls_->has_name(name_for(id)); }
@@ -151,13 +154,13 @@ public:
     i64 peer_not_after() const noexcept { return tls_ != nullptr ? tls_->peer_not_after() : 0; }
 
 private:
-    std::string name_for(node_id id) const { return name_of(all_->peer_name_, id, group_); }
+    std::string name_for(node_id id) const { return name_of(setup_->peer_name_, id, group_); }
 
-    const peers* all_ = nullptr;
+    const peers* setup_ = nullptr;
     u64 group_ = 0;
     bool dialled_ = false;
     std::unique_ptr<session> tls_;
-    std::string first_;  // the bytes that were read to detect a plain TCP peer
+    std::string plaintext_prefix_;  // the bytes that were read to detect a plain TCP peer
 };
 
 inline std::optional<tcp_streams::failure> stream::failure() const {
@@ -177,7 +180,7 @@ inline std::optional<tcp_streams::failure> stream::failure() const {
                                              detail::transport_errors.rejected_tls_alert};
     static_assert(std::size(places) == std::size(fault_names));
     const verdict& why = tls_->failure();
-    const bool falls_back = dialled_ && all_->mode() == mode::both;
+    const bool falls_back = dialled_ && setup_->mode() == mode::both;
     return tcp_streams::failure{
         places[static_cast<u8>(why.cause)],
         why.cause == fault::by_peer || (dialled_ && why.cause == fault::plain),

@@ -14,11 +14,11 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 std::string text_of_error(const error& why);
 // Describes the corruption that `where` reports, without naming the component that detected it.
-std::string damage_words(const char* where);
+std::string corruption_text(const char* where);
 // Returns a copy of `text` that lives until the process exits, for an `error::where` string that is
 // built at run time. The copy has at most 399 bytes. Returns "" if the process-wide table of copies
 // already holds 64 other strings, or if its lock cannot be acquired.
-const char* kept_text(std::string_view text) noexcept;
+const char* intern_text(std::string_view text) noexcept;
 }  // namespace detail
 
 /// Returns a message for people that describes `why` and, where possible, a remedy.

@@ -1,7 +1,7 @@
 #pragma once
 // Functions that query the optional capabilities of a component. For most types the answer is a
-// compile-time constant. The type-erased proxies of precompiled mode derive from `stand_in`, and
-// answer at run time for the type that they wrap.
+// compile-time constant. The type-erased proxies of precompiled mode derive from
+// `type_erased_proxy`, and answer at run time for the type that they wrap.
 
 #include <optional>
 
@@ -31,9 +31,9 @@ error check_readable(const snapshot_manifest& of) noexcept {
 
 namespace detail {
 
-struct stand_in {};
+struct type_erased_proxy {};
 template <class T>
-concept stands_for_another = std::is_base_of_v<stand_in, T>;
+concept is_proxy = std::is_base_of_v<type_erased_proxy, T>;
 
 // ---- State machines ----
 
@@ -43,7 +43,7 @@ template <class Machine>
 concept timed_machine = requires { requires Machine::needs_time; };
 template <class Machine>
 constexpr bool needs_time(const Machine& machine) noexcept {
-    if constexpr (stands_for_another<Machine>) {
+    if constexpr (is_proxy<Machine>) {
         return machine.needs_time();
     } else {
         return timed_machine<Machine>;
@@ -59,8 +59,8 @@ template <class Machine>
                  requires { typename std::integral_constant<u32, Machine::commands>; }
 inline constexpr u32 commands_of<Machine> = Machine::commands;
 template <class Machine>
-constexpr u32 commands_known_to(const Machine& machine) noexcept {
-    if constexpr (stands_for_another<Machine>) {
+constexpr u32 command_version_of(const Machine& machine) noexcept {
+    if constexpr (is_proxy<Machine>) {
         return machine.commands_known();
     } else {
         return commands_of<Machine>;
@@ -71,10 +71,10 @@ constexpr u32 commands_known_to(const Machine& machine) noexcept {
 template <class Machine>
 concept keyed_machine = requires { requires Machine::takes_request_keys; };
 template <class Machine>
-concept maybe_keyed = keyed_machine<Machine> || stands_for_another<Machine>;
+concept maybe_keyed = keyed_machine<Machine> || is_proxy<Machine>;
 template <class Machine>
 constexpr bool takes_keys(const Machine& machine) noexcept {
-    if constexpr (stands_for_another<Machine>) {
+    if constexpr (is_proxy<Machine>) {
         return machine.takes_keys();
     } else {
         return keyed_machine<Machine>;
@@ -92,7 +92,7 @@ constexpr const reply_codec* reply_codec_of([[maybe_unused]] const Machine& mach
 }
 template <class Machine>
 constexpr bool can_digest(const Machine& machine) noexcept {
-    if constexpr (stands_for_another<Machine>) {
+    if constexpr (is_proxy<Machine>) {
         return machine.can_digest();
     } else {
         return digesting_machine<Machine>;
@@ -100,7 +100,7 @@ constexpr bool can_digest(const Machine& machine) noexcept {
 }
 template <class Machine>
 constexpr bool keeps_no_state(const Machine& machine) noexcept {
-    if constexpr (stands_for_another<Machine>) {
+    if constexpr (is_proxy<Machine>) {
         return machine.keeps_no_state();
     } else {
         return stateless_machine<Machine>;
@@ -108,7 +108,7 @@ constexpr bool keeps_no_state(const Machine& machine) noexcept {
 }
 template <class Machine>
 constexpr bool restores_in_place(const Machine& machine) noexcept {
-    if constexpr (stands_for_another<Machine>) {
+    if constexpr (is_proxy<Machine>) {
         return machine.restores_in_place();
     } else {
         return in_place_machine<Machine>;
@@ -116,7 +116,7 @@ constexpr bool restores_in_place(const Machine& machine) noexcept {
 }
 template <class Machine>
 constexpr bool is_durable(const Machine& machine) noexcept {
-    if constexpr (stands_for_another<Machine>) {
+    if constexpr (is_proxy<Machine>) {
         return machine.is_durable();
     } else {
         return durable_machine<Machine>;
@@ -124,7 +124,7 @@ constexpr bool is_durable(const Machine& machine) noexcept {
 }
 template <class Machine>
 constexpr bool cuts_log(const Machine& machine) noexcept {
-    if constexpr (stands_for_another<Machine>) {
+    if constexpr (is_proxy<Machine>) {
         return machine.cuts_log();
     } else {
         return log_cutting_machine<Machine>;
@@ -134,14 +134,13 @@ constexpr bool cuts_log(const Machine& machine) noexcept {
 // Requires is_durable(machine).
 template <class Machine>
 log_id durable_index_of(const Machine& machine) noexcept {
-    if constexpr (stands_for_another<Machine> || durable_machine<Machine>)
-        return machine.durable_index();
+    if constexpr (is_proxy<Machine> || durable_machine<Machine>) return machine.durable_index();
     return {};
 }
 // Returns the schema version of the snapshots that the state machine writes.
 template <class Machine>
 u32 schema_written_by(const Machine& machine) noexcept {
-    if constexpr (stands_for_another<Machine>) {
+    if constexpr (is_proxy<Machine>) {
         return machine.schema_written();
     } else if constexpr (versioned_machine<Machine>) {
         return Machine::schema;
@@ -151,7 +150,7 @@ u32 schema_written_by(const Machine& machine) noexcept {
 }
 template <class Machine>
 bool reads_schema(const Machine& machine, u32 schema) noexcept {
-    if constexpr (stands_for_another<Machine>) {
+    if constexpr (is_proxy<Machine>) {
         return machine.reads_schema(schema);
     } else if constexpr (versioned_machine<Machine>) {
         return Machine::reads(schema);
@@ -163,7 +162,7 @@ bool reads_schema(const Machine& machine, u32 schema) noexcept {
 using readable_check = error (*)(const snapshot_manifest&) noexcept;
 template <class Machine>
 readable_check readable_check_of(const Machine& machine) noexcept {
-    if constexpr (stands_for_another<Machine>) {
+    if constexpr (is_proxy<Machine>) {
         return machine.readable_check();
     } else {
         return &check_readable<Machine>;
@@ -176,12 +175,12 @@ readable_check readable_check_of(const Machine& machine) noexcept {
 // these functions are called.
 template <class Image, class Section = section_meta>
 std::optional<Section> section_of(const Image& image) {
-    if constexpr (stands_for_another<Image> || sectioned_image<Image>) return image.section();
+    if constexpr (is_proxy<Image> || sectioned_image<Image>) return image.section();
     return std::nullopt;
 }
 template <class Image, class Position = log_id>
 std::optional<Position> position_of(const Image& image) noexcept {
-    if constexpr (stands_for_another<Image> || positioned_image<Image>) return image.at();
+    if constexpr (is_proxy<Image> || positioned_image<Image>) return image.at();
     return std::nullopt;
 }
 
@@ -189,7 +188,7 @@ std::optional<Position> position_of(const Image& image) noexcept {
 
 template <class Store>
 constexpr bool keeps_metadata_only(const Store& store) noexcept {
-    if constexpr (stands_for_another<Store>) {
+    if constexpr (is_proxy<Store>) {
         return store.keeps_metadata_only();
     } else {
         return metadata_store<Store>;
@@ -200,17 +199,17 @@ constexpr bool keeps_metadata_only(const Store& store) noexcept {
 
 // Returns whether the throttle adapts to the log's sync latency instead of using a fixed rate.
 template <class Throttle>
-constexpr bool spares_log(const Throttle& throttle) noexcept {
-    if constexpr (stands_for_another<Throttle>) {
-        return throttle.spares_log();
+constexpr bool adapts_to_log_latency(const Throttle& throttle) noexcept {
+    if constexpr (is_proxy<Throttle>) {
+        return throttle.adapts_to_log_latency();
     } else {
         return log_watching_throttle<Throttle>;
     }
 }
 template <class Event, class Observer>
-constexpr bool is_heard(const Observer& observer) noexcept {
-    if constexpr (stands_for_another<Observer>) {
-        return observer.template is_heard<Event>();
+constexpr bool observes_event(const Observer& observer) noexcept {
+    if constexpr (is_proxy<Observer>) {
+        return observer.template observes_event<Event>();
     } else {
         return hears<Observer, Event>;
     }

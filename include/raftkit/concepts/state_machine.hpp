@@ -136,11 +136,11 @@ error apply_commands(M& machine, const run_view& commands, reply_sink& replies,
             if (failed != nullptr) *failed = detail::apply_of(what, replies);
         };
         if constexpr (std::is_void_v<decltype(machine.apply(what, replies))>) {
-            detail::call_noting([&] { machine.apply(what, replies); }, note);
+            detail::call_recording_failure([&] { machine.apply(what, replies); }, note);
             return {};
         } else {
-            const error why =
-                detail::call_noting([&] { return machine.apply(what, replies).why(); }, note);
+            const error why = detail::call_recording_failure(
+                [&] { return machine.apply(what, replies).why(); }, note);
             if (why) note();
             return why;
         }

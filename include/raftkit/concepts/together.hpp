@@ -20,7 +20,7 @@ struct diagnose_replacement {
                   "raftkit: replace_state() needs a state machine that can hold a second state in "
                   "addition to its current one; for a state machine that is durable or restores in "
                   "place, create a new cluster with bootstrap_from() instead");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 
 template <class StateMachine, class SnapshotStore, class Policies>
@@ -46,7 +46,7 @@ struct diagnose_together {
         "raftkit: discard_snapshots is only for tests, because the node could not send or install "
         "a snapshot, or restart from one; to use it in a test, add `static constexpr bool "
         "discards_snapshots = true` to the Policies");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 
 }  // namespace detail

@@ -259,10 +259,10 @@ private:
     // consensus/identity.hpp
     bool named_in(const configuration& members) const noexcept;
     bool may_vote() const noexcept;
-    bool waits_to_found() const noexcept;
+    bool waits_to_bootstrap() const noexcept;
     bool may_acknowledge() const noexcept;
     void try_join() noexcept;
-    void note_campaign(node_id by) noexcept;
+    void record_campaign(node_id by) noexcept;
     bool accepts_sender(const envelope& mail) noexcept;
     bool accepts_new_incarnation(const envelope& mail) noexcept;
     bool accepts_other_directory(const envelope& mail) noexcept;
@@ -272,7 +272,7 @@ private:
     void introduce_self() noexcept;
     void handle_introduction(node_id from, const introduce& who) noexcept;
     void answer_introduction_of(node_id from, const introduce& question) noexcept;
-    bool forget_stranger() noexcept;
+    bool evict_oldest_non_member() noexcept;
     void forget_removed() noexcept;
 
     // consensus/receive.hpp

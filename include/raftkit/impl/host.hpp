@@ -120,7 +120,7 @@ result<host_base*> open_typed(open_options& options, Machine& machine, Policies&
         logged_policies logged = add_log(options.node.who.self, options.log, policies);
         return open_typed<Transport>(options, machine, logged, setup...);
     } else {
-        static_assert(diagnose_open<Policies>::said);
+        static_assert(diagnose_open<Policies>::checked);
         using adapted = adapted_machine<Machine>;
         using node_type = node<wal, Transport, adapted, open_store<adapted>, Policies>;
         list_members(options);

@@ -44,14 +44,14 @@ result<host_base*> open_erased(open_options& options, erased_machine machine,
 template <class Machine, class Policies>
 result<host_base*> open_host(open_options& options, Machine& machine, Policies& policies) {
     using adapted = adapted_machine<Machine>;
-    if constexpr (state_machine<Machine>) static_assert(diagnose_state_machine<Machine>::said);
+    if constexpr (state_machine<Machine>) static_assert(diagnose_state_machine<Machine>::checked);
     erased_machine erased{erased_ptr(new adapted(std::move(machine))), &machine_calls_of<adapted>};
     if constexpr (std::is_same_v<Policies, default_policies>) {
         return open_erased(options, std::move(erased), policies);
     } else {
-        static_assert(diagnose_open<Policies>::said);
-        static_assert(diagnose_policies<Policies>::said && diagnose_loop<Policies>::said);
-        static_assert(diagnose_together<adapted, open_store<adapted>, Policies>::said);
+        static_assert(diagnose_open<Policies>::checked);
+        static_assert(diagnose_policies<Policies>::checked && diagnose_loop<Policies>::checked);
+        static_assert(diagnose_together<adapted, open_store<adapted>, Policies>::checked);
         return open_erased(options, std::move(erased), erase_policies(policies));
     }
 }

@@ -25,10 +25,10 @@
 #include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/result.hpp>
+#include <raftkit/io/detail/descriptor_reserve.hpp>
 #include <raftkit/io/detail/direct_io.hpp>
 #include <raftkit/io/detail/file_error.hpp>
 #include <raftkit/io/detail/file_system_kind.hpp>
-#include <raftkit/io/detail/kept_descriptors.hpp>
 #include <raftkit/io/detail/piece_cursor.hpp>
 
 #if defined(__APPLE__)
@@ -116,7 +116,7 @@ public:
         return detail::suits_direct_writes(directory.c_str());
     }
     // Some descriptors of the process are kept for these calls from now on.
-    void keep_descriptors() noexcept { detail::descriptors_for_files.keep(); }
+    void keep_descriptors() noexcept { detail::descriptors_for_files.enable(); }
 
 private:
     static error lost(handle& file, const char* where, u64 detail = 0) noexcept;

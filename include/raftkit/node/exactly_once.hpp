@@ -50,7 +50,7 @@ class exactly_once : public detail::schema_of<Machine> {
     using inner = detail::adapted_machine<Machine>;
     using conversions = detail::reply_conversions<detail::reply_object_of<Machine>>;
     static constexpr bool converts_replies = conversions::form::converted;
-    static_assert(detail::diagnose_state_machine<inner>::said);
+    static_assert(detail::diagnose_state_machine<inner>::checked);
     static_assert(!durable_machine<Machine> && !positioned_image<image_of<inner>>,
                   "raftkit: exactly_once cannot wrap a durable state machine, or one whose images "
                   "define `at`; store a once::table in the state machine's own transactions "
@@ -259,7 +259,7 @@ error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink&
         return {errc::incompatible, 0, detail::request_errors.unknown_header, entry.at.index.value};
     table_.pass_time(entry.unix_ns);
     until_.set(table_.latest_until());
-    const command plain{entry.at, detail::behind_frame(entry.body), entry.unix_ns};
+    const command plain{entry.at, detail::command_after_header(entry.body), entry.unix_ns};
     if (key.session.empty()) return execute(plain);
     const once::decision decision = table_.judge(key);
     if (decision.what == once::verdict::execute) {
@@ -293,7 +293,7 @@ template <class Machine, once::bounds Bounds>
 void exactly_once<Machine, Bounds>::record_results(const run_view& executed,
                                                    const reply_sink& replies) {
     for (const command each : command_range(executed)) {
-        const once::request_key key = detail::key_in_frame(each.body);
+        const once::request_key key = detail::decode_request_key(each.body);
         table_.pass_time(each.unix_ns);
         const index_t at = each.at.index;
         if (key.session.empty()) continue;

@@ -31,10 +31,10 @@ RAFTKIT_NAMESPACE_BEGIN
 /// are listed in docs/reference/node.md.
 template <class Storage, class Transport, class StateMachine, class SnapshotStore, class Policies>
 class node {
-    static_assert(detail::diagnose_parts<Storage, Transport, SnapshotStore>::said);
-    static_assert(detail::diagnose_state_machine<StateMachine>::said);
-    static_assert(detail::diagnose_policies<Policies>::said);
-    static_assert(detail::diagnose_together<StateMachine, SnapshotStore, Policies>::said);
+    static_assert(detail::diagnose_parts<Storage, Transport, SnapshotStore>::checked);
+    static_assert(detail::diagnose_state_machine<StateMachine>::checked);
+    static_assert(detail::diagnose_policies<Policies>::checked);
+    static_assert(detail::diagnose_together<StateMachine, SnapshotStore, Policies>::checked);
     using impl_type = detail::node_impl<Storage, Transport, StateMachine, SnapshotStore, Policies>;
 
 public:
@@ -214,7 +214,7 @@ public:
         static_assert(snapshot_reader<Reader>,
                       "raftkit: the first argument of replace_state() must be a snapshot reader, "
                       "as returned by SnapshotStore::open()");
-        static_assert(detail::diagnose_replacement<StateMachine>::said);
+        static_assert(detail::diagnose_replacement<StateMachine>::checked);
         impl_.replace_state(snapshot, request);
     }
     /// Returns the state machine. Use it only on the apply thread.

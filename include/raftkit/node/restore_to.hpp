@@ -80,7 +80,8 @@ error replay(Store& from, const restore_plan& plan, Machine& into, log_id& reach
 
 template <class Machine, class Store>
 result<log_id> restore_at(Machine& into, Store& from, restore_target target) {
-    static_assert(diagnose_state_machine<Machine>::said && diagnose_snapshot_store<Store>::said);
+    static_assert(diagnose_state_machine<Machine>::checked &&
+                  diagnose_snapshot_store<Store>::checked);
     const result<std::vector<snapshot_manifest>> listing = from.list();
     if (!listing) return listing.why();
     archive_contents all = contents_of(*listing);

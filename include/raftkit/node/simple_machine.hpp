@@ -231,7 +231,7 @@ struct diagnose_simple_machine {
     RAFTKIT_SAY_SIMPLE(!copies || plain || reads,
                        "the state machine's `snapshot` returns a type Copy other than std::string, "
                        "so the state machine needs `static result<Copy> read(byte_source&)`");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 #undef RAFTKIT_SAY_SIMPLE
 
@@ -257,7 +257,7 @@ class simple_adapter : public detail::schema_of<Machine> {
         !state_machine<Machine>,
         "raftkit: the state machine implements both the full interface (state_machine) and the "
         "simple interface (simple_machine); implement only one; see docs/guides/state-machines.md");
-    static_assert(detail::diagnose_machine_extras<Machine>::said);
+    static_assert(detail::diagnose_machine_extras<Machine>::checked);
 
 public:
     using copy = simple_copy_of<Machine>;

@@ -31,7 +31,7 @@ inline constexpr bool runs_in_poll =
     std::is_same_v<std::remove_cvref_t<Executor>, on_loop>;
 template <class Executor>
 constexpr bool applies_in_poll(const Executor& executor) noexcept {
-    if constexpr (stands_for_another<Executor>) {
+    if constexpr (is_proxy<Executor>) {
         return executor.runs_in_poll();
     } else {
         return runs_in_poll<Executor>;
@@ -45,7 +45,7 @@ struct diagnose_loop {
                         inline_executor>,
         "raftkit: with drive::loop, `work_on` must not be inline_executor, because snapshot work "
         "would block the event loop; see docs/guides/threading.md");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 
 }  // namespace detail

@@ -45,7 +45,7 @@ struct request_key {
 
 namespace detail {
 
-inline constexpr u32 keyed_mark = 0x65636e6f;  // "once"
+inline constexpr u32 request_header_magic = 0x65636e6f;  // "once"
 inline constexpr u32 plain_frame_bytes = 8, keyed_fixed_bytes = 32;
 inline constexpr u32 keyed_frame_max = keyed_fixed_bytes + any_member::key_bytes_max;
 
@@ -54,7 +54,7 @@ constexpr u32 frame_bytes_for(std::size_t key_bytes) noexcept {
                           : keyed_fixed_bytes + static_cast<u32>(round_up(key_bytes, 8));
 }
 
-constexpr bool is_sound(const any_member::request_key& key) noexcept {
+constexpr bool is_valid_request_key(const any_member::request_key& key) noexcept {
     return !key.session.empty() && key.session.size() <= any_member::key_bytes_max &&
            key.number != 0 && key.until.ns >= 0;
 }
@@ -62,11 +62,12 @@ constexpr bool is_sound(const any_member::request_key& key) noexcept {
 class command_frame {
 public:
     // Encodes the request id `key` as the header that precedes a command in the log. `key` must
-    // satisfy is_sound(), or have an empty session for a command without a request id.
+    // satisfy is_valid_request_key(), or have an empty session for a command without a request id.
     explicit command_frame(const any_member::request_key& key = {}) noexcept
         : size_(frame_bytes_for(key.session.size())) {
         const u64 flags = (key.in_order ? 1 : 0) | (key.settles ? 2 : 0);
-        store_le(bytes_, keyed_mark | u64{1} << 32 | flags << 40 | u64{key.session.size()} << 48);
+        store_le(bytes_,
+                 request_header_magic | u64{1} << 32 | flags << 40 | u64{key.session.size()} << 48);
         if (key.session.empty()) return;
         store_le(bytes_ + 8, key.number);
         store_le(bytes_ + 16, key.answered);
@@ -83,13 +84,13 @@ private:
 
 // Returns the command in `entry` without its request-id header. read_command_frame() must have
 // accepted `entry`.
-inline byte_span behind_frame(byte_span entry) noexcept {
+inline byte_span command_after_header(byte_span entry) noexcept {
     return entry.subspan(frame_bytes_for(load_le<u8>(entry.data() + 6)));
 }
 
 // Decodes the request id without validation, so `entry` must start with a complete request-id
 // header. The returned session points into `entry`.
-inline any_member::request_key key_in_frame(byte_span entry) noexcept {
+inline any_member::request_key decode_request_key(byte_span entry) noexcept {
     const u8 flags = load_le<u8>(entry.data() + 5), key_bytes = load_le<u8>(entry.data() + 6);
     if (key_bytes == 0) return {};
     return {as_text(entry.subspan(keyed_fixed_bytes, key_bytes)),
@@ -107,13 +108,14 @@ inline bool read_command_frame(byte_span entry, any_member::request_key& key) no
     if (entry.size() < plain_frame_bytes) return false;
     const u64 word = load_le<u64>(entry.data());
     const u64 flags = word >> 40 & 0xff, key_bytes = word >> 48;
-    const bool known = (word & 0xff'ffff'ffff) == (keyed_mark | u64{1} << 32) && flags <= 3;
+    const bool known =
+        (word & 0xff'ffff'ffff) == (request_header_magic | u64{1} << 32) && flags <= 3;
     key = {};
     if (!known || key_bytes == 0) return known && flags == 0;
     if (key_bytes > any_member::key_bytes_max || entry.size() < frame_bytes_for(key_bytes))
         return false;
-    key = key_in_frame(entry);
-    return is_sound(key);
+    key = decode_request_key(entry);
+    return is_valid_request_key(key);
 }
 
 }  // namespace detail

@@ -39,12 +39,12 @@ public:
     /// `members` must not be empty, and its first element is tried first. Set `keyed` if a retry is
     /// harmless, as it is for a read or with a request id. `seed` seeds the jitter of the pauses.
     caller(std::vector<node_id> members, instant deadline, bool keyed, u64 seed)
-        : members_(std::move(members)), deadline_(deadline), keyed_(keyed), random_(seed) {
+        : members_(std::move(members)), deadline_(deadline), idempotent_(keyed), random_(seed) {
         RAFTKIT_ASSERT(!members_.empty());
     }
 
     /// Returns the first attempt.
-    next begin(instant now) const noexcept { return {members_[at_], now}; }
+    next begin(instant now) const noexcept { return {members_[current_], now}; }
     /// Reports the result of the last attempt, and returns the next step. If the member was
     /// unreachable and nothing was sent, pass an error with the code `not_started`.
     next answered(error how, instant now);
@@ -57,69 +57,72 @@ public:
 private:
     static constexpr duration pause_min = milliseconds(10), pause_max = seconds(1);
 
-    next end(outcome how) const noexcept { return {members_[at_], {}, how}; }
+    next finish(outcome how) const noexcept { return {members_[current_], {}, how}; }
     // Ends the request without success. If any attempt might have been executed, the outcome is
     // `unknown`, even if later attempts were rejected.
-    next give_up() const noexcept { return end(in_doubt_ ? outcome::unknown : outcome::not_done); }
-    next follow(node_id leader, instant now);
-    next after_pause(std::size_t members_further, instant now) noexcept;
+    next give_up() const noexcept {
+        return finish(in_doubt_ ? outcome::unknown : outcome::not_done);
+    }
+    next follow_redirect(node_id leader, instant now);
+    next retry_after_backoff(std::size_t members_to_skip, instant now) noexcept;
 
     std::vector<node_id> members_;
     instant deadline_;
-    bool keyed_, in_doubt_ = false;
+    bool idempotent_, in_doubt_ = false;
     prng random_;
-    std::size_t at_ = 0, hints_ = 0;
+    std::size_t current_ = 0, redirects_ = 0;
     duration pause_ = pause_min;
 };
 
 inline next caller::answered(error how, instant now) {
     switch (how.code) {
         case errc::ok:
-        case errc::reply_lost: return end(outcome::done);
+        case errc::reply_lost: return finish(outcome::done);
         // `stale_session` is the verdict of the deduplication table, so it proves that no earlier
         // attempt was executed either.
-        case errc::stale_session: return end(outcome::not_done);
+        case errc::stale_session: return finish(outcome::not_done);
         case errc::outcome_unknown:
             in_doubt_ = true;
-            if (!keyed_ || how.detail == u64(errc::stale_session)) return give_up();
-            return after_pause(how.detail == u64(errc::busy) ? 0 : 1, now);
+            if (!idempotent_ || how.detail == u64(errc::stale_session)) return give_up();
+            return retry_after_backoff(how.detail == u64(errc::busy) ? 0 : 1, now);
         case errc::not_leader:
-            return how.detail != 0 ? follow({how.detail}, now) : after_pause(1, now);
-        case errc::busy: return after_pause(0, now);
+            return how.detail != 0 ? follow_redirect({how.detail}, now)
+                                   : retry_after_backoff(1, now);
+        case errc::busy: return retry_after_backoff(0, now);
         case errc::leader_changed:
         case errc::not_started:
         case errc::stopped:
         case errc::fenced:
         case errc::not_member:
-        case errc::timed_out: return after_pause(1, now);
+        case errc::timed_out: return retry_after_backoff(1, now);
         default: return give_up();
     }
 }
 
 // Follows a redirect to `leader`. Redirects that form a cycle are treated as a temporary failure.
-inline next caller::follow(node_id leader, instant now) {
+inline next caller::follow_redirect(node_id leader, instant now) {
     const auto known = std::find(members_.begin(), members_.end(), leader);
-    const bool circles =
-        leader == members_[at_] || ++hints_ > std::max<std::size_t>(members_.size(), 2);
+    const bool is_cycle =
+        leader == members_[current_] || ++redirects_ > std::max<std::size_t>(members_.size(), 2);
     const bool too_many = known == members_.end() && members_.size() >= 2 * peers_max;
-    if (circles || too_many) return after_pause(1, now);
+    if (is_cycle || too_many) return retry_after_backoff(1, now);
     if (now >= deadline_) return give_up();
-    at_ = static_cast<std::size_t>(known - members_.begin());
-    if (at_ == members_.size()) members_.push_back(leader);
+    current_ = static_cast<std::size_t>(known - members_.begin());
+    if (current_ == members_.size()) members_.push_back(leader);
     return {leader, now};
 }
 
 // Schedules a retry with exponential backoff. The delay is random, between half of the pause and
 // all of it, so that clients do not retry in lockstep.
-inline next caller::after_pause(std::size_t members_further, instant now) noexcept {
+inline next caller::retry_after_backoff(std::size_t members_to_skip, instant now) noexcept {
     if (now >= deadline_) return give_up();
     const auto longest =
         static_cast<u64>(std::exchange(pause_, std::min(pause_ * 2, pause_max)).ns);
     const instant then = now + duration{static_cast<i64>(random_.between(longest / 2, longest))};
     if (then >= deadline_) return give_up();
-    hints_ = 0;
-    at_ = (at_ + members_further) % members_.size();
-    return {members_[at_], then};
+    redirects_ = 0;
+    current_ = (current_ + members_to_skip) % members_.size();
+    return {members_[current_], then};
 }
 
 }  // namespace client

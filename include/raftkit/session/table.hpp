@@ -139,7 +139,7 @@ public:
     /// Records a command that the state machine rejected without a reply. It counts as executed,
     /// and a retry fails with `reply_lost`.
     void executed_without_reply(const request_key& key) {
-        remember(key, raftkit::detail::request_end::reply_lost, {});
+        record_outcome(key, raftkit::detail::request_outcome::reply_lost, {});
     }
     /// A fast path that replaces judge() and executed() for a request that table::forecast has
     /// predicted to be executed. If the request directly follows its session's previous one and has
@@ -148,14 +148,14 @@ public:
     bool executed_alike(const request_key& key, byte_span reply) noexcept {
         return last_ != nullptr && raftkit::detail::same_text(last_session_, key.session) &&
                last_->expires >= key.until + bounds_.window &&
-               last_->prolong(key.number, key.answered, as_text(reply));
+               last_->try_extend_run(key.number, key.answered, as_text(reply));
     }
     /// Passes every stored reply to `rewrite`, which changes it in place and must not enlarge it.
     /// If `rewrite` returns false, the reply is dropped and a retry fails with `reply_lost`.
     void rewrite_replies(bool (*rewrite)(std::string& reply)) {
         for (const auto& expiry : expiries_) {
-            record& one = own_record(expiry.second);
-            change(one, [&] { one.rewrite_replies(rewrite); });
+            record& one = mutable_record(expiry.second);
+            update_record(one, [&] { one.rewrite_replies(rewrite); });
         }
     }
 
@@ -168,15 +168,15 @@ public:
     static result<table> decode(byte_span bytes, const bounds& of);
 
 private:
-    static constexpr u32 expired_an_entry = 4;
-    static constexpr std::size_t replies_when_crowded = 8;
+    static constexpr u32 expirations_per_entry = 4;
+    static constexpr std::size_t replies_when_half_full = 8;
 
     // The size limits that apply as the table fills. At 7/8 of its capacity, the table rejects new
     // sessions. At 15/16, it stores no additional replies or runs (ranges of consecutive requests
     // with the same result). The rest is reserved for attempts that cancel a request
     // (request_key::settles).
-    u64 room_for_sessions() const noexcept { return bounds_.table_bytes / 8 * 7; }
-    u64 room_for_runs() const noexcept { return bounds_.table_bytes / 16 * 15; }
+    u64 bytes_limit_for_sessions() const noexcept { return bounds_.table_bytes / 8 * 7; }
+    u64 bytes_limit_for_runs() const noexcept { return bounds_.table_bytes / 16 * 15; }
     std::size_t runs_max() const noexcept {
         return 2 * std::size_t{bounds_.replies_a_session} + record::runs_prepaid;
     }
@@ -186,22 +186,23 @@ private:
     // Returns the tree node at `link` for modification. Creates it if it is missing, and copies it
     // if a frozen view may share it.
     template <class Node>
-    Node& own(std::shared_ptr<Node>& link) {
+    Node& make_writable(std::shared_ptr<Node>& link) {
         if (link != nullptr && link->generation == generation_) return *link;
         link = link != nullptr ? std::make_shared<Node>(*link) : std::make_shared<Node>();
         link->generation = generation_;
         return *link;
     }
     const record* find(std::string_view session) const noexcept;
-    record& own_record(std::string_view session);
+    record& mutable_record(std::string_view session);
     template <class Change>
-    void change(record& one, Change&& how) {
+    void update_record(record& one, Change&& how) {
         bytes_ -= one.bytes();
         how();
         bytes_ += one.bytes();
     }
-    bool makes_room(record& in, bool settles);
-    void remember(const request_key& key, raftkit::detail::request_end end, byte_span reply);
+    bool make_space_for_run(record& in, bool settles);
+    void record_outcome(const request_key& key, raftkit::detail::request_outcome end,
+                        byte_span reply);
     void drop_expired();
     static std::vector<std::byte> encode(const root* all, log_clock clock);
     bool decode_record(byte_reader& from);
@@ -242,7 +243,7 @@ public:
 private:
     const table* of_;
     log_clock clock_;
-    u64 keyed_ = 0;
+    u64 requests_predicted_ = 0;
     struct session {
         u64 highest = 0;
         std::size_t runs = 0;
@@ -271,27 +272,28 @@ inline auto table::find(std::string_view session) const noexcept -> const record
 
 // Returns the session's record for modification, and creates it if it is missing. The caller must
 // set the expiry of a new record.
-inline auto table::own_record(std::string_view session) -> record& {
+inline auto table::mutable_record(std::string_view session) -> record& {
     if (last_ != nullptr && last_session_ == session) return *last_;
     last_session_ = session;
     std::shared_ptr<record>& link =
-        own(own(root_).buckets[bucket_of(session)]).records[last_session_];
+        make_writable(make_writable(root_).buckets[bucket_of(session)]).records[last_session_];
     if (link == nullptr) bytes_ += record().bytes();
-    last_ = &own(link);
+    last_ = &make_writable(link);
     return *last_;
 }
 
 inline decision table::judge(const request_key& key) {
-    using raftkit::detail::request_end;
-    record* const known = find(key.session) != nullptr ? &own_record(key.session) : nullptr;
+    using raftkit::detail::request_outcome;
+    record* const known = find(key.session) != nullptr ? &mutable_record(key.session) : nullptr;
     u64 answered = std::max<u64>(key.answered, 1);
     if (known != nullptr) {
-        if (answered > known->answered()) change(*known, [&] { known->forget_below(answered); });
+        if (answered > known->answered())
+            update_record(*known, [&] { known->forget_below(answered); });
         answered = known->answered();
         if (const auto* run = known->find(key.number)) {
-            if (run->end == request_end::replied)
+            if (run->end == request_outcome::replied)
                 return {verdict::same_reply, as_bytes(run->reply)};
-            return {run->end == request_end::settled ? verdict::never : verdict::reply_lost};
+            return {run->end == request_outcome::settled ? verdict::never : verdict::reply_lost};
         }
     }
     if (key.number < answered || clock_.now - bounds_.window > key.until)
@@ -302,46 +304,47 @@ inline decision table::judge(const request_key& key) {
         key.number == answered || (known != nullptr && (key.number - 1 == known->highest() ||
                                                         known->find(key.number - 1) != nullptr));
     if (key.in_order && !key.settles && !follows) return {verdict::out_of_order};
-    const u64 room = key.settles ? bounds_.table_bytes : room_for_sessions();
-    if (known != nullptr ? !makes_room(*known, key.settles) : bytes_ + record().bytes() > room)
+    const u64 room = key.settles ? bounds_.table_bytes : bytes_limit_for_sessions();
+    if (known != nullptr ? !make_space_for_run(*known, key.settles)
+                         : bytes_ + record().bytes() > room)
         return {verdict::full};
     if (!key.settles) return {verdict::execute};
-    remember(key, request_end::settled, {});
+    record_outcome(key, request_outcome::settled, {});
     return {verdict::never};
 }
 
 // Drops the oldest replies of the session `in` until it has space for another run (a range of
 // consecutive requests with the same result). Returns whether it now has that space. Adjacent runs
 // without replies merge, so a session without gaps in its request numbers can always continue.
-inline bool table::makes_room(record& in, bool settles) {
+inline bool table::make_space_for_run(record& in, bool settles) {
     const auto fits = [&] {
-        const u64 room = settles ? bounds_.table_bytes : room_for_runs();
+        const u64 room = settles ? bounds_.table_bytes : bytes_limit_for_runs();
         return in.runs().size() < record::runs_prepaid ||
                (in.runs().size() < runs_max() && bytes_ + record::run_bytes <= room);
     };
-    while (!fits() && in.replies() != 0) change(in, [&] { in.lose_oldest_reply(); });
+    while (!fits() && in.replies() != 0) update_record(in, [&] { in.discard_oldest_reply(); });
     return fits();
 }
 
 inline void table::executed(const request_key& key, byte_span reply) {
-    using raftkit::detail::request_end;
+    using raftkit::detail::request_outcome;
     const u64 cost = record::cost_of(reply.size());
     const u64 at_most = bytes_ + record().bytes() + cost;
     const bool kept =
-        reply.size() <= bounds_.reply_bytes && (cost == 0 || at_most <= room_for_runs());
-    remember(key, kept ? request_end::replied : request_end::reply_lost,
-             kept ? reply : byte_span());
+        reply.size() <= bounds_.reply_bytes && (cost == 0 || at_most <= bytes_limit_for_runs());
+    record_outcome(key, kept ? request_outcome::replied : request_outcome::reply_lost,
+                   kept ? reply : byte_span());
 }
 
-inline void table::remember(const request_key& key, raftkit::detail::request_end end,
-                            byte_span reply) {
-    record& one = own_record(key.session);
+inline void table::record_outcome(const request_key& key, raftkit::detail::request_outcome end,
+                                  byte_span reply) {
+    record& one = mutable_record(key.session);
     std::size_t kept = bounds_.replies_a_session;
-    if (bytes_ > bounds_.table_bytes / 2) kept = std::min(kept, replies_when_crowded);
-    change(one, [&] {
+    if (bytes_ > bounds_.table_bytes / 2) kept = std::min(kept, replies_when_half_full);
+    update_record(one, [&] {
         one.forget_below(key.answered);
         one.add(key.number, end, as_text(reply));
-        while (one.replies() > kept) one.lose_oldest_reply();
+        while (one.replies() > kept) one.discard_oldest_reply();
     });
     if (one.expires >= key.until + bounds_.window) return;
     // Extend the expiry a little further than needed, so that the next requests need not update it.
@@ -354,10 +357,10 @@ inline void table::remember(const request_key& key, raftkit::detail::request_end
 // name, so a member that was restored from a snapshot removes the same ones as the other members.
 inline void table::drop_expired() {
     last_ = nullptr;
-    for (u32 left = expired_an_entry; left > 0 && !expiries_.empty(); --left) {
+    for (u32 left = expirations_per_entry; left > 0 && !expiries_.empty(); --left) {
         const auto& [expires, session] = *expiries_.begin();
         if (expires >= clock_.now) return;
-        auto& records = own(own(root_).buckets[bucket_of(session)]).records;
+        auto& records = make_writable(make_writable(root_).buckets[bucket_of(session)]).records;
         bytes_ -= records.extract(session).mapped()->bytes();
         expiries_.erase(expiries_.begin());
     }
@@ -377,11 +380,12 @@ inline bool table::forecast::executes(const request_key& key, i64 stamp) {
     const bounds& limits = of_->bounds_;
     const u64 worst = record().bytes() + record::run_bytes + limits.reply_bytes;
     const bool in_time = clock_.now <= key.until && key.until <= clock_.now + limits.window;
-    if (key.settles || !in_time || of_->bytes_ + ++keyed_ * worst > of_->room_for_sessions())
+    if (key.settles || !in_time ||
+        of_->bytes_ + ++requests_predicted_ * worst > of_->bytes_limit_for_sessions())
         return false;
-    const bool as_before =
+    const bool same_session =
         last_ != nullptr && raftkit::detail::same_text(last_->first, key.session);
-    session& mine = as_before ? last_->second : session_of(key.session);
+    session& mine = same_session ? last_->second : session_of(key.session);
     if (mine.expires < clock_.now) return false;  // the session may have been removed by then
     const instant needed = key.until + limits.window;
     mine.expires = mine.expires == never ? needed : std::max(mine.expires, needed);

@@ -57,24 +57,25 @@ inline std::vector<std::byte> table::encode(const root* all, log_clock clock) {
 }
 
 inline bool table::decode_record(byte_reader& from) {
-    using raftkit::detail::request_end;
+    using raftkit::detail::request_outcome;
     const std::string_view session = as_text(from.take_bytes(from.take_u8()));
     const u64 answered = from.take_u64();
-    if (!from.ok() || answered == 0 || !raftkit::detail::is_sound({session}) ||
+    if (!from.ok() || answered == 0 || !raftkit::detail::is_valid_request_key({session}) ||
         find(session) != nullptr)
         return false;
-    record& one = own_record(session);
+    record& one = mutable_record(session);
     one.expires = {from.take<i64>()};
     expiries_.insert({one.expires, last_session_});
     one.forget_below(answered);
     for (u32 left = from.take_u32(); left > 0 && bytes_ <= bounds_.table_bytes; --left) {
         const u64 first = from.take_u64(), last = from.take_u64();
-        const auto end = static_cast<request_end>(from.take_u8());
+        const auto end = static_cast<request_outcome>(from.take_u8());
         const std::string_view reply = as_text(from.take_bytes(from.take_u32()));
-        const bool sound = first > one.highest() && first <= last && end <= request_end::settled &&
-                           (end == request_end::replied || reply.empty());
+        const bool sound = first > one.highest() && first <= last &&
+                           end <= request_outcome::settled &&
+                           (end == request_outcome::replied || reply.empty());
         if (!from.ok() || !sound) return false;
-        change(one, [&] { one.append({first, last, end, std::string(reply)}); });
+        update_record(one, [&] { one.append({first, last, end, std::string(reply)}); });
     }
     return from.ok();
 }

@@ -9,8 +9,8 @@
 //    +--------------------------------------+----------------+-- saved() ---------+
 //
 // Invariants:
-// - A client's request (a ticket) is either in `waiting_`, for the next capture, or in `sharing_`,
-//   for the running save. Exactly one order::finish_ticket completes it.
+// - A client's request (a ticket) is either in `waiting_`, for the next capture, or in
+//   `sharing_save_`, for the running save. Exactly one order::finish_ticket completes it.
 // - A new snapshot has a higher index than every listed one. Otherwise the save is abandoned.
 //
 // The coordinator follows the calling convention in actions.hpp.
@@ -63,11 +63,12 @@ public:
         };
         waiter.id = {};
         waiter.nothing_new = false;
-        if (closing_) return out.add(order::finish_ticket{&waiter, node_closes()});
+        if (closing_) return out.add(order::finish_ticket{&waiter, closing_error()});
         if (!serving_)
             return refuse(errc::not_started, "snapshot_now: the node does not serve yet");
         // The install is about to replace the state that a save would capture.
-        if (install_->past_return()) return refuse(errc::busy, detail::snapshot_errors.installing);
+        if (install_->is_irreversible())
+            return refuse(errc::busy, detail::snapshot_errors.installing);
         if (phase_ != save_phase::idle && options_.snapshot_on_busy == on_busy::refuse)
             return refuse(errc::busy, detail::snapshot_errors.saving);
         waiting_.push_back(&waiter);
@@ -81,13 +82,13 @@ public:
         // save. A client's request ignores the back-off.
         if (closing_ || newest() >= at_least || now < retry_at_)
             return void(out.next.resume_transfers = true);
-        peers_wait_ = true;
+        peers_waiting_ = true;
         serve_waiting(now, out);
     }
 
     /// Whether the trigger policy may start a save now.
     bool asks_trigger(instant now) const noexcept {
-        if (!serving_ || phase_ != save_phase::idle || blocked()) return false;
+        if (!serving_ || phase_ != save_phase::idle || save_blocked()) return false;
         if (closing_) return !final_save_begun_ && now < close_at_;  // The back-off is ignored.
         const u32 most = options_.snapshot_failures_max;
         return now >= retry_at_ && (most == 0 || counts_.failures < most);
@@ -116,13 +117,13 @@ public:
         // Only the requests that are waiting now can share this capture. A later request may have
         // seen writes that the image lacks. With on_busy::queue, only the first request gets it.
         if (options_.snapshot_on_busy == on_busy::queue && !waiting_.empty()) {
-            sharing_.clear();
-            sharing_.push_back(waiting_.front());
+            sharing_save_.clear();
+            sharing_save_.push_back(waiting_.front());
             waiting_.erase(waiting_.begin());
         } else {
-            sharing_.swap(waiting_);
+            sharing_save_.swap(waiting_);
         }
-        peers_share_ = std::exchange(peers_wait_, false);
+        peers_share_save_ = std::exchange(peers_waiting_, false);
         if (!basis) return end_save(basis.why(), now, out);
 
         const auto drop = [&](error why) {
@@ -134,8 +135,8 @@ public:
             return drop({errc::not_applied, 0, detail::snapshot_errors.image_not_applied,
                          basis->at.index.value});
         if (basis->at.index <= newest()) {  // A stored snapshot already covers the image.
-            nothing_new_at_ = begun_at_;
-            answer_nothing_new(sharing_, out);
+            nothing_new_at_ = applied_at_save_start_;
+            answer_nothing_new(sharing_save_, out);
             return drop({});
         }
 
@@ -174,9 +175,9 @@ public:
         retry_at_ = {};
         backing_off_ = false;
         out.add(order::report_published{published->meta});
-        const u64 trailing = trailing_of(sharing_);
-        for (snapshot_ticket* each : sharing_) each->id = published->meta.id;
-        finish_all(sharing_, {}, out);
+        const u64 trailing = trailing_of(sharing_save_);
+        for (snapshot_ticket* each : sharing_save_) each->id = published->meta.id;
+        finish_all(sharing_save_, {}, out);
         // Compaction and retention rely only on a listing that was read after the publish.
         if (listing != nullptr) {
             out.next.compact.ask(trailing);
@@ -260,7 +261,7 @@ public:
     /// Fails one request with `cancelled`. The save continues.
     void cancel(snapshot_ticket& waiter, snapshot_actions& out) {
         const auto same = [&](const snapshot_ticket* each) { return each == &waiter; };
-        const std::size_t known = waiting_.erase_if(same) + sharing_.erase_if(same);
+        const std::size_t known = waiting_.erase_if(same) + sharing_save_.erase_if(same);
         if (known == 0) return;
         out.add(order::finish_ticket{&waiter, error{errc::cancelled, 0, "snapshot_now"}});
     }
@@ -272,23 +273,23 @@ public:
     void close(instant deadline, snapshot_actions& out) {
         closing_ = true;
         close_at_ = deadline;
-        peers_wait_ = false;
+        peers_waiting_ = false;
         // If a capture is in progress, the waiting requests still share it.
-        if (phase_ != save_phase::capturing) finish_all(waiting_, node_closes(), out);
+        if (phase_ != save_phase::capturing) finish_all(waiting_, closing_error(), out);
     }
 
     /// Fails cancelled and expired requests, ends the back-off after a failed save once it has
     /// elapsed, and cancels the running save at the deadline given to close().
     void advance(instant now, snapshot_actions& out) {
         finish_expired(waiting_, now, out);
-        finish_expired(sharing_, now, out);
+        finish_expired(sharing_save_, now, out);
         if (backing_off_ && now >= retry_at_) {
             backing_off_ = false;
             out.next.trigger = true;
         }
         if (closing_ && now >= close_at_) {
-            finish_all(waiting_, node_closes(), out);
-            if (phase_ != save_phase::publishing) finish_all(sharing_, node_closes(), out);
+            finish_all(waiting_, closing_error(), out);
+            if (phase_ != save_phase::publishing) finish_all(sharing_save_, closing_error(), out);
             cancel_save(out);
         }
     }
@@ -297,7 +298,7 @@ public:
         if (closing_ && !quiet() && !cancelled_ && phase_ != save_phase::publishing)
             first = earliest(first, close_at_);
         for (const snapshot_ticket* each : waiting_) first = earliest(first, each->deadline);
-        for (const snapshot_ticket* each : sharing_) first = earliest(first, each->deadline);
+        for (const snapshot_ticket* each : sharing_save_) first = earliest(first, each->deadline);
         return first;
     }
 
@@ -333,22 +334,22 @@ private:
     static index_t index_of(const kept_snapshots::entry* kept) noexcept {
         return kept != nullptr ? kept->manifest.meta.id.at.index : index_t{};
     }
-    static error node_closes() noexcept {
+    static error closing_error() noexcept {
         return {errc::stopped, 0, "snapshot_now: the node closes"};
     }
-    bool blocked() const noexcept {
-        return replacing_ || blocked_by_install_ || install_->past_return();
+    bool save_blocked() const noexcept {
+        return replacing_ || blocked_by_install_ || install_->is_irreversible();
     }
 
     // Starts a save for the waiting requests and peers, or answers them at once if the newest
     // snapshot already covers the applied index.
     void serve_waiting(instant now, snapshot_actions& out) {
         maybe(now < retry_at_);  // A client's request does not wait for the back-off.
-        if (phase_ != save_phase::idle || blocked()) return;
-        if (waiting_.empty() && !peers_wait_) return;
+        if (phase_ != save_phase::idle || save_blocked()) return;
+        if (waiting_.empty() && !peers_waiting_) return;
         if (applied_ <= newest()) {
             answer_nothing_new(waiting_, out);
-            if (std::exchange(peers_wait_, false)) out.next.resume_transfers = true;
+            if (std::exchange(peers_waiting_, false)) out.next.resume_transfers = true;
             return;
         }
         if (closing_ && now >= close_at_) return;
@@ -359,7 +360,7 @@ private:
         RAFTKIT_ASSERT(phase_ == save_phase::idle);
         phase_ = save_phase::capturing;
         cause_ = cause;
-        begun_at_ = applied_;
+        applied_at_save_start_ = applied_;
         cancelled_ = false;
         out.add(order::capture{});
     }
@@ -383,25 +384,25 @@ private:
     }
 
     // Returns to phase `idle`. After a successful save, the caller must already have completed the
-    // requests in `sharing_`.
+    // requests in `sharing_save_`.
     void end_save(error status, instant now, snapshot_actions& out) {
         phase_ = save_phase::idle;
         saving_ = {};
         cancelled_ = false;
-        RAFTKIT_ASSERT(status || sharing_.empty());
+        RAFTKIT_ASSERT(status || sharing_save_.empty());
         if (status.code == errc::cancelled) {
             // A cancelled save is not a failure. Its requests return to the front of the queue.
             ++counts_.cancelled;
             final_save_begun_ = false;
-            sharing_.append(waiting_.begin(), waiting_.end());
-            waiting_.swap(sharing_);
-            sharing_.clear();
-            if (closing_) finish_all(waiting_, node_closes(), out);
+            sharing_save_.append(waiting_.begin(), waiting_.end());
+            waiting_.swap(sharing_save_);
+            sharing_save_.clear();
+            if (closing_) finish_all(waiting_, closing_error(), out);
         } else if (status) {
             back_off(status, now, out);
-            finish_all(sharing_, status, out);
+            finish_all(sharing_save_, status, out);
         }
-        if (std::exchange(peers_share_, false)) out.next.resume_transfers = true;
+        if (std::exchange(peers_share_save_, false)) out.next.resume_transfers = true;
         out.next.trigger = true;  // The trigger was not consulted during the save.
         serve_waiting(now, out);
     }
@@ -459,8 +460,9 @@ private:
     identity who_;
     kept_snapshots kept_;
     index_t applied_;
-    index_t begun_at_;  // The applied index when the last save began.
-    // The value of `begun_at_` for the last save whose image a stored snapshot already covered.
+    index_t applied_at_save_start_;  // The applied index when the last save began.
+    // The value of `applied_at_save_start_` for the last save whose image a stored snapshot already
+    // covered.
     index_t nothing_new_at_;
     bool serving_ = false, closing_ = false;
     bool final_save_begun_ = false;  // A closing node starts only one save.
@@ -470,9 +472,9 @@ private:
     const char* cause_ = "";
     snapshot_id saving_;
     bool cancelled_ = false;
-    tickets waiting_, sharing_;
-    bool peers_wait_ = false;   // Peers wait for the next capture.
-    bool peers_share_ = false;  // Peers wait for the running save.
+    tickets waiting_, sharing_save_;
+    bool peers_waiting_ = false;     // Peers wait for the next capture.
+    bool peers_share_save_ = false;  // Peers wait for the running save.
 
     bool blocked_by_install_ = false;
     bool replacing_ = false;

@@ -97,7 +97,7 @@ enum class install_phase : u8 {
     committed
 };
 
-constexpr bool may_follow(install_phase next, install_phase now) noexcept {
+constexpr bool is_valid_transition(install_phase next, install_phase now) noexcept {
     using phase = install_phase;
     switch (next) {
         case phase::none: return now != phase::none;
@@ -122,7 +122,7 @@ class install {
 public:
     install_phase phase() const noexcept { return phase_; }
     void enter(install_phase next) noexcept {
-        RAFTKIT_ASSERT(may_follow(next, phase_));
+        RAFTKIT_ASSERT(is_valid_transition(next, phase_));
         phase_ = next;
     }
 
@@ -138,7 +138,7 @@ public:
     }
     /// Whether the install is past the point of no return. From then on, the old state is about to
     /// be replaced and must not be saved in a snapshot.
-    bool past_return() const noexcept { return phase_ >= install_phase::gated; }
+    bool is_irreversible() const noexcept { return phase_ >= install_phase::gated; }
 
 private:
     install_phase phase_ = install_phase::none;

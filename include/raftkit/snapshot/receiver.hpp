@@ -149,7 +149,7 @@ public:
     void handle_chunk(node_id from, const snapshot_piece& got, instant now, snapshot_actions& out) {
         const auto drop = [&] { ++counts_.dropped; };
         const bool may_be_early = phase() <= phase_t::asking || got.id != id();
-        if (may_be_early && early_.size() < options_.snapshot_initial_credit)
+        if (may_be_early && early_chunks_.size() < options_.snapshot_initial_credit)
             return buffer_early_chunk(from, got);
         if (got.digests) return handle_digests(from, got, now, out);
         if (!install_->transferring() || got.id != id()) return drop();
@@ -162,7 +162,7 @@ public:
             slots_, [&](const slot& each) { return each.place.number == place->number; });
         if (at == slots_.end() || at->state != slot::requested) {
             // A duplicate suggests that the request was repeated too early.
-            usual_timeout_ = std::min(usual_timeout_ * 2, timeout_max());
+            base_timeout_ = std::min(base_timeout_ * 2, timeout_max());
             return drop();
         }
         if (from != leader_ && from != at->source) return drop();
@@ -175,9 +175,9 @@ public:
         at->state = slot::buffered;
         if (!at->repeated) {
             const duration waited = now - std::max(at->requested_at, progress_at_);
-            usual_timeout_ = std::max(retry_after_, waited * 2);
+            base_timeout_ = std::max(retry_after_, waited * 2);
         }
-        timeout_ = usual_timeout_;
+        timeout_ = base_timeout_;
         buffered_.push_back(std::move(made));
         progress_at_ = now;
         ++counts_.pieces;
@@ -196,7 +196,7 @@ public:
         job_->running = false;
         job_->bytes = 0;
         if (!job_->status) return run_next_step(now, out);
-        if (job_->status.code == errc::corrupt) distrusted_ = id();
+        if (job_->status.code == errc::corrupt) failed_verification_ = id();
         fail(status_for(job_->status.code), out, job_->status);
     }
 
@@ -208,7 +208,8 @@ public:
         if (needed) {
             install_->enter(phase_t::restoring);
         } else {
-            unsettled_.push_back(id());  // The snapshot is kept like one of this node's own.
+            flagged_installing_.push_back(
+                id());  // The snapshot is kept like one of this node's own.
             end_install(false, out);
         }
         return needed;
@@ -238,10 +239,10 @@ public:
     /// below `stable` loses its `installing` flag.
     void log_reached(index_t stable, snapshot_actions& out) {
         if (phase() == phase_t::committed && stable >= id().at.index) {
-            unsettled_.push_back(id());
+            flagged_installing_.push_back(id());
             end_install(true, out);
         }
-        const std::size_t settled = unsettled_.erase_if([&](snapshot_id each) {
+        const std::size_t settled = flagged_installing_.erase_if([&](snapshot_id each) {
             if (stable < each.at.index) return false;
             out.add(order::settle_snapshot{each});
             return true;
@@ -265,7 +266,7 @@ public:
         RAFTKIT_ASSERT(phase() != phase_t::committed);
         if (phase() >= phase_t::restoring) out.add(order::cancel_restore{});
         if (published && gone.at.index <= commit) {
-            unsettled_.push_back(gone);
+            flagged_installing_.push_back(gone);
         } else if (published && !closing) {
             out.add(order::remove_snapshot{gone});
         }
@@ -289,8 +290,8 @@ public:
     void advance(instant now, snapshot_actions& out) {
         // Drop the chunks that arrived ahead of an offer, unless an offer is being decided.
         if (phase() != phase_t::asking) {
-            counts_.dropped += early_.size();
-            early_.clear();
+            counts_.dropped += early_chunks_.size();
+            early_chunks_.clear();
         }
         if (staged_data_expires_at() <= now) {
             has_staged_data_ = space_ran_out_ = false;
@@ -380,7 +381,7 @@ private:
         already_listed_ = kept.find(id()) != nullptr;
         holders_.clear();
         plan_.clear();
-        if (id() != distrusted_) {
+        if (id() != failed_verification_) {
             holders_ = std::move(offered.holders);
             // A request to a disconnected peer would be lost, which would cost a timeout.
             detail::drop_few(holders_,
@@ -396,13 +397,14 @@ private:
         has_staged_data_ = space_ran_out_ = false;
         chunks_ = transfer_chunks(manifest_.sections, manifest_.chunk_bytes);
         next_chunk_ = chunks_stored_ = bytes_stored_ = 0;
-        timeout_ = usual_timeout_ = retry_after_;
+        timeout_ = base_timeout_ = retry_after_;
         if (chunks_.count() <= credit_) plan_.clear();  // Every chunk is already in flight.
         // The leader sends the first chunks without a request. They get slots too, so that they are
         // requested if they are lost.
-        while (next_chunk_ < std::min(chunks_.count(), credit_) && window_has_room())
+        while (next_chunk_ < std::min(chunks_.count(), credit_) && window_has_space())
             slots_.push_back({chunks_.at(next_chunk_++), leader_, now});
-        job_->wants_leftover = uses_leftovers() && id() != distrusted_ && chunks_.count() > credit_;
+        job_->wants_leftover =
+            uses_leftovers() && id() != failed_verification_ && chunks_.count() > credit_;
         const snapshot_id left = std::exchange(leftover_, {});
         const bool expects_leftover = job_->wants_leftover && left.at.index && left != id();
         if (plan_.empty() && !expects_leftover) fill_window(now, out);
@@ -410,15 +412,15 @@ private:
         // after that job's last step. In that case, cancelled_job_stepped() creates the writer
         // later.
         if (!expects_leftover || cancelled_jobs_.empty()) run_job(command_t::create, out);
-        const detail::lean_vector<early_chunk> early = std::exchange(early_, {});
+        const detail::lean_vector<early_chunk> early = std::exchange(early_chunks_, {});
         for (const early_chunk& each : early) handle_chunk(each.from, each.got, now, out);
     }
 
     void buffer_early_chunk(node_id from, const snapshot_piece& got) {
         buffer keep = got.bytes.size <= chunk_bytes_max_ ? got.bytes.keep() : buffer{};
         if (got.status != errc::ok || !keep.valid()) return void(++counts_.dropped);
-        early_.push_back({from, got, std::move(keep)});
-        early_.back().got.bytes = bytes_view::of(early_.back().keep);
+        early_chunks_.push_back({from, got, std::move(keep)});
+        early_chunks_.back().got.bytes = bytes_view::of(early_chunks_.back().keep);
     }
 
     // ---- The job ----
@@ -577,12 +579,12 @@ private:
         run_job(command_t::publish, out);
     }
 
-    bool window_has_room() const noexcept {
+    bool window_has_space() const noexcept {
         return slots_.size() < options_.snapshot_window_chunks;
     }
 
     void fill_window(instant now, snapshot_actions& out) {
-        while (next_chunk_ < chunks_.count() && window_has_room()) {
+        while (next_chunk_ < chunks_.count() && window_has_space()) {
             const transfer_chunk one = chunks_.at(next_chunk_++);
             if (phase() == phase_t::fetching && job_->holds(one)) {
                 ++chunks_stored_;
@@ -757,23 +759,23 @@ private:
     detail::lean_vector<chunk> buffered_;  // Received, but not yet passed to the job.
     u64 next_chunk_ = 0;                   // The first chunk that has never had a slot.
     u64 chunks_stored_ = 0, bytes_stored_ = 0;
-    instant progress_at_{};   // When a chunk last arrived or a job step last completed.
-    duration timeout_;        // The current request timeout, which each retry doubles.
-    duration usual_timeout_;  // The value to which an arriving chunk resets `timeout_`.
+    instant progress_at_{};  // When a chunk last arrived or a job step last completed.
+    duration timeout_;       // The current request timeout, which each retry doubles.
+    duration base_timeout_;  // The value to which an arriving chunk resets `timeout_`.
 
     // State that outlives an install.
     std::vector<node_id> connected_;
-    detail::lean_vector<early_chunk> early_;
+    detail::lean_vector<early_chunk> early_chunks_;
     // The last snapshot that failed verification. A retry fetches all of its chunks from the
     // leader.
-    snapshot_id distrusted_;
+    snapshot_id failed_verification_;
     // The snapshot that an unfinished install of this process left partly written in the store.
     snapshot_id leftover_;
     bool has_staged_data_ = false;
     bool space_ran_out_ = false;
     detail::lean_vector<detail::owned<job_t>> cancelled_jobs_;  // Waiting for their last step.
     // Received snapshots that the store still flags as `installing`.
-    detail::lean_vector<snapshot_id> unsettled_;
+    detail::lean_vector<snapshot_id> flagged_installing_;
     receive_counts counts_;
 };
 

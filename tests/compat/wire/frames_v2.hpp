@@ -27,7 +27,8 @@ inline std::string command_fields(byte_span entry) {
     if (!detail::read_command_frame(entry, key)) return "; no frame";
     return words("; framed")("session", std::string(key.session))("number", key.number)(
         "answered", key.answered)("until", u64(key.until.ns))("in_order", key.in_order)(
-        "settles", key.settles)("command", std::string(as_text(detail::behind_frame(entry))));
+        "settles", key.settles)("command",
+                                std::string(as_text(detail::command_after_header(entry))));
 }
 
 inline std::string describe(const core::about& m) {

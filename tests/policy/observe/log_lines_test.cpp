@@ -9,9 +9,9 @@
 
 using namespace raftkit;
 using presets::log_lines;
+using testing_support::said;
 using testing_support::errors_read;
 using testing_support::manual_clock;
-using testing_support::said;
 
 namespace {
 

@@ -37,7 +37,7 @@ TEST_CASE("tee hears what any of its observers hears, and nothing else") {
     CHECK(hears<pair, stopped>);
     CHECK_FALSE(hears<pair, compacted>);
     CHECK(event_observer<pair>);
-    CHECK(detail::diagnose_observer<pair>::said);
+    CHECK(detail::diagnose_observer<pair>::checked);
 }
 
 TEST_CASE("tee tells only those who hear the event") {

@@ -29,17 +29,18 @@ inline constexpr u32 md5_sines[64] = {
 };
 
 inline void add_md5_block(md5_sum& sum, const std::byte* block) noexcept {
-    constexpr int turns[4][4] = {{7, 12, 17, 22}, {5, 9, 14, 20}, {4, 11, 16, 23}, {6, 10, 15, 21}};
+    constexpr int rotations[4][4] = {
+        {7, 12, 17, 22}, {5, 9, 14, 20}, {4, 11, 16, 23}, {6, 10, 15, 21}};
     u32 words[16];
     for (std::size_t at = 0; at < 16; ++at) words[at] = load_le<u32>(block + 4 * at);
     auto [a, b, c, d] = sum;
     const auto step = [&](u32 mixed, std::size_t word, std::size_t at) {
-        const u32 turned =
-            std::rotl(a + mixed + md5_sines[at] + words[word % 16], turns[at / 16][at % 4]);
+        const u32 rotated =
+            std::rotl(a + mixed + md5_sines[at] + words[word % 16], rotations[at / 16][at % 4]);
         a = d;
         d = c;
         c = b;
-        b += turned;
+        b += rotated;
     };
     for (std::size_t at = 0; at < 16; ++at) step((b & c) | (~b & d), at, at);
     for (std::size_t at = 16; at < 32; ++at) step((d & b) | (~d & c), 5 * at + 1, at);
@@ -64,15 +65,15 @@ inline md5_sum md5_of(byte_span bytes) noexcept {
 
 // Returns the value of the Content-MD5 header: the 16-byte digest in Base64 (RFC 1864).
 inline std::string content_md5(byte_span bytes) {
-    constexpr char signs[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    constexpr char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     const md5_sum sum = md5_of(bytes);
     const auto byte = [&](std::size_t at) {
         return at < 16 ? sum[at / 4] >> (8 * (at % 4)) & 0xff : 0;
     };
     std::string text;
     for (std::size_t at = 0; at < 16; at += 3) {
-        const u32 three = byte(at) << 16 | byte(at + 1) << 8 | byte(at + 2);
-        for (const int shift : {18, 12, 6, 0}) text += signs[three >> shift & 63];
+        const u32 group = byte(at) << 16 | byte(at + 1) << 8 | byte(at + 2);
+        for (const int shift : {18, 12, 6, 0}) text += alphabet[group >> shift & 63];
     }
     return text.replace(22, 2, "==");
 }

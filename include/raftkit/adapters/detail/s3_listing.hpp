@@ -42,7 +42,7 @@ inline std::optional<std::string_view> xml_element(std::string_view text, std::s
     return xml_element(text, name, at);
 }
 
-inline std::string from_xml(std::string_view text) {
+inline std::string xml_unescape(std::string_view text) {
     constexpr std::pair<std::string_view, char> entities[] = {
         {"&amp;", '&'}, {"&lt;", '<'}, {"&gt;", '>'}, {"&quot;", '"'}, {"&apos;", '\''}};
     std::string plain;
@@ -58,7 +58,7 @@ inline std::string from_xml(std::string_view text) {
 }
 
 // Decodes a key from a listing with `encoding-type=url`, which uses %XX, and + for a space.
-inline std::string from_url(std::string_view text) {
+inline std::string url_decode(std::string_view text) {
     const auto digit = [&](std::size_t at) {
         const std::string_view digits = "0123456789abcdef0123456789ABCDEF";
         const std::size_t found = at < text.size() ? digits.find(text[at]) : digits.npos;
@@ -75,7 +75,7 @@ inline std::string from_url(std::string_view text) {
 }
 
 // Parses one page of a listing. Returns nullopt if `text` is not a complete, valid page.
-inline std::optional<s3_page> s3_page_of(std::string_view text) {
+inline std::optional<s3_page> parse_s3_page(std::string_view text) {
     constexpr std::string_view blank = " \t\r\n";
     const std::size_t end = text.find_last_not_of(blank) + 1, root = text.find("<ListBucketResult");
     const std::size_t declared = text.find("?>"), before = declared == text.npos ? 0 : declared + 2;
@@ -86,10 +86,11 @@ inline std::optional<s3_page> s3_page_of(std::string_view text) {
     const auto truncated = xml_element(text, "IsTruncated");
     if (truncated != "true" && truncated != "false") return std::nullopt;
     page.last = truncated == "false";
-    if (const auto next = xml_element(text, "NextContinuationToken")) page.next = from_xml(*next);
+    if (const auto next = xml_element(text, "NextContinuationToken"))
+        page.next = xml_unescape(*next);
     for (std::size_t at = 0; const auto name = xml_element(text, "Key", at);) {
         if (name->empty()) return std::nullopt;
-        page.names.push_back(from_url(*name));
+        page.names.push_back(url_decode(*name));
     }
     return page;
 }

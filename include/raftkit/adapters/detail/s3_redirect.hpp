@@ -35,14 +35,14 @@ public:
     }
 
 private:
-    struct frees {
+    struct url_deleter {
         void operator()(CURLU* url) const noexcept { curl_url_cleanup(url); }
     };
-    std::unique_ptr<CURLU, frees> url_;
+    std::unique_ptr<CURLU, url_deleter> url_;
 };
 
 // Sorts the query parameters of `url`, as the request signature requires.
-inline std::string with_query_in_order(const std::string& url) {
+inline std::string sort_query_parameters(const std::string& url) {
     const std::size_t mark = url.find('?');
     if (mark == url.npos) return url;
     std::vector<std::string> parts;
@@ -56,18 +56,18 @@ inline std::string with_query_in_order(const std::string& url) {
 
 // Returns the URL to follow when a request for `url` was redirected to `location`. Returns nullopt
 // unless `location` is in the domain of `url`, has the same scheme, and contains no credentials.
-inline std::optional<std::string> s3_redirected(const std::string& url,
-                                                const std::string& location) {
+inline std::optional<std::string> s3_redirect_target(const std::string& url,
+                                                     const std::string& location) {
     const url_parts from(url), to(location);
     std::string domain = from[CURLUPART_HOST];
     const std::size_t amazon = domain.find(".amazonaws.com");
     if (amazon != domain.npos) domain.erase(0, amazon + 1);
     const std::string host = to[CURLUPART_HOST];
-    const bool inside = !domain.empty() && (host == domain || host.ends_with("." + domain));
-    const bool as_safe = to[CURLUPART_SCHEME] == from[CURLUPART_SCHEME];
-    const bool plain = to[CURLUPART_USER].empty() && to[CURLUPART_PASSWORD].empty();
-    if (!inside || !as_safe || !plain) return std::nullopt;
-    return with_query_in_order(location);
+    const bool same_domain = !domain.empty() && (host == domain || host.ends_with("." + domain));
+    const bool same_scheme = to[CURLUPART_SCHEME] == from[CURLUPART_SCHEME];
+    const bool has_no_credentials = to[CURLUPART_USER].empty() && to[CURLUPART_PASSWORD].empty();
+    if (!same_domain || !same_scheme || !has_no_credentials) return std::nullopt;
+    return sort_query_parameters(location);
 }
 
 }  // namespace detail

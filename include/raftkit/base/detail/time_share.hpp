@@ -14,19 +14,19 @@ public:
     // work may run for up to `burst` without a pause.
     constexpr time_share(i64 parts, duration burst) noexcept : parts_(parts), burst_(burst) {}
 
-    bool has_some(instant now) const noexcept { return again() <= now; }
-    // Returns the time from which has_some() is true.
-    instant again() const noexcept { return paid_at_ - burst_ * parts_; }
+    bool has_budget(instant now) const noexcept { return available_at() <= now; }
+    // Returns the time from which has_budget() is true.
+    instant available_at() const noexcept { return repaid_at_ - burst_ * parts_; }
     // Deducts work that began at `from` from the budget. `took` is the work's CPU time, so that the
     // time during which the thread was descheduled does not count.
     void spend(instant from, duration took) noexcept {
-        paid_at_ = (paid_at_ < from ? from : paid_at_) + took * parts_;
+        repaid_at_ = (repaid_at_ < from ? from : repaid_at_) + took * parts_;
     }
 
 private:
     i64 parts_;
     duration burst_;
-    instant paid_at_{};
+    instant repaid_at_{};
 };
 
 }  // namespace detail

@@ -1,6 +1,6 @@
 #pragma once
 // The process-wide table that holds the subjects of recent errors (their file names, addresses or
-// option values), and the strings that kept_text() has copied.
+// option values), and the strings that intern_text() has copied.
 
 #include <atomic>
 #include <cstring>
@@ -58,10 +58,10 @@ public:
 
     // Returns a permanent copy of `text`, or "" if the table is full or locked. A copy is never
     // overwritten, because an error may still point to it.
-    const char* keep(std::string_view text) noexcept {
+    const char* intern(std::string_view text) noexcept {
         if (!try_lock()) return "";
         const char* found = "";
-        for (kept& each : kept_) {
+        for (interned_text& each : interned_) {
             if (each.text[0] == '\0') text.copy(each.text, sizeof each.text - 1);
             if (std::string_view(each.text) != text.substr(0, sizeof each.text - 1)) continue;
             found = each.text;
@@ -72,7 +72,7 @@ public:
     }
 
 private:
-    struct kept {
+    struct interned_text {
         char text[400] = {};
     };
     struct entry {
@@ -100,12 +100,12 @@ private:
     u32 last_id_ = 0;
     std::size_t next_ = 0;
     entry entries_[subjects_kept];
-    kept kept_[subjects_kept];
+    interned_text interned_[subjects_kept];
 };
 
 RAFTKIT_INLINE error_subjects& subjects() noexcept {
-    static constinit error_subjects kept;
-    return kept;
+    static constinit error_subjects interned_text;
+    return interned_text;
 }
 
 RAFTKIT_INLINE error about(error why, std::string_view subject) noexcept {

@@ -182,11 +182,11 @@ private:
 
 RAFTKIT_INLINE std::string text_of_error(const error& why) { return error_text(why).write(); }
 
-RAFTKIT_INLINE const char* kept_text(std::string_view text) noexcept {
-    return subjects().keep(text);
+RAFTKIT_INLINE const char* intern_text(std::string_view text) noexcept {
+    return subjects().intern(text);
 }
 
-RAFTKIT_INLINE std::string damage_words(const char* where) {
+RAFTKIT_INLINE std::string corruption_text(const char* where) {
     const error_lookup found({errc::corrupt, 0, where});
     if (found.cause != nullptr && *found.cause != '\0')
         return std::string(found.cause).append(found.details);

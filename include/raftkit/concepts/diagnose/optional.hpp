@@ -9,7 +9,7 @@
 #include <raftkit/config.hpp>
 
 #define RAFTKIT_HAS_FUNCTION(name) \
-    requires { requires ::raftkit::detail::is_authors_function<decltype(&Part::name)>; }
+    requires { requires ::raftkit::detail::is_user_declared_function<decltype(&Part::name)>; }
 
 // Defines a struct `name` that describes one optional member of the component `who`. `fits` is the
 // member's concept, and `a`, `b` and `c` are likely misspellings of its name.
@@ -44,7 +44,7 @@ namespace detail {
 // Whether a member pointer refers to a function that the component's author wrote. raftkit's own
 // base classes specialize this to false, so that inherited functions cause no warning.
 template <class Pointer>
-inline constexpr bool is_authors_function = std::is_member_function_pointer_v<Pointer>;
+inline constexpr bool is_user_declared_function = std::is_member_function_pointer_v<Pointer>;
 
 template <class... Members>
 struct optional_members {};
@@ -60,7 +60,7 @@ constexpr void warn_of_near_miss() noexcept {
 #pragma GCC diagnostic pop
 
 template <class Part, class... Members>
-constexpr bool said_of_near_misses(optional_members<Members...>) noexcept {
+constexpr bool check_near_misses(optional_members<Members...>) noexcept {
     (warn_of_near_miss<Part, Members>(), ...);
     return true;
 }

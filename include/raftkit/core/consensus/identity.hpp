@@ -53,7 +53,7 @@ inline bool basic_consensus<Unused>::may_vote() const noexcept {
 // bootstrap configuration is never one. If a configuration in its log lists its id, that
 // configuration refers to an earlier data directory.
 template <class Unused>
-inline bool basic_consensus<Unused>::waits_to_found() const noexcept {
+inline bool basic_consensus<Unused>::waits_to_bootstrap() const noexcept {
     const configuration& now = members_.latest();
     return !book_.newcomer && !may_vote() && now.votes(who_.self) &&
            now.find(who_.self)->incarnation == 0 && !is_superseded();
@@ -63,13 +63,13 @@ inline bool basic_consensus<Unused>::waits_to_found() const noexcept {
 // the cluster may in fact be a wiped voter, whose acknowledgements must not count.
 template <class Unused>
 inline bool basic_consensus<Unused>::may_acknowledge() const noexcept {
-    return !waits_to_found();
+    return !waits_to_bootstrap();
 }
 
 template <class Unused>
 inline std::vector<node_id> basic_consensus<Unused>::waits_for() const {
     std::vector<node_id> missing;
-    if (!waits_to_found()) return missing;
+    if (!waits_to_bootstrap()) return missing;
     for (const member& each : members_.latest().members) {
         if (each.id == who_.self || !members_.latest().votes(each.id)) continue;
         const auto answered = [&](const auto& answer) { return answer.first == each.id; };
@@ -83,7 +83,7 @@ inline std::vector<node_id> basic_consensus<Unused>::waits_for() const {
 // term.
 template <class Unused>
 inline void basic_consensus<Unused>::try_join() noexcept {
-    if (!waits_to_found() || !(options_.founds_cluster || founding_seen_)) return;
+    if (!waits_to_bootstrap() || !(options_.founds_cluster || founding_seen_)) return;
     if (!options_.first_start_trusted && !waits_for().empty()) return;
     term_t largest = hard_.term;
     for (const auto& [id, term] : introduced_) largest = std::max(largest, term);
@@ -101,7 +101,7 @@ inline void basic_consensus<Unused>::try_join() noexcept {
 // bootstrap the cluster, or has seen another voter campaign. The campaign therefore proves that the
 // cluster is being bootstrapped, and allows this node to become a founder too.
 template <class Unused>
-inline void basic_consensus<Unused>::note_campaign(node_id by) noexcept {
+inline void basic_consensus<Unused>::record_campaign(node_id by) noexcept {
     if (options_.founds_cluster || !members_.latest().votes(by)) return;
     founding_seen_ = true;
     try_join();
@@ -132,7 +132,7 @@ inline bool basic_consensus<Unused>::forget_first_list() noexcept {
 template <class Unused>
 inline void basic_consensus<Unused>::mark_superseded(node_id reported_by) noexcept {
     if (!running() || is_superseded()) return;
-    if (book_.incarnations.size() >= book_entries_max && !forget_stranger()) return;
+    if (book_.incarnations.size() >= book_entries_max && !evict_oldest_non_member()) return;
     register_directory(who_.self, reported_by.value);
     superseded_ = true;
     become_follower(hard_.term, {});
@@ -146,9 +146,11 @@ inline void basic_consensus<Unused>::mark_superseded(node_id reported_by) noexce
 template <class Unused>
 inline bool basic_consensus<Unused>::membership_is_current() const noexcept {
     const instant since = now_ - options_.election_timeout_min;
-    if (const leader_state* office = leading()) {
-        const auto heard = [&](u8 at) -> u64 { return office->peers[at].heard_at > since ? 1 : 0; };
-        return commit_ >= office->barrier && office->voters.agreed(1, heard) != 0;
+    if (const leader_state* leader_data = leading()) {
+        const auto heard = [&](u8 at) -> u64 {
+            return leader_data->peers[at].heard_at > since ? 1 : 0;
+        };
+        return commit_ >= leader_data->barrier && leader_data->voters.agreed(1, heard) != 0;
     }
     return leader() && heard_ && heard_at_ > since && commit_ >= leaders_commit_ &&
            log_.term_at(commit_) == hard_.term && may_vote();
@@ -177,7 +179,7 @@ template <class Unused>
     // it asks to rejoin after a wipe. A lower incarnation of the same directory is therefore stale.
     if (mail.incarnation < known) return false;
     const bool full = known == 0 && book_.incarnations.size() >= book_entries_max;
-    if (full && !forget_stranger()) return false;
+    if (full && !evict_oldest_non_member()) return false;
     register_directory(mail.peer, mail.incarnation);
     // Forget the peer's replication progress, because its new incarnation may lack entries that the
     // earlier one acknowledged.
@@ -287,7 +289,8 @@ inline void basic_consensus<Unused>::introduce_self() noexcept {
     const std::vector<node_id> missing = waits_for();
     for (const node_id each : missing) send_held(each, now_stamp(), asked);
     const bool recovers = fence_.up() || flow_.machine_lost;
-    const bool asks_leader = recovers || (waits_to_found() && !detail::is_among(leader(), missing));
+    const bool asks_leader =
+        recovers || (waits_to_bootstrap() && !detail::is_among(leader(), missing));
     if (asks_leader && leader() && !leads()) {
         // Keep requesting the snapshot while it is being fetched. Otherwise the leader would stop
         // sending it once this node's log had caught up.
@@ -315,14 +318,14 @@ inline void basic_consensus<Unused>::handle_introduction(node_id from,
     // Ignore an answer that this node does not need. A peer of protocol version 1 sends such an
     // answer because it mistakes this node's version announcement for an introduction. Also, the
     // term in the answer of a removed node must not depose a leader.
-    if (!waits_to_found() && !fence_.up() && !flow_.machine_lost) return;
+    if (!waits_to_bootstrap() && !fence_.up() && !flow_.machine_lost) return;
     if (!outcome) return reject();
     if (who.term > hard_.term) become_follower(who.term, {});
     if (who.last && from == leader() && who.term == hard_.term) {
         fence_.introduced(hard_.term, who.last);
         if (fence_.up()) lift_fence();
     }
-    if (!waits_to_found()) return;
+    if (!waits_to_bootstrap()) return;
     if (*outcome != verdict::registered) return void(forget_first_list());
     if (!members_.latest().votes(from)) return;
     for (auto& [id, term] : introduced_) {
@@ -347,7 +350,7 @@ inline void basic_consensus<Unused>::answer_introduction_of(node_id from,
         if (question.lacks && question.lacks <= log_.last_index()) each->lack(question.lacks);
     }
     touch();
-    if (!may_vote() && !waits_to_found()) return;
+    if (!may_vote() && !waits_to_bootstrap()) return;
     const configuration& now = members_.latest();
     const member* listed = now.find(from);
     const u64 asker = book_.find(from);
@@ -374,7 +377,7 @@ inline void basic_consensus<Unused>::answer_introduction_of(node_id from,
 // can claim any node id. Members, leaving members, the leader and the recipient of this node's vote
 // are never removed.
 template <class Unused>
-inline bool basic_consensus<Unused>::forget_stranger() noexcept {
+inline bool basic_consensus<Unused>::evict_oldest_non_member() noexcept {
     const configuration& now = members_.latest();
     const configuration& before = members_.at(commit_);
     book_order_.erase_if([&](node_id id) { return book_.find(id) == 0; });

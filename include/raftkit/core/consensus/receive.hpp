@@ -55,7 +55,7 @@ inline bool basic_consensus<Unused>::sender_is_ahead(const message& body) const 
 template <class Unused>
 inline void basic_consensus<Unused>::handle_request_vote(node_id from,
                                                          const vote_request& asked) noexcept {
-    note_campaign(from);
+    record_campaign(from);
     vote_reply reply;
     reply.round = asked.round;
     reply.pre = asked.pre;
@@ -142,7 +142,7 @@ template <class Unused>
             if (office->transfer->target == from) end_transfer({});  // it leads: as was asked
         become_follower(term, from);
         timer_.leader_found(now_, options_, random_);
-        note_campaign(from);
+        record_campaign(from);
     }
     return true;
 }

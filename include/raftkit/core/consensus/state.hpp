@@ -255,7 +255,7 @@ inline const core::status& basic_consensus<Unused>::status() const noexcept {
     s.snapshot = newest_ ? newest_->id.at.index : index_t{};
     s.snapshot_term = newest_ ? newest_->id.at.term : term_t{};
     s.joined = may_vote();
-    s.awaits_founding = !options_.founds_cluster && !founding_seen_ && waits_to_found();
+    s.awaits_founding = !options_.founds_cluster && !founding_seen_ && waits_to_bootstrap();
     s.fenced = fence_.up();
     s.needs_install = flow_.machine_lost;
     s.joint = members_.latest().joint;

@@ -18,7 +18,7 @@ public:
     // Reads the file, and blocks while doing so. Returns an error message that names `path`, or an
     // empty string on success.
     [[nodiscard]] std::string read(const std::string& path, readers who, std::size_t bytes_max) {
-        if (once_) return {};
+        if (read_from_pipe_) return {};
         secret all = secret::with_room(bytes_max + 1);
         const result<private_contents> got = read_private_file(path, all.room(), who);
         if (!got) return to_string(got.why());
@@ -28,14 +28,14 @@ public:
                    " KiB. Check that it is the right file";
         }
         text_ = secret(all.reveal());
-        once_ = !got->repeatable;
+        read_from_pipe_ = !got->repeatable;
         return {};
     }
     const secret& text() const noexcept { return text_; }
 
 private:
     secret text_;
-    bool once_ = false;
+    bool read_from_pipe_ = false;
 };
 
 }  // namespace detail

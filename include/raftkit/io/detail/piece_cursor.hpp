@@ -25,25 +25,25 @@ public:
     template <std::size_t Count>
     int fill(std::array<iovec, Count>& vectors) const noexcept {
         std::size_t used = 0;
-        u64 taken = taken_;
-        for (std::size_t i = at_; i < pieces_.size() && used < Count; ++i, taken = 0) {
+        u64 written = written_;
+        for (std::size_t i = at_; i < pieces_.size() && used < Count; ++i, written = 0) {
             if (pieces_[i].empty()) continue;
             // The cast is safe, because writev() only reads the buffers.
-            auto* from = const_cast<std::byte*>(pieces_[i].data()) + taken;
-            vectors[used++] = {from, pieces_[i].size() - static_cast<std::size_t>(taken)};
+            auto* from = const_cast<std::byte*>(pieces_[i].data()) + written;
+            vectors[used++] = {from, pieces_[i].size() - static_cast<std::size_t>(written)};
         }
         return static_cast<int>(used);
     }
     void advance(u64 bytes) noexcept {
         while (bytes > 0) {
-            const u64 left = pieces_[at_].size() - taken_;
+            const u64 left = pieces_[at_].size() - written_;
             if (bytes < left) {
-                taken_ += bytes;
+                written_ += bytes;
                 return;
             }
             bytes -= left;
             ++at_;
-            taken_ = 0;
+            written_ = 0;
             skip_empty();
         }
     }
@@ -55,7 +55,7 @@ private:
 
     std::span<const byte_span> pieces_;
     std::size_t at_ = 0;
-    u64 taken_ = 0;  // the bytes of pieces_[at_] that are already written
+    u64 written_ = 0;  // the bytes of pieces_[at_] that are already written
 };
 
 }  // namespace detail

@@ -36,17 +36,18 @@ inline result<private_contents> read_private_file(const std::string& path, mutab
                                                   readers who = readers::owner) {
     const posix_file file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY));
     if (!file.is_open()) return path_error(io_errors.open, errno, path);
-    struct stat facts {};
-    if (::fstat(file.fd(), &facts) != 0) return path_error(io_errors.open, errno, path);
-    if (S_ISDIR(facts.st_mode))
+    struct stat status {};
+    if (::fstat(file.fd(), &status) != 0) return path_error(io_errors.open, errno, path);
+    if (S_ISDIR(status.st_mode))
         return about({errc::invalid_option, 0, io_errors.is_directory}, path);
-    private_contents made{0, S_ISREG(facts.st_mode)};
+    private_contents made{0, S_ISREG(status.st_mode)};
     // Permissions are not checked for a pipe, which stores nothing, or for a file without a name
     // (memfd_create), which cannot be opened by path.
-    const bool guarded = who == readers::owner && made.repeatable && facts.st_nlink != 0;
-    if (guarded && !is_private(facts.st_mode, facts.st_uid)) {
+    const bool checks_permissions =
+        who == readers::owner && made.repeatable && status.st_nlink != 0;
+    if (checks_permissions && !is_private(status.st_mode, status.st_uid)) {
         std::array<char, 16> mode{};
-        std::snprintf(mode.data(), mode.size(), " (mode %04o)", facts.st_mode & 0777u);
+        std::snprintf(mode.data(), mode.size(), " (mode %04o)", status.st_mode & 0777u);
         return about({errc::invalid_option, 0, io_errors.file_not_private}, path + mode.data());
     }
     while (made.bytes < into.size()) {

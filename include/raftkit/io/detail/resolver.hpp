@@ -40,7 +40,7 @@ public:
     // If `hosts` is null, the system's resolver is used.
     explicit resolver(host_lookup hosts = nullptr) noexcept : hosts_(hosts) {}
     resolver(resolver&&) = delete;
-    ~resolver() { leave(shared_); }
+    ~resolver() { release_state(shared_); }
 
     // Returns a descriptor that is readable when results are ready, or -1 before the first ask().
     int fd() const noexcept { return shared_ == nullptr ? -1 : shared_->wakes.fd(); }
@@ -52,22 +52,22 @@ public:
     lean_vector<owned<answer>> take() noexcept;
 
 private:
-    static constexpr u32 questions_max = 16;
+    static constexpr u32 pending_lookups_max = 16;
 
     // This state is reference-counted, because pending lookups may outlive the resolver.
     struct shared_state {
         waker wakes;
         std::atomic<answer*> answers{nullptr};
-        std::atomic<u32> users{1};  // one for the resolver, plus one per pending lookup
+        std::atomic<u32> references{1};  // one for the resolver, plus one per pending lookup
     };
-    struct question {
+    struct lookup_task {
         shared_state* to;
         host_lookup hosts;
         owned<answer> into;
     };
 
     static void* run(void* with) noexcept;
-    static void leave(shared_state* state) noexcept;
+    static void release_state(shared_state* state) noexcept;
 
     host_lookup hosts_;
     shared_state* shared_ = nullptr;
@@ -80,24 +80,24 @@ inline result<void> resolver::ask(u64 key, const std::string& address) noexcept 
         if (const auto opened = made->wakes.open(); !opened) return opened;
         shared_ = made.release();
     }
-    if (shared_->users.load(std::memory_order_relaxed) > questions_max)
+    if (shared_->references.load(std::memory_order_relaxed) > pending_lookups_max)
         return error{errc::busy, 0, io_errors.resolver_busy};
-    auto lookup = make_owned<question>(
-        question{shared_, hosts_, make_owned<answer>(answer{key, address, {}, {}, nullptr})});
-    shared_->users.fetch_add(1, std::memory_order_relaxed);
-    pthread_attr_t alone;
-    ::pthread_attr_init(&alone);
-    ::pthread_attr_setdetachstate(&alone, PTHREAD_CREATE_DETACHED);
+    auto lookup = make_owned<lookup_task>(
+        lookup_task{shared_, hosts_, make_owned<answer>(answer{key, address, {}, {}, nullptr})});
+    shared_->references.fetch_add(1, std::memory_order_relaxed);
+    pthread_attr_t attributes;
+    ::pthread_attr_init(&attributes);
+    ::pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
     sigset_t all, before;
     sigfillset(&all);  // Unqualified, because it is a macro on macOS.
     // Block all signals in the new thread, so that they reach the application's own threads.
     ::pthread_sigmask(SIG_SETMASK, &all, &before);
     pthread_t id{};
-    const int failure = ::pthread_create(&id, &alone, &resolver::run, lookup.get());
+    const int failure = ::pthread_create(&id, &attributes, &resolver::run, lookup.get());
     ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
-    ::pthread_attr_destroy(&alone);
+    ::pthread_attr_destroy(&attributes);
     if (failure != 0) {
-        leave(shared_);
+        release_state(shared_);
         return error{errc::busy, failure, io_errors.thread_start};
     }
     (void)lookup.release();  // the thread owns it now
@@ -105,7 +105,7 @@ inline result<void> resolver::ask(u64 key, const std::string& address) noexcept 
 }
 
 inline void* resolver::run(void* with) noexcept {
-    const owned<question> lookup(static_cast<question*>(with));
+    const owned<lookup_task> lookup(static_cast<lookup_task*>(with));
     answer& made = *lookup->into;
     auto found = addresses_of(made.address, lookup->hosts);
     if (found) {
@@ -120,7 +120,7 @@ inline void* resolver::run(void* with) noexcept {
     }
     (void)lookup->into.release();  // The list `to.answers` owns the answer now.
     to.wakes.wake();
-    leave(&to);
+    release_state(&to);
     return nullptr;
 }
 
@@ -136,8 +136,8 @@ inline lean_vector<owned<resolver::answer>> resolver::take() noexcept {
     return taken;
 }
 
-inline void resolver::leave(shared_state* state) noexcept {
-    if (state == nullptr || state->users.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
+inline void resolver::release_state(shared_state* state) noexcept {
+    if (state == nullptr || state->references.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
     for (answer* left = state->answers.load(std::memory_order_acquire); left != nullptr;) {
         const owned<answer> gone(left);
         left = gone->next;

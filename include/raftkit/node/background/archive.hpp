@@ -39,7 +39,7 @@ using archive_work_owner = std::unique_ptr<archive_work, void (*)(archive_work*)
 
 template <class Archive>
 archive_numbers numbers_of(const Archive& archive) noexcept {
-    if constexpr (stands_for_another<Archive>) {
+    if constexpr (is_proxy<Archive>) {
         return {archive.every(), archive.piece_bytes()};
     } else {
         return {archive.every, archive.piece_bytes};
@@ -48,11 +48,11 @@ archive_numbers numbers_of(const Archive& archive) noexcept {
 // Null: a stand-in's policies have no archive.
 template <class Archive, class Store>
 archive_work_owner make_archive_work(Archive& archive, Store& from, completion_port to) {
-    if constexpr (stands_for_another<Archive>) {
+    if constexpr (is_proxy<Archive>) {
         return archive.template make_work<archive_work_owner>(from.files(), to);
     } else {
         using into = bare<decltype((archive.store))>;
-        static_assert(diagnose_snapshot_store<into>::said);
+        static_assert(diagnose_snapshot_store<into>::checked);
         using job = archive_job<into, Store>;
         return {new job(archive.store, from, to),
                 [](archive_work* made) noexcept { delete static_cast<job*>(made); }};
@@ -262,7 +262,7 @@ template <class Parts>
 void log_archiver<Parts>::stop() noexcept {
     if (std::exchange(stopped_, true)) return;
     job_->cancel();
-    if (!job_->running && job_->holds_some) run(job_->command);
+    if (!job_->running && job_->has_open_writer) run(job_->command);
 }
 
 template <class Parts>
@@ -291,7 +291,7 @@ void log_archiver<Parts>::failed(error why) noexcept {
 template <class Parts>
 bool log_archiver<Parts>::stepped() noexcept {
     job_->running = false;
-    if (stopped_ && !job_->status && job_->holds_some) {  // it was on its way when we stopped
+    if (stopped_ && !job_->status && job_->has_open_writer) {  // it was on its way when we stopped
         run(job_->command);
         return false;
     }

@@ -106,7 +106,7 @@ struct replace_job_from : replace_job<Machine> {
         }
     }
     // The caller keeps his reader until the end, but no stand-in of it.
-    static constexpr bool holds = detail::stands_for_another<Reader>;
+    static constexpr bool holds = detail::is_proxy<Reader>;
     using held = std::conditional_t<holds, Reader, Reader*>;
     static held taken(Reader& from) noexcept {
         if constexpr (holds) {

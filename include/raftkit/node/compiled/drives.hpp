@@ -72,7 +72,7 @@ namespace drive {
 template <class Node>
     requires detail::has_erased_node<Node>
 class loop<Node> : public detail::erased_loop {
-    static_assert(detail::diagnose_loop<typename Node::policies_type>::said);
+    static_assert(detail::diagnose_loop<typename Node::policies_type>::checked);
 
 public:
     explicit loop(Node& driven) : erased_loop(detail::node_access::impl(driven)) {}

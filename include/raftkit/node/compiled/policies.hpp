@@ -94,7 +94,7 @@ struct policy_calls {
 
 // ---- The proxies, which the node uses in place of the policies ----
 
-struct policy_proxy : stand_in {
+struct policy_proxy : type_erased_proxy {
     void* policies;
     const policy_calls* calls;
 };
@@ -128,7 +128,7 @@ struct throttle_proxy : policy_proxy {
     void log_synced(duration took, instant now) noexcept {
         if (calls->log_synced) calls->log_synced(policies, took, now);
     }
-    bool spares_log() const noexcept { return calls->log_synced != nullptr; }
+    bool adapts_to_log_latency() const noexcept { return calls->log_synced != nullptr; }
 };
 struct conflict_proxy : policy_proxy {
     clash_verdict decide(const install_clash& clash) const noexcept {
@@ -152,12 +152,12 @@ struct work_on_proxy : policy_proxy {
 };
 struct observer_proxy : policy_proxy {
     template <class Event>
-    bool is_heard() const noexcept {
+    bool observes_event() const noexcept {
         return (calls->event_mask >> event_index<Event> & 1) != 0;
     }
     template <class Event>
     void on(const Event& payload) noexcept {
-        if (is_heard<Event>()) calls->notify(policies, event_index<Event>, &payload);
+        if (observes_event<Event>()) calls->notify(policies, event_index<Event>, &payload);
     }
 };
 

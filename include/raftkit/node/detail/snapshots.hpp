@@ -396,7 +396,7 @@ private:
 
     // Free disk space is measured only if the observer handles the `disk_measured` event.
     bool measures_disk() const noexcept {
-        return measured_store<store> && is_heard<disk_measured>(parts_.policies.observer) &&
+        return measured_store<store> && observes_event<disk_measured>(parts_.policies.observer) &&
                !shared_.closing();
     }
 

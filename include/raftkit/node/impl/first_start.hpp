@@ -79,7 +79,7 @@ RAFTKIT_INLINE std::string cluster_id_in_hex(u64 cluster) {
 RAFTKIT_INLINE error explain_first_start(error why, const node_status& now) noexcept {
     if (why.code != errc::not_leader || why.detail != 0) return why;
     const std::string text = first_start_where(now, {});
-    if (!text.empty()) why.where = kept_text(text);
+    if (!text.empty()) why.where = intern_text(text);
     return why;
 }
 

@@ -119,11 +119,11 @@ typed_node<Storage, Transport, StateMachine, SnapshotStore, Policies>::~typed_no
 
 template <class Storage, class Transport, class SnapshotStore>
 struct diagnose_typed_parts {
-    static_assert(diagnose_storage<Storage>::said);
-    static_assert(diagnose_transport<Transport>::said);
-    static_assert(diagnose_snapshot_store<SnapshotStore>::said);
-    static_assert(diagnose_owned_store<SnapshotStore>::said);
-    static constexpr bool said = true;
+    static_assert(diagnose_storage<Storage>::checked);
+    static_assert(diagnose_transport<Transport>::checked);
+    static_assert(diagnose_snapshot_store<SnapshotStore>::checked);
+    static_assert(diagnose_owned_store<SnapshotStore>::checked);
+    static constexpr bool checked = true;
 };
 
 #if RAFTKIT_BODIES

@@ -162,7 +162,7 @@ inline const char* text_of_plan(const core::start_plan& plan) {
         text.append(", term ").append(std::to_string(plan.seen.value));
         text.append(" instead of ").append(std::to_string(plan.known.value));
     }
-    const char* const kept = kept_text(text.append(")"));
+    const char* const kept = intern_text(text.append(")"));
     return *kept != '\0' ? kept : plan.why;
 }
 }  // namespace detail

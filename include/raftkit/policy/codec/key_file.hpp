@@ -41,48 +41,48 @@ public:
     static result<std::vector<key_line>> parse(std::string_view text, const std::string& path);
 
 private:
-    static result<key_line> key_in(std::string_view line, u32 number) noexcept;
-    static error wrong(const char* why) noexcept { return {errc::invalid_option, 0, why}; }
+    static result<key_line> parse_line(std::string_view line, u32 number) noexcept;
+    static error invalid(const char* why) noexcept { return {errc::invalid_option, 0, why}; }
 };
 
 inline result<std::vector<key_line>> key_file::parse(std::string_view text,
                                                      const std::string& path) {
     using raftkit::detail::about;
-    if (text.size() > bytes_max) return about(wrong(detail::key_file_errors.too_large), path);
+    if (text.size() > bytes_max) return about(invalid(detail::key_file_errors.too_large), path);
     if (text.find('\0') != text.npos)  // probably UTF-16, where every other byte is NUL
-        return about(wrong(detail::key_file_errors.not_text), path);
+        return about(invalid(detail::key_file_errors.not_text), path);
     std::vector<key_line> keys;
     for (u32 number = 1; !text.empty(); ++number) {
         const std::string_view line = raftkit::detail::take_entry(text);
         if (line.empty()) continue;
-        const result<key_line> next = key_in(line, number);
+        const result<key_line> next = parse_line(line, number);
         if (!next) return about(next.why(), path + ", line " + std::to_string(number));
         for (const key_line& each : keys) {
             if (each.id != next->id) continue;
             const std::string both = std::to_string(each.line) + " and " + std::to_string(number);
-            return about(wrong(detail::key_file_errors.duplicate_id), path + ", lines " + both);
+            return about(invalid(detail::key_file_errors.duplicate_id), path + ", lines " + both);
         }
         keys.push_back(*next);
     }
-    if (keys.empty()) return about(wrong(detail::key_file_errors.empty), path);
+    if (keys.empty()) return about(invalid(detail::key_file_errors.empty), path);
     return keys;
 }
 
-inline result<key_line> key_file::key_in(std::string_view line, u32 number) noexcept {
+inline result<key_line> key_file::parse_line(std::string_view line, u32 number) noexcept {
     using raftkit::detail::trimmed;
     const std::size_t colon = line.find(':');
-    if (colon == line.npos) return wrong(detail::key_file_errors.no_colon);
+    if (colon == line.npos) return invalid(detail::key_file_errors.no_colon);
     const std::string_view id = trimmed(line.substr(0, colon));
     key_line made{0, trimmed(line.substr(colon + 1)), number};
     if (id.empty() || id.size() > id_digits_max || id.find_first_not_of("0123456789") != id.npos)
-        return wrong(detail::key_file_errors.bad_id);
+        return invalid(detail::key_file_errors.bad_id);
     std::from_chars(id.data(), id.data() + id.size(), made.id);
     // A second colon results from appending with `>>` to a file that lacks a final newline.
-    if (made.digits.find(':') != line.npos) return wrong(detail::key_file_errors.two_colons);
+    if (made.digits.find(':') != line.npos) return invalid(detail::key_file_errors.two_colons);
     if (made.digits.find_first_not_of("0123456789abcdefABCDEF") != line.npos)
-        return wrong(detail::key_file_errors.not_hex);
-    if (made.digits.size() < key_digits) return wrong(detail::key_file_errors.short_key);
-    if (made.digits.size() > key_digits) return wrong(detail::key_file_errors.long_key);
+        return invalid(detail::key_file_errors.not_hex);
+    if (made.digits.size() < key_digits) return invalid(detail::key_file_errors.short_key);
+    if (made.digits.size() > key_digits) return invalid(detail::key_file_errors.long_key);
     return made;
 }
 

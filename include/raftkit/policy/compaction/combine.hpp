@@ -20,7 +20,7 @@ constexpr bool keeps_for_ever() noexcept {
 }
 template <class Policy>
 constexpr bool keeps_for_ever(const Policy& policy) noexcept {
-    if constexpr (raftkit::detail::stands_for_another<Policy>) {
+    if constexpr (raftkit::detail::is_proxy<Policy>) {
         return policy.keeps_for_ever();
     } else {
         return keeps_for_ever<Policy>();

@@ -41,43 +41,46 @@ constexpr duration next_pause(duration last, duration quiet) noexcept {
 }  // namespace log_text
 
 RAFTKIT_INLINE void log_lines::on(const role_changed& now) noexcept {
-    if (now.why) say(level::problems, 0, "stepped down as leader: %s", to_string(now.why).c_str());
-    say(level::all, 0, "role=%s term=%llu leader=%llu", name_of(now.role),
-        log_text::n(now.term.value), log_text::n(now.leader.value));
+    if (now.why)
+        log_line(level::problems, 0, "stepped down as leader: %s", to_string(now.why).c_str());
+    log_line(level::all, 0, "role=%s term=%llu leader=%llu", name_of(now.role),
+             log_text::n(now.term.value), log_text::n(now.leader.value));
 }
 RAFTKIT_INLINE void log_lines::on(const prepare_failed& now) noexcept {
-    say(level::problems, log_text::key_of('p'),
+    log_line(
+        level::problems, log_text::key_of('p'),
         "cannot create the next log file, failed_attempts=%llu: free some space on the log's disk",
         log_text::n(now.count));
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_begun& now) noexcept {
-    say(level::all, 0, "snapshot started index=%llu cause=%s", log_text::n(now.at.index.value),
-        now.cause);
+    log_line(level::all, 0, "snapshot started index=%llu cause=%s", log_text::n(now.at.index.value),
+             now.cause);
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_published& now) noexcept {
-    say(level::all, 0, "snapshot published index=%llu bytes=%llu %s",
-        log_text::n(now.id.at.index.value), log_text::n(now.bytes),
-        now.origin == snapshot_origin::captured ? "saved" : "received");
+    log_line(level::all, 0, "snapshot published index=%llu bytes=%llu %s",
+             log_text::n(now.id.at.index.value), log_text::n(now.bytes),
+             now.origin == snapshot_origin::captured ? "saved" : "received");
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_progress& now) noexcept {
-    if (now.took < long_snapshot) return;
+    if (now.took < progress_logged_after) return;
     char with[40] = "";
     if (now.peer) {
         std::snprintf(with, sizeof with, now.use == bulk_use::send ? " to=%llu" : " from=%llu",
                       log_text::n(now.peer.value));
     }
     if (now.waits) {
-        return say(level::problems, log_text::key_of('q', now.peer.value, now.waits.where),
-                   "snapshot transfer is queued index=%llu%s seconds=%.0f: %s",
-                   log_text::n(now.id.at.index.value), with, log_text::in_seconds(now.took),
-                   to_string(now.waits).c_str());
+        return log_line(level::problems, log_text::key_of('q', now.peer.value, now.waits.where),
+                        "snapshot transfer is queued index=%llu%s seconds=%.0f: %s",
+                        log_text::n(now.id.at.index.value), with, log_text::in_seconds(now.took),
+                        to_string(now.waits).c_str());
     }
-    say(level::all, 0, "snapshot in progress use=%s index=%llu%s bytes=%llu of=%llu seconds=%.0f",
-        name_of(now.use), log_text::n(now.id.at.index.value), with, log_text::n(now.bytes),
-        log_text::n(now.bytes_total), log_text::in_seconds(now.took));
+    log_line(level::all, 0,
+             "snapshot in progress use=%s index=%llu%s bytes=%llu of=%llu seconds=%.0f",
+             name_of(now.use), log_text::n(now.id.at.index.value), with, log_text::n(now.bytes),
+             log_text::n(now.bytes_total), log_text::in_seconds(now.took));
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_failed& now) noexcept {
-    const bool gave_way = now.why.code == errc::cancelled;
+    const bool cancelled = now.why.code == errc::cancelled;
     char with[100] = "";
     if (now.peer && now.use == bulk_use::send) {
         std::snprintf(with, sizeof with, " to=%llu", log_text::n(now.peer.value));
@@ -86,67 +89,70 @@ RAFTKIT_INLINE void log_lines::on(const snapshot_failed& now) noexcept {
                       log_text::n(now.peer.value), log_text::n(now.bytes),
                       log_text::n(now.bytes_total));
     }
-    say(gave_way ? level::all : level::problems, log_text::key_of('s', 0, now.why.where),
-        "snapshot failed index=%llu%s why=%s: %s", log_text::n(now.at.index.value), with,
-        name_of(now.why.code), to_string(now.why).c_str());
+    log_line(cancelled ? level::all : level::problems, log_text::key_of('s', 0, now.why.where),
+             "snapshot failed index=%llu%s why=%s: %s", log_text::n(now.at.index.value), with,
+             name_of(now.why.code), to_string(now.why).c_str());
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_shipped& now) noexcept {
     const unsigned long long index = log_text::n(now.id.at.index.value);
     const unsigned long long to = log_text::n(now.to.value);
     if (now.status == install_status::installed)
-        return say(level::all, 0, "snapshot sent index=%llu to=%llu", index, to);
+        return log_line(level::all, 0, "snapshot sent index=%llu to=%llu", index, to);
     const bool needless =
         now.status == install_status::already_have || now.status == install_status::stale;
     if (needless) return;
-    say(level::problems, log_text::key_of('h', now.to.value),
+    log_line(
+        level::problems, log_text::key_of('h', now.to.value),
         "snapshot not installed index=%llu to=%llu bytes=%llu why=%s: node %llu did not install "
         "the snapshot. Check its log output for the cause, such as a full disk",
         index, to, log_text::n(now.bytes), name_of(now.status), to);
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_restored& now) noexcept {
-    say(level::all, 0, "snapshot restored index=%llu", log_text::n(now.id.at.index.value));
+    log_line(level::all, 0, "snapshot restored index=%llu", log_text::n(now.id.at.index.value));
 }
 RAFTKIT_INLINE void log_lines::on(const compacted& now) noexcept {
-    say(level::all, 0, "log compacted first=%llu", log_text::n(now.first.value));
+    log_line(level::all, 0, "log compacted first=%llu", log_text::n(now.first.value));
 }
 RAFTKIT_INLINE void log_lines::on(const rejected& now) noexcept {
     // Late messages from a former member are normal after a membership change.
     const bool usual = !now.peer && now.why.code == errc::unauthentic;
-    say(usual ? level::all : level::problems, log_text::key_of('r', now.peer.value, now.why.where),
-        "rejected peer=%llu count=%llu why=%s: %s", log_text::n(now.peer.value),
-        log_text::n(now.count), name_of(now.why.code),
-        *now.text != '\0' ? now.text : to_string(now.why).c_str());
+    log_line(usual ? level::all : level::problems,
+             log_text::key_of('r', now.peer.value, now.why.where),
+             "rejected peer=%llu count=%llu why=%s: %s", log_text::n(now.peer.value),
+             log_text::n(now.count), name_of(now.why.code),
+             *now.text != '\0' ? now.text : to_string(now.why).c_str());
 }
 RAFTKIT_INLINE void log_lines::on(const peer_changed& now) noexcept {
     if (now.why) {
-        return say(level::problems, log_text::key_of('u', now.peer.value),
-                   "peer=%llu can't be reached: %s", log_text::n(now.peer.value),
-                   to_string(now.why).c_str());
+        return log_line(level::problems, log_text::key_of('u', now.peer.value),
+                        "peer=%llu can't be reached: %s", log_text::n(now.peer.value),
+                        to_string(now.why).c_str());
     }
-    say(level::all, log_text::key_of('c', now.peer.value), "peer=%llu %s",
-        log_text::n(now.peer.value), now.reachable ? "connected" : "lost");
+    log_line(level::all, log_text::key_of('c', now.peer.value), "peer=%llu %s",
+             log_text::n(now.peer.value), now.reachable ? "connected" : "lost");
 }
 RAFTKIT_INLINE void log_lines::on(const phase_changed& now) noexcept {
-    say(level::all, 0, "phase=%s was=%s", name_of(now.to), name_of(now.from));
+    log_line(level::all, 0, "phase=%s was=%s", name_of(now.to), name_of(now.from));
 }
 RAFTKIT_INLINE void log_lines::on(const log_archived& now) noexcept {
     if (!now.status) return;
-    say(level::problems, log_text::key_of('a', 0, now.status.where),
-        "log archiving failed and will be retried: %s", to_string(now.status).c_str());
+    log_line(level::problems, log_text::key_of('a', 0, now.status.where),
+             "log archiving failed and will be retried: %s", to_string(now.status).c_str());
 }
 RAFTKIT_INLINE void log_lines::on(const damage_found& now) noexcept {
     if (first_damage != nullptr && first_damage->file.empty()) *first_damage = now.what;
     char offset[32] = "";  // an offset of 0 means that it is unknown
     if (now.what.offset != 0)
         std::snprintf(offset, sizeof offset, " offset=%llu", log_text::n(now.what.offset));
-    say(level::problems, 0, "corruption found file=%s%s: %s%s", now.what.file.c_str(), offset,
-        raftkit::detail::damage_words(now.what.where).c_str(),
-        now.verdict == damage_verdict::repair
-            ? ". The node will fetch the lost data from the other members"
-            : "");
+    log_line(level::problems, 0, "corruption found file=%s%s: %s%s", now.what.file.c_str(), offset,
+             raftkit::detail::corruption_text(now.what.where).c_str(),
+             now.verdict == damage_verdict::repair
+                 ? ". The node will fetch the lost data from the other members"
+                 : "");
 }
 RAFTKIT_INLINE void log_lines::on(const divergence_found& now) noexcept {
-    say(level::problems, log_text::key_of('d', now.leader.value),
+    log_line(
+        level::problems, log_text::key_of('d', now.leader.value),
         "state diverged index=%llu digest=%llx leader=%llu leader_digest=%llx: this node and the "
         "leader computed different states from the same log, and either may be wrong. Keep both "
         "data directories and compare the digests of all members. Remove the member that differs "
@@ -156,7 +162,8 @@ RAFTKIT_INLINE void log_lines::on(const divergence_found& now) noexcept {
         log_text::n(now.theirs));
 }
 RAFTKIT_INLINE void log_lines::on(const core::level_changed& now) noexcept {
-    say(level::all, 0,
+    log_line(
+        level::all, 0,
         "level=%u commands=%u%s%s: every member must run software that supports this feature level "
         "and command version",
         now.level, now.commands, (now.traits & core::trait_keyed) != 0 ? " keyed=yes" : "",
@@ -166,51 +173,56 @@ RAFTKIT_INLINE void log_lines::on(const core::member_cared& now) noexcept {
     const auto who = log_text::n(now.id.value);
     switch (now.step) {
         case core::care_step::removed:
-            return say(level::problems, 0,
-                       "node %llu has a wiped data directory and has asked to rejoin. Autopilot is "
-                       "removing the member, and will add it back as a learner and promote it. "
-                       "Check why its data was lost",
-                       who);
+            return log_line(
+                level::problems, 0,
+                "node %llu has a wiped data directory and has asked to rejoin. Autopilot is "
+                "removing the member, and will add it back as a learner and promote it. "
+                "Check why its data was lost",
+                who);
         case core::care_step::added:
-            return say(level::all, 0, "autopilot is adding node %llu as a learner", who);
+            return log_line(level::all, 0, "autopilot is adding node %llu as a learner", who);
         case core::care_step::promoted:
-            return say(level::all, 0,
-                       "node %llu has caught up, and autopilot is promoting it to voter", who);
+            return log_line(level::all, 0,
+                            "node %llu has caught up, and autopilot is promoting it to voter", who);
         case core::care_step::replaced:
-            return say(level::problems, 0,
-                       "node %llu has not responded for too long, and autopilot is replacing it "
-                       "with standby learner %llu. Add another standby learner",
-                       log_text::n(now.instead_of.value), who);
+            return log_line(
+                level::problems, 0,
+                "node %llu has not responded for too long, and autopilot is replacing it "
+                "with standby learner %llu. Add another standby learner",
+                log_text::n(now.instead_of.value), who);
         case core::care_step::asks_to_return:
-            return say(level::problems, 0,
-                       "the cluster knew this node with a different data directory, so the node "
-                       "asks to be taken back. If the original data directory still exists but is "
-                       "not mounted, stop this node now");
+            return log_line(
+                level::problems, 0,
+                "the cluster knew this node with a different data directory, so the node "
+                "asks to be taken back. If the original data directory still exists but is "
+                "not mounted, stop this node now");
     }
 }
 RAFTKIT_INLINE void log_lines::on(const stopped& now) noexcept {
     if (now.why) {
-        say(level::problems, 0, "stopped why=%s: %s", name_of(now.why.code),
-            to_string(now.why).c_str());
+        log_line(level::problems, 0, "stopped why=%s: %s", name_of(now.why.code),
+                 to_string(now.why).c_str());
     } else {
-        say(level::all, 0, "stopped");
+        log_line(level::all, 0, "stopped");
     }
 }
 RAFTKIT_INLINE void log_lines::on(const disk_measured&) noexcept {
-    if (held_back_ != 0) write_late(monotonic_now());
+    if (suppressed_ != 0) write_due_repeats(monotonic_now());
 }
-RAFTKIT_INLINE void log_lines::slow_disk(const log_persisted& now) noexcept {
-    say(level::problems, log_text::key_of('w'),
+RAFTKIT_INLINE void log_lines::log_slow_disk(const log_persisted& now) noexcept {
+    log_line(
+        level::problems, log_text::key_of('w'),
         "the disk took %.1f s to write and sync the log, which delayed commands: check the disk's "
         "health and load",
         log_text::in_seconds(now.write + now.sync));
 }
-RAFTKIT_INLINE void log_lines::slow_apply(const apply_batch& now) noexcept {
+RAFTKIT_INLINE void log_lines::log_slow_apply(const apply_batch& now) noexcept {
     char which[64];
     std::snprintf(which, sizeof which,
                   now.first == now.last ? "index %llu" : "indexes %llu to %llu",
                   log_text::n(now.first.value), log_text::n(now.last.value));
-    say(level::problems, log_text::key_of('y'),
+    log_line(
+        level::problems, log_text::key_of('y'),
         "apply took %.1f s (%s), which delayed later commands: split slow commands into smaller "
         "ones",
         log_text::in_seconds(now.took), which);
@@ -226,7 +238,7 @@ RAFTKIT_INLINE void log_lines::line(const char* format, ...) noexcept {
     write(text, 0, true);
 }
 
-RAFTKIT_INLINE void log_lines::say(level least, u64 key, const char* format, ...) noexcept {
+RAFTKIT_INLINE void log_lines::log_line(level least, u64 key, const char* format, ...) noexcept {
     const bool problem = least == level::problems;
     if (shows < least && !(problem && keep != nullptr)) return;
     char text[text_max];
@@ -235,25 +247,25 @@ RAFTKIT_INLINE void log_lines::say(level least, u64 key, const char* format, ...
     std::vsnprintf(text, sizeof text, format, values);
     va_end(values);
     const instant now = monotonic_now();
-    if (held_back_ != 0) write_late(now);
+    if (suppressed_ != 0) write_due_repeats(now);
     if (key == 0) return write(text, 0, problem);
 
-    auto found = std::find_if(before_.begin(), before_.end(),
-                              [key](const repeated& each) { return each.key == key; });
-    if (found == before_.end()) {  // Reuse the slot whose suppression period ends first.
+    auto found = std::find_if(recent_lines_.begin(), recent_lines_.end(),
+                              [key](const repeat_state& each) { return each.key == key; });
+    if (found == recent_lines_.end()) {  // Reuse the slot whose suppression period ends first.
         found = std::min_element(
-            before_.begin(), before_.end(),
-            [](const repeated& a, const repeated& b) { return a.until < b.until; });
-        if (found->held_back != 0) write(found->text, found->held_back, found->problem);
-        held_back_ -= found->held_back;
+            recent_lines_.begin(), recent_lines_.end(),
+            [](const repeat_state& a, const repeat_state& b) { return a.until < b.until; });
+        if (found->suppressed != 0) write(found->text, found->suppressed, found->problem);
+        suppressed_ -= found->suppressed;
         *found = {};
         found->key = key;
     }
     if (now < found->until) {
         std::memcpy(found->text, text, std::strlen(text) + 1);
         found->problem = problem;
-        ++found->held_back;
-        ++held_back_;
+        ++found->suppressed;
+        ++suppressed_;
         return;
     }
     found->pause = log_text::next_pause(found->pause, now - found->until);
@@ -261,29 +273,29 @@ RAFTKIT_INLINE void log_lines::say(level least, u64 key, const char* format, ...
     write(text, 0, problem);
 }
 
-RAFTKIT_INLINE void log_lines::write_late(instant now) noexcept {
-    for (repeated& each : before_) {
-        if (each.held_back == 0 || now < each.until) continue;
-        write(each.text, each.held_back, each.problem);
-        held_back_ -= std::exchange(each.held_back, 0);
+RAFTKIT_INLINE void log_lines::write_due_repeats(instant now) noexcept {
+    for (repeat_state& each : recent_lines_) {
+        if (each.suppressed == 0 || now < each.until) continue;
+        write(each.text, each.suppressed, each.problem);
+        suppressed_ -= std::exchange(each.suppressed, 0);
         each.pause = log_text::next_pause(each.pause, {});
         each.until = now + each.pause;
     }
 }
 
 RAFTKIT_INLINE void log_lines::write(const char* text, u64 times, bool problem) noexcept {
-    char all[text_max + 300], since[48] = "", left_out[48] = "";
+    char all[text_max + 300], since[48] = "", dropped_text[48] = "";
     if (times > 1) std::snprintf(since, sizeof since, " (repeated %llu times)", log_text::n(times));
-    if (left_out_ != 0)
-        std::snprintf(left_out, sizeof left_out, " (dropped log lines=%llu)",
-                      log_text::n(left_out_));
+    if (dropped_ != 0)
+        std::snprintf(dropped_text, sizeof dropped_text, " (dropped log lines=%llu)",
+                      log_text::n(dropped_));
     std::size_t length = 0;
     const auto add = [&](int size) {
         length = std::min(length + static_cast<std::size_t>(std::max(size, 0)), sizeof all - 2);
     };
     add(std::snprintf(all, sizeof all - 1, "%s %s[%llu] %s%s%s",
                       raftkit::detail::utc_text(unix_ms()).data(), program, log_text::n(id.value),
-                      text, since, left_out));
+                      text, since, dropped_text));
     const std::size_t kept = length;
     if (turned_off != nullptr)
         add(std::snprintf(all + length, sizeof all - 1 - length, ". %s", turned_off));
@@ -293,10 +305,10 @@ RAFTKIT_INLINE void log_lines::write(const char* text, u64 times, bool problem) 
     if (shows == level::nothing) return;
     all[length] = '\n';
     if (!raftkit::detail::write_error_output({all, length + 1})) {
-        ++left_out_;
+        ++dropped_;
         return;
     }
-    left_out_ = 0;
+    dropped_ = 0;
     turned_off = nullptr;
 }
 

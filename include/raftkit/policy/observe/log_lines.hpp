@@ -41,11 +41,11 @@ public:
 
     void on(const role_changed& now) noexcept;
     void on(const log_persisted& now) noexcept {
-        if (now.write + now.sync >= slow) slow_disk(now);
+        if (now.write + now.sync >= slow_threshold) log_slow_disk(now);
     }
     void on(const prepare_failed& now) noexcept;
     void on(const apply_batch& now) noexcept {
-        if (now.took >= slow) slow_apply(now);
+        if (now.took >= slow_threshold) log_slow_apply(now);
     }
     void on(const snapshot_begun& now) noexcept;
     void on(const snapshot_published& now) noexcept;
@@ -73,32 +73,33 @@ public:
 private:
     // A log write or an `apply` that takes this long is logged as a problem. Such a delay affects
     // other nodes, because election timeouts are about as long.
-    static constexpr duration slow = seconds(1);
-    static constexpr duration long_snapshot = seconds(10);
+    static constexpr duration slow_threshold = seconds(1);
+    static constexpr duration progress_logged_after = seconds(10);
     static constexpr std::size_t text_max = 900;
 
     // The suppression state of a recurring log line. Repeats are counted for the duration `pause`,
     // and the latest of them is then written. `pause` doubles each time the line is written, and is
     // reset after ten minutes without the line.
-    struct repeated {
-        u64 key = 0, held_back = 0;
+    struct repeat_state {
+        u64 key = 0, suppressed = 0;
         instant until{};
         duration pause{};
         bool problem = false;
         char text[text_max];
     };
 
-    void slow_disk(const log_persisted& now) noexcept;
-    void slow_apply(const apply_batch& now) noexcept;
+    void log_slow_disk(const log_persisted& now) noexcept;
+    void log_slow_apply(const apply_batch& now) noexcept;
     // Logs a line at level `least`. Lines with the same `key` count as repeats even if their text
     // differs. A line with key 0 is never suppressed.
-    [[gnu::format(printf, 4, 5)]] void say(level least, u64 key, const char* format, ...) noexcept;
-    void write_late(instant now) noexcept;
+    [[gnu::format(printf, 4, 5)]] void log_line(level least, u64 key, const char* format,
+                                                ...) noexcept;
+    void write_due_repeats(instant now) noexcept;
     void write(const char* text, u64 times, bool problem) noexcept;
 
-    std::array<repeated, 8> before_{};
-    u64 held_back_ = 0;  // suppressed lines that have not been reported yet
-    u64 left_out_ = 0;   // lines dropped because stderr was not ready
+    std::array<repeat_state, 8> recent_lines_{};
+    u64 suppressed_ = 0;  // suppressed lines that have not been reported yet
+    u64 dropped_ = 0;     // lines dropped because stderr was not ready
 };
 
 }  // namespace presets

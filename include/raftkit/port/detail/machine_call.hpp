@@ -4,7 +4,7 @@
 // exception with one that names the call, the log entry and the remedy, because the default handler
 // of std::terminate prints the active exception as the last output of the process.
 //
-//   machine.apply(...) ── throws ──▶ call_machine ──▶ end_with(words) ──▶ std::terminate()
+//   machine.apply(...) ── throws ──▶ call_machine ──▶ terminate_with() ──▶ std::terminate()
 //
 // The guard costs nothing if the call returns. With exceptions disabled, it is a plain call.
 
@@ -62,9 +62,9 @@ inline constexpr const char* machine =
 }  // namespace advice
 
 // Formats the message about a failed call as one line, without a newline.
-struct last_words {
-    last_words(const machine_call& in, const char* how, const char* why,
-               const char* first_advice = "") noexcept {
+struct failure_message {
+    failure_message(const machine_call& in, const char* how, const char* why,
+                    const char* first_advice = "") noexcept {
         char at[160] = "";
         if (in.first && in.first == in.last) {
             const int size = std::snprintf(at, sizeof at, " at entry %llu", number(in.first.value));
@@ -88,10 +88,11 @@ struct last_words {
     char text[1000];
 };
 
-// Prints `words` to stderr. It is used for a state machine failure that stops the node but not
+// Prints `message` to stderr. It is used for a state machine failure that stops the node but not
 // necessarily the process.
-[[gnu::cold, gnu::noinline]] inline void say_last_words(const last_words& words) noexcept {
-    std::fprintf(stderr, "%s\n", words.text);
+[[gnu::cold, gnu::noinline]] inline void print_failure_message(
+    const failure_message& message) noexcept {
+    std::fprintf(stderr, "%s\n", message.text);
 }
 
 #if defined(__cpp_exceptions)
@@ -100,54 +101,59 @@ struct last_words {
 // allocating, because the process may have run out of memory.
 class machine_threw : public std::exception {
 public:
-    explicit machine_threw(const last_words& words) noexcept : words_(words) {}
-    const char* what() const noexcept override { return words_.text; }
+    explicit machine_threw(const failure_message& message) noexcept : message_(message) {}
+    const char* what() const noexcept override { return message_.text; }
 
 private:
-    last_words words_;
+    failure_message message_;
 };
 
-[[noreturn, gnu::cold, gnu::noinline]] inline void end_with(const last_words& words) noexcept {
+[[noreturn, gnu::cold, gnu::noinline]] inline void terminate_with(
+    const failure_message& message) noexcept {
     try {
-        throw machine_threw(words);
+        throw machine_threw(message);
     } catch (...) {
         std::terminate();
     }
 }
 
-// Returns `call()`, or terminates the process if it throws. `which()` returns the machine_call for
-// the message, and is evaluated only after an exception.
-template <class Call, class Which>
-[[gnu::always_inline]] inline decltype(auto) call_machine(Call&& call, const Which& which) {
+// Returns `call()`, or terminates the process if it throws. `describe_call()` returns the
+// machine_call for the message, and is evaluated only after an exception.
+template <class Call, class DescribeCall>
+[[gnu::always_inline]] inline decltype(auto) call_machine(Call&& call,
+                                                          const DescribeCall& describe_call) {
     try {
         return call();
     } catch (const std::bad_alloc& why) {
-        end_with({which(), "threw", why.what(), advice::memory});
+        terminate_with({describe_call(), "threw", why.what(), advice::memory});
     } catch (const std::exception& why) {
-        end_with({which(), "threw", why.what()});
+        terminate_with({describe_call(), "threw", why.what()});
     } catch (...) {
-        end_with({which(), "threw", "not a std::exception"});
+        terminate_with({describe_call(), "threw", "not a std::exception"});
     }
 }
-// Returns `call()`. If it throws, calls `note()` to record which call failed, and rethrows.
-template <class Call, class Note>
-[[gnu::always_inline]] inline decltype(auto) call_noting(Call&& call, const Note& note) {
+// Returns `call()`. If it throws, calls `record_failure()` to record which call failed, and
+// rethrows.
+template <class Call, class RecordFailure>
+[[gnu::always_inline]] inline decltype(auto) call_recording_failure(
+    Call&& call, const RecordFailure& record_failure) {
     try {
         return call();
     } catch (...) {
-        note();
+        record_failure();
         throw;
     }
 }
 
 #else
 
-template <class Call, class Which>
-[[gnu::always_inline]] inline decltype(auto) call_machine(Call&& call, const Which&) {
+template <class Call, class DescribeCall>
+[[gnu::always_inline]] inline decltype(auto) call_machine(Call&& call, const DescribeCall&) {
     return call();
 }
-template <class Call, class Note>
-[[gnu::always_inline]] inline decltype(auto) call_noting(Call&& call, const Note&) {
+template <class Call, class RecordFailure>
+[[gnu::always_inline]] inline decltype(auto) call_recording_failure(Call&& call,
+                                                                    const RecordFailure&) {
     return call();
 }
 

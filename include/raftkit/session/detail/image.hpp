@@ -41,19 +41,19 @@ public:
         return made;
     }
     result<image_step> next(std::span<std::byte> chunk) {
-        if (table_) return next_of_table(chunk);
+        if (table_) return next_table_chunk(chunk);
         result<image_step> step = inner_.next(chunk);
         if (step && step->end_of_section) ++sections_;
         return step;
     }
 
 private:
-    image_step next_of_table(std::span<std::byte> chunk) {
+    image_step next_table_chunk(std::span<std::byte> chunk) {
         if (bytes_.empty()) bytes_ = table_->encode();
-        const std::size_t count = std::min(chunk.size(), bytes_.size() - given_);
-        std::copy_n(bytes_.data() + given_, count, chunk.data());
-        given_ += count;
-        if (given_ == bytes_.size()) {
+        const std::size_t count = std::min(chunk.size(), bytes_.size() - bytes_written_);
+        std::copy_n(bytes_.data() + bytes_written_, count, chunk.data());
+        bytes_written_ += count;
+        if (bytes_written_ == bytes_.size()) {
             table_.reset();
             bytes_ = std::vector<std::byte>();
         }
@@ -64,7 +64,7 @@ private:
     // The deduplication table that remains to be written. It is reset after its last byte.
     std::optional<any_member::once::table::frozen> table_;
     std::vector<std::byte> bytes_;
-    std::size_t given_ = 0;
+    std::size_t bytes_written_ = 0;
     Image inner_;
     u32 sections_ = 0;  // the number of the state machine's sections that are complete
 };
@@ -75,60 +75,62 @@ private:
 // belongs to the state machine, even if it starts with those bytes.
 class once_splitter {
 public:
-    // If `may_begin` is false, the snapshot is known to have no table and is passed on unchanged.
-    once_splitter(const any_member::once::bounds& of, bool may_begin) noexcept
-        : bounds_(of), undecided_(may_begin), looks_(may_begin) {}
+    // If `may_have_table` is false, the snapshot is known to have no table and is passed on
+    // unchanged.
+    once_splitter(const any_member::once::bounds& of, bool may_have_table) noexcept
+        : bounds_(of), undecided_(may_have_table), may_have_tables_(may_have_table) {}
 
     // Consumes a chunk. Calls `pass(const chunk&) -> result<void>` for the state machine's data.
-    template <class Pass>
-    result<void> write(const chunk& piece, Pass&& pass);
+    template <class Forward>
+    result<void> write(const chunk& piece, Forward&& forward);
     std::optional<any_member::once::table>& table() noexcept { return table_; }
 
 private:
-    result<void> end_table(bool last);
+    result<void> finish_table(bool last);
 
     any_member::once::bounds bounds_;
     std::optional<any_member::once::table> table_;
     // Buffers a table until it is complete, or the start of a section until there are enough bytes
     // to compare with the table's magic bytes.
-    std::vector<std::byte> held_;
-    bool undecided_, in_table_ = false, looks_;
+    std::vector<std::byte> buffered_;
+    bool undecided_, in_table_ = false, may_have_tables_;
     u32 tables_ = 0;
 };
 
-template <class Pass>
-result<void> once_splitter::write(const chunk& piece, Pass&& pass) {
+template <class Forward>
+result<void> once_splitter::write(const chunk& piece, Forward&& forward) {
     const bool ends = piece.end_of_section || piece.end;
     chunk own{piece.section - tables_, piece.offset, piece.bytes.share(), piece.end_of_section,
               piece.end};
     if (undecided_ || in_table_) {
         const byte_span more = piece.bytes.bytes();
-        if (held_.size() > bounds_.table_bytes)
+        if (buffered_.size() > bounds_.table_bytes)
             return error{errc::incompatible, 0, request_errors.table_too_large,
                          bounds_.table_bytes};
-        held_.insert(held_.end(), more.begin(), more.end());
-        if (undecided_ && held_.size() < any_member::once::table_magic.size() && !ends) return {};
+        buffered_.insert(buffered_.end(), more.begin(), more.end());
+        if (undecided_ && buffered_.size() < any_member::once::table_magic.size() && !ends)
+            return {};
         undecided_ = false;
-        in_table_ = as_text(held_).starts_with(any_member::once::table_magic);
-        if (in_table_) return ends ? end_table(piece.end) : result<void>();
+        in_table_ = as_text(buffered_).starts_with(any_member::once::table_magic);
+        if (in_table_) return ends ? finish_table(piece.end) : result<void>();
         if (piece.offset != 0) {
             own.offset = 0;
-            own.bytes = buffer::copy_of(held_);
+            own.bytes = buffer::copy_of(buffered_);
             if (!own.bytes.valid()) return error{errc::no_space, 0, "once: no memory for a chunk"};
         }
-        held_.clear();
-        looks_ = tables_ != 0;  // if the first section is not a table, no later one is
+        buffered_.clear();
+        may_have_tables_ = tables_ != 0;  // if the first section is not a table, no later one is
     }
-    undecided_ = ends && looks_;
-    return pass(own);
+    undecided_ = ends && may_have_tables_;
+    return forward(own);
 }
 
-inline result<void> once_splitter::end_table(bool last) {
+inline result<void> once_splitter::finish_table(bool last) {
     if (last) return error{errc::corrupt, 0, request_errors.table_without_state};
-    result<any_member::once::table> read = any_member::once::table::decode(held_, bounds_);
+    result<any_member::once::table> read = any_member::once::table::decode(buffered_, bounds_);
     if (!read) return read.why();
     table_ = std::move(*read);
-    held_ = std::vector<std::byte>();
+    buffered_ = std::vector<std::byte>();
     in_table_ = false;
     ++tables_;
     return {};

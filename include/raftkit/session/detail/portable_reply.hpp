@@ -155,7 +155,7 @@ struct reply_conversions {
         if (reply.size() > sizeof(Reply)) {
             const std::string_view text(reply.c_str() + sizeof(Reply));
             if (sizeof(Reply) + text.size() + 1 != reply.size()) return true;
-            where = kept_text(text);
+            where = intern_text(text);
             reply.resize(sizeof(Reply));
         }
         form::sanitize(reply.data());

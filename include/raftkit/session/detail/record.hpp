@@ -26,11 +26,11 @@ inline bool same_text(std::string_view a, std::string_view b) noexcept {
 }
 
 // The result of a request. `settled` means that it was cancelled and will never be executed.
-enum class request_end : u8 { replied, reply_lost, settled };
+enum class request_outcome : u8 { replied, reply_lost, settled };
 
 struct request_run {
     u64 first = 0, last = 0;
-    request_end end{};
+    request_outcome end{};
     std::string reply;
 };
 
@@ -40,7 +40,7 @@ public:
     // bounds::table_bytes. They approximate the real memory use, but are constants so that every
     // member finds the table full at the same point. A session always counts as having at least
     // `runs_prepaid` runs, and a reply of up to `reply_bytes_prepaid` bytes adds nothing.
-    static constexpr u64 own_bytes = 512, run_bytes = 64;
+    static constexpr u64 base_bytes = 512, run_bytes = 64;
     static constexpr std::size_t runs_prepaid = 3, reply_bytes_prepaid = 15;
     static constexpr u64 cost_of(std::size_t reply_bytes) noexcept {
         return reply_bytes > reply_bytes_prepaid ? reply_bytes : 0;
@@ -55,27 +55,27 @@ public:
     std::span<const request_run> runs() const noexcept { return std::span(runs_).subspan(head_); }
     std::size_t replies() const noexcept { return replies_; }
     u64 bytes() const noexcept {
-        return own_bytes + run_bytes * std::max(runs().size(), runs_prepaid) + reply_bytes_;
+        return base_bytes + run_bytes * std::max(runs().size(), runs_prepaid) + reply_bytes_;
     }
     // Returns the highest request number that has a stored result or is below answered(), or 0 if
     // there is none.
     u64 highest() const noexcept { return runs().empty() ? answered_ - 1 : runs_.back().last; }
     const request_run* find(u64 number) const noexcept {
-        const std::size_t at = place_of(number);
+        const std::size_t at = run_index_of(number);
         return at != runs_.size() && runs_[at].first <= number ? &runs_[at] : nullptr;
     }
 
     // Raises answered() to `number`, and frees the results of all lower request numbers.
     void forget_below(u64 number) noexcept;
     // Records a result. `number` must be at least answered(), and must not have a result yet.
-    void add(u64 number, request_end end, std::string_view reply);
+    void add(u64 number, request_outcome end, std::string_view reply);
     // A fast path for forget_below(answered) followed by add(). It applies if the session has one
     // run of results, `number` directly follows that run with the same reply, and bytes() stays the
     // same. Returns true if it applied. Otherwise it returns false and changes nothing.
-    bool prolong(u64 number, u64 answered, std::string_view reply) noexcept {
+    bool try_extend_run(u64 number, u64 answered, std::string_view reply) noexcept {
         if (runs_.size() != head_ + 1 || answered > number) return false;
         request_run& only = runs_.back();
-        if (only.last + 1 != number || only.end != request_end::replied ||
+        if (only.last + 1 != number || only.end != request_outcome::replied ||
             cost_of(reply.size()) != 0 || !same_text(only.reply, reply))
             return false;
         answered_ = std::max(answered_, answered);
@@ -87,13 +87,13 @@ public:
     void append(request_run run) { insert(runs_.size(), std::move(run)); }
     // Discards the reply of the oldest run that still has one, and marks that run `reply_lost`.
     // replies() must be greater than 0.
-    void lose_oldest_reply() noexcept;
+    void discard_oldest_reply() noexcept;
     /// Implements table::rewrite_replies() for this session. Runs that become equal are merged.
     void rewrite_replies(bool (*rewrite)(std::string& reply));
 
 private:
     // Returns the index of the first run whose `last` is at least `number`.
-    std::size_t place_of(u64 number) const noexcept {
+    std::size_t run_index_of(u64 number) const noexcept {
         if (number > highest()) return runs_.size();
         const auto before = [number](const request_run& each) { return each.last < number; };
         return head_ +
@@ -101,15 +101,15 @@ private:
                                         runs().begin());
     }
     void insert(std::size_t at, request_run run) {
-        replies_ += run.end == request_end::replied;
+        replies_ += run.end == request_outcome::replied;
         reply_bytes_ += cost_of(run.reply.size());
         runs_.insert(runs_.begin() + static_cast<std::ptrdiff_t>(at), std::move(run));
     }
-    void lose_reply(request_run& of) noexcept {
-        if (of.end != request_end::replied) return;
+    void discard_reply(request_run& of) noexcept {
+        if (of.end != request_outcome::replied) return;
         --replies_;
         reply_bytes_ -= cost_of(of.reply.size());
-        of.end = request_end::reply_lost;
+        of.end = request_outcome::reply_lost;
         if (!of.reply.empty()) std::string().swap(of.reply);
     }
     void pop_front() noexcept {
@@ -130,14 +130,14 @@ inline void session_record::forget_below(u64 number) noexcept {
     if (number <= answered_) return;
     answered_ = number;
     while (!runs().empty() && runs_[head_].last < number) {
-        lose_reply(runs_[head_]);
+        discard_reply(runs_[head_]);
         pop_front();
     }
     if (!runs().empty()) runs_[head_].first = std::max(runs_[head_].first, number);
 }
 
-inline void session_record::add(u64 number, request_end end, std::string_view reply) {
-    const std::size_t at = place_of(number);
+inline void session_record::add(u64 number, request_outcome end, std::string_view reply) {
+    const std::size_t at = run_index_of(number);
     if (at > head_) {
         request_run& before = runs_[at - 1];
         if (before.last + 1 == number && before.end == end && before.reply == reply)
@@ -146,11 +146,11 @@ inline void session_record::add(u64 number, request_end end, std::string_view re
     insert(at, {number, number, end, std::string(reply)});
 }
 
-inline void session_record::lose_oldest_reply() noexcept {
+inline void session_record::discard_oldest_reply() noexcept {
     std::size_t at = head_;
-    while (runs_[at].end != request_end::replied) ++at;
-    lose_reply(runs_[at]);
-    const bool joins = at > head_ && runs_[at - 1].end == request_end::reply_lost &&
+    while (runs_[at].end != request_outcome::replied) ++at;
+    discard_reply(runs_[at]);
+    const bool joins = at > head_ && runs_[at - 1].end == request_outcome::reply_lost &&
                        runs_[at - 1].last + 1 == runs_[at].first;
     if (!joins) return;
     runs_[at].first = runs_[at - 1].first;
@@ -163,8 +163,8 @@ inline void session_record::rewrite_replies(bool (*rewrite)(std::string& reply))
     replies_ = 0;
     reply_bytes_ = 0;
     for (request_run& run : std::span(old).subspan(std::exchange(head_, 0))) {
-        if (run.end == request_end::replied && !rewrite(run.reply))
-            run = {run.first, run.last, request_end::reply_lost, {}};
+        if (run.end == request_outcome::replied && !rewrite(run.reply))
+            run = {run.first, run.last, request_outcome::reply_lost, {}};
         if (!runs_.empty() && runs_.back().last + 1 == run.first && runs_.back().end == run.end &&
             runs_.back().reply == run.reply) {
             runs_.back().last = run.last;

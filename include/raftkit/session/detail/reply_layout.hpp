@@ -160,7 +160,7 @@ struct overloads_for {
     static void call(probe_list);
 };
 template <class T, std::size_t... Index>
-auto rejects_each(std::index_sequence<Index...>)
+auto call_with_probes(std::index_sequence<Index...>)
     -> decltype(overloads_for<T>::call({silent_probe{Index}...}));
 template <class T, class Probe, std::size_t... Index>
 auto never_throws(std::index_sequence<Index...>)
@@ -169,7 +169,7 @@ auto never_throws(std::index_sequence<Index...>)
 /// True if `Count` probes can initialize the aggregate T. Each element of an array takes one probe.
 template <class T, std::size_t Count>
 inline constexpr bool accepts_probes =
-    !requires { rejects_each<T>(std::make_index_sequence<Count>()); };
+    !requires { call_with_probes<T>(std::make_index_sequence<Count>()); };
 
 inline constexpr std::size_t required_members_max = 256, probed_members_max = 16'384;
 

@@ -35,7 +35,7 @@ public:
             merge_.reset();
         }
         crowded = merges_ && (merge_ || !to_merge(logs_, piece_bytes_max).empty());
-        holds_some = copy_ || merge_ || !writer_.empty();
+        has_open_writer = copy_ || merge_ || !writer_.empty();
     }
     void refuse(error why) noexcept {
         bytes = 0;

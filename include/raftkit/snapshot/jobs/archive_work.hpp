@@ -37,7 +37,7 @@ struct archive_work : work_job {
     u64 piece_bytes = 0;   // After `append`: the size of the unpublished batch.
     bool crowded = false;  // After any command: there are batches to merge.
 
-    bool holds_some = false;  // A writer is open, and destroying it may block.
+    bool has_open_writer = false;  // A writer is open, and destroying it may block.
 };
 
 }  // namespace detail

@@ -35,7 +35,7 @@ public:
     void begin(reuse_range of) noexcept {
         range_ = std::move(of);
         first_ = range_.chunk;
-        ours_.clear();
+        base_digests_.clear();
     }
     bool ended() const noexcept { return range_.chunk >= range_.end; }
     /// Closes the source readers, and deletes the partial snapshot of the aborted install if one
@@ -68,15 +68,15 @@ public:
     result<u64> step(Store& from, Writer& into, const snapshot_manifest& whole) noexcept {
         u64 copied = 0;
         if constexpr (possible) {
-            if (!ready(from)) range_.base = {};
+            if (!prepare_base(from)) range_.base = {};
             while (!ended() && copied < step_bytes) {
                 const u64 chunk = range_.chunk++;
                 const u64 offset = chunk * whole.chunk_bytes;
                 const auto bytes = static_cast<u32>(std::min<u64>(
                     whole.chunk_bytes, whole.sections[range_.section].bytes - offset));
                 if (into.holds(range_.section, offset, bytes)) continue;
-                buffer same = from_base(chunk, offset, bytes);
-                if (!same.valid()) same = from_leftover(chunk, offset, bytes);
+                buffer same = read_from_base(chunk, offset, bytes);
+                if (!same.valid()) same = read_from_leftover(chunk, offset, bytes);
                 if (!same.valid()) continue;
                 const result<void> written =
                     into.write({range_.section, offset, std::move(same), false, false});
@@ -91,7 +91,7 @@ private:
     using reader = typename Store::reader;
     static constexpr u64 step_bytes = u64{1} << 20;
 
-    bool ready(Store& from) noexcept {
+    bool prepare_base(Store& from) noexcept {
         if (!range_.base.at.index) return false;
         if (!reader_ || reader_->manifest().meta.id != range_.base) {
             reader_.reset();
@@ -99,23 +99,23 @@ private:
             if (!opened) return false;
             reader_.emplace(std::move(*opened));
         }
-        if (range_.digests.empty() || !ours_.empty()) return true;
+        if (range_.digests.empty() || !base_digests_.empty()) return true;
         const snapshot_manifest& base = reader_->manifest();
         const u64 chunks =
             (base.sections[range_.base_section].bytes + base.chunk_bytes - 1) / base.chunk_bytes;
         if (chunks <= first_) return false;
-        ours_.resize(static_cast<std::size_t>(std::min(range_.end, chunks) - first_));
-        return bool(
-            reader_->digests(range_.base_section, first_, std::span(ours_.data(), ours_.size())));
+        base_digests_.resize(static_cast<std::size_t>(std::min(range_.end, chunks) - first_));
+        return bool(reader_->digests(range_.base_section, first_,
+                                     std::span(base_digests_.data(), base_digests_.size())));
     }
     static buffer read(reader& from, u32 section, u64 offset, u32 bytes) noexcept {
         result<chunk> got = from.read(section, offset, bytes);
         return got && got->bytes.size() == bytes ? std::move(got->bytes) : buffer();
     }
-    buffer from_base(u64 chunk, u64 offset, u32 bytes) noexcept {
+    buffer read_from_base(u64 chunk, u64 offset, u32 bytes) noexcept {
         const auto at = static_cast<std::size_t>(chunk - first_);
-        const bool same =
-            range_.digests.empty() || (at < ours_.size() && ours_[at] == range_.digests[at]);
+        const bool same = range_.digests.empty() ||
+                          (at < base_digests_.size() && base_digests_[at] == range_.digests[at]);
         if (!range_.base.at.index || !same) return {};
         buffer got = read(*reader_, range_.base_section, offset, bytes);
         if (!got.valid()) range_.base = {};
@@ -123,7 +123,7 @@ private:
     }
     // An aborted install may have left any subset of its chunks, so each digest is queried
     // separately.
-    buffer from_leftover(u64 chunk, u64 offset, u32 bytes) noexcept {
+    buffer read_from_leftover(u64 chunk, u64 offset, u32 bytes) noexcept {
         digest128 staged{};
         const bool same = range_.left_section &&
                           leftover_->digests(*range_.left_section, chunk, std::span(&staged, 1)) &&
@@ -134,7 +134,7 @@ private:
     reuse_range range_;
     u64 first_ = 0;  // The first chunk of the range.
     // The chunk digests of the local snapshot `range_.base`, starting at chunk `first_`.
-    detail::lean_vector<digest128> ours_;
+    detail::lean_vector<digest128> base_digests_;
     detail::lean_optional<reader> reader_, leftover_;
 };
 

@@ -60,8 +60,8 @@ private:
 
 template <class Store, class Codec, class... Older>
 class coded : public store_decorator<Store> {
-    static_assert(detail::diagnose_codec<Codec>::said &&
-                  (detail::diagnose_codec<Older>::said && ...));
+    static_assert(detail::diagnose_codec<Codec>::checked &&
+                  (detail::diagnose_codec<Older>::checked && ...));
     static_assert(((Codec::id != Older::id) && ...),
                   "raftkit: the current codec of a `coded` store must not have the same id as one "
                   "of its older codecs");

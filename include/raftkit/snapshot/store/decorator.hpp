@@ -172,7 +172,7 @@ protected:
 
 template <class Store, class How = as_it_is>
 class store_decorator {
-    static_assert(detail::diagnose_snapshot_store<Store>::said);
+    static_assert(detail::diagnose_snapshot_store<Store>::checked);
 
 public:
     using writer = writer_decorator<Store, How>;
@@ -258,7 +258,7 @@ protected:
 namespace detail {
 // A store with a reader of its own inherits a leftover() that does not fit it, and has none.
 template <class Function, class Store, class How>
-inline constexpr bool is_authors_function<Function store_decorator<Store, How>::*> = false;
+inline constexpr bool is_user_declared_function<Function store_decorator<Store, How>::*> = false;
 }  // namespace detail
 
 RAFTKIT_NAMESPACE_END

@@ -74,7 +74,7 @@ public:
 
     /// Starts the next section of a snapshot that this node is saving.
     result<void> begin_section(const section_meta& of) noexcept {
-        if (catalog_ == nullptr) return ended();
+        if (catalog_ == nullptr) return closed_error();
         const result<void> begun = builder_.begin_section(of);
         if (!begun) catalog_.reset();
         sections_.resize(builder_.manifest().sections.size());
@@ -96,13 +96,13 @@ public:
     }
 
 private:
-    static error ended() noexcept {
+    static error closed_error() noexcept {
         return {errc::invalid_option, 0, detail::store_errors.memory_writer_ended};
     }
-    result<void> keep(u32 section, u64 place, byte_span bytes) noexcept;
+    result<void> store_frame(u32 section, u64 place, byte_span bytes) noexcept;
     // Returns the callback with which the builder reads back the chunks that this writer has
     // stored.
-    auto frames_back() noexcept {
+    auto frame_read_callback() noexcept {
         return [this](u32 section, u64 place, mutable_byte_span into) -> result<void> {
             const byte_span kept = sections_[section].at(place).bytes();
             RAFTKIT_ASSERT(kept.size() == into.size());
@@ -170,8 +170,8 @@ inline result<void> memory_snapshots::settle(snapshot_id id) noexcept {
     return {};
 }
 
-inline result<void> memory_snapshots::writer::keep(u32 section, u64 place,
-                                                   byte_span bytes) noexcept {
+inline result<void> memory_snapshots::writer::store_frame(u32 section, u64 place,
+                                                          byte_span bytes) noexcept {
     if (bytes_ + bytes.size() > catalog_->capacity_bytes - catalog_->used_bytes) {
         return error{errc::no_space, 0, detail::store_errors.memory_write_full, bytes_};
     }
@@ -184,10 +184,10 @@ inline result<void> memory_snapshots::writer::keep(u32 section, u64 place,
 }
 
 inline result<void> memory_snapshots::writer::write(const chunk& piece) noexcept {
-    if (catalog_ == nullptr) return ended();
+    if (catalog_ == nullptr) return closed_error();
     const result<void> written =
         builder_.write(piece, [&](u32 section, u64 place, byte_span bytes, const digest128&) {
-            return keep(section, place, bytes);
+            return store_frame(section, place, bytes);
         });
     if (!written) catalog_.reset();
     return written;
@@ -195,14 +195,14 @@ inline result<void> memory_snapshots::writer::write(const chunk& piece) noexcept
 
 inline result<void> memory_snapshots::writer::read_back(u32 section, u64 offset,
                                                         mutable_byte_span into) noexcept {
-    if (catalog_ == nullptr) return ended();
-    return builder_.read_back(section, offset, into, frames_back());
+    if (catalog_ == nullptr) return closed_error();
+    return builder_.read_back(section, offset, into, frame_read_callback());
 }
 
 inline result<snapshot_manifest> memory_snapshots::writer::publish() noexcept {
-    if (catalog_ == nullptr) return ended();
+    if (catalog_ == nullptr) return closed_error();
     const std::shared_ptr<catalog> to = std::move(catalog_);
-    result<snapshot_manifest> whole = builder_.finish(frames_back());
+    result<snapshot_manifest> whole = builder_.finish(frame_read_callback());
     if (!whole) return whole;
     if (to->find(whole->meta.id) != nullptr) {
         return error{errc::invalid_option, 0, detail::store_errors.publish_exists};

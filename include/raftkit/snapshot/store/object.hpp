@@ -27,7 +27,7 @@ RAFTKIT_NAMESPACE_BEGIN
 /// disturb the process that writes. Its modifying calls fail with `invalid_option`.
 template <class Client>
 class object_snapshots {
-    static_assert(detail::diagnose_object_client<Client>::said);
+    static_assert(detail::diagnose_object_client<Client>::checked);
     using catalog = snapshot_objects::object_catalog<Client>;
 
 public:
@@ -77,19 +77,19 @@ private:
     static constexpr u32 erased_per_call = 32;  // bounds the cleanup requests of one call
 
     result<store_report> scan_bucket();
-    result<void> probe();
-    result<names> names_below(const char* folder);
+    result<void> check_bucket_writable();
+    result<names> list_folder(const char* folder);
     static names candidate_manifests(const names& manifests, const names& data);
     result<void> load_snapshot(snapshot_id id, const names& data);
     result<snapshot_objects::stored_snapshot> load_with_retry(const std::string& name,
                                                               bool whole = true);
     result<void> find_suspended(const names& staged, names& wanted);
-    bool may_have_unlisted(const char* folder, std::string_view id, const names& known);
+    bool listing_may_be_incomplete(const char* folder, std::string_view id, const names& known);
     template <class Wanted>
     u32 collect_abandoned(const names& data, Wanted&& wanted);
-    result<void> set_aside(snapshot_id id, u64 draw);
+    result<void> quarantine_manifest(snapshot_id id, u64 draw);
     // Returns the reason why the store cannot be modified, or an empty error if it can.
-    error unwritable() const noexcept {
+    error check_writable() const noexcept {
         if (!catalog_->ready()) return detail::store_not_recovered();
         if (!catalog_->options.read_only) return {};
         return {errc::invalid_option, 0, detail::store_errors.read_only};
@@ -101,7 +101,7 @@ private:
 template <class Client>
 result<typename object_snapshots<Client>::writer> object_snapshots<Client>::create(
     const snapshot_manifest& asked) {
-    if (const error why = unwritable()) return why;
+    if (const error why = check_writable()) return why;
     result<detail::frame_builder> builder = catalog_->builder_for(asked);
     if (!builder) return builder.why();
     return writer(catalog_, std::move(*builder));
@@ -124,7 +124,7 @@ result<std::vector<snapshot_manifest>> object_snapshots<Client>::list() {
 
 template <class Client>
 result<void> object_snapshots<Client>::remove(snapshot_id id) {
-    if (const error why = unwritable()) return why;
+    if (const error why = check_writable()) return why;
     auto* const found = catalog_->find(id);
     if (found == nullptr) return detail::no_such_snapshot(id);
     const result<void> gone = catalog_->client.erase(found->place->manifest);
@@ -137,7 +137,7 @@ result<void> object_snapshots<Client>::remove(snapshot_id id) {
 
 template <class Client>
 result<void> object_snapshots<Client>::settle(snapshot_id id) {
-    if (const error why = unwritable()) return why;
+    if (const error why = check_writable()) return why;
     auto* const found = catalog_->find(id);
     if (found == nullptr) return detail::no_such_snapshot(id);
     auto& [manifest, place] = *found;
@@ -151,17 +151,17 @@ result<void> object_snapshots<Client>::settle(snapshot_id id) {
 
 template <class Client>
 result<void> object_snapshots<Client>::quarantine(snapshot_id id) {
-    if (const error why = unwritable()) return why;
+    if (const error why = check_writable()) return why;
     auto* const found = catalog_->find(id);
     if (found == nullptr) return detail::no_such_snapshot(id);
-    const result<void> aside = set_aside(id, found->place->frames.draw);
-    if (aside) catalog_->erase(found);
-    return aside;
+    const result<void> quarantined = quarantine_manifest(id, found->place->frames.draw);
+    if (quarantined) catalog_->erase(found);
+    return quarantined;
 }
 
 template <class Client>
 result<void> object_snapshots<Client>::forget_staged() {
-    if (const error why = unwritable()) return why;
+    if (const error why = check_writable()) return why;
     catalog_->drop_suspended();
     catalog_->sweep(erased_per_call);
     return {};
@@ -169,7 +169,7 @@ result<void> object_snapshots<Client>::forget_staged() {
 
 // Moves the snapshot's manifest to corrupt/ by copying and erasing it. The data objects remain.
 template <class Client>
-result<void> object_snapshots<Client>::set_aside(snapshot_id id, u64 draw) {
+result<void> object_snapshots<Client>::quarantine_manifest(snapshot_id id, u64 draw) {
     const std::string name = catalog_->manifest_name(id);
     const auto bytes = snapshot_objects::get_whole(catalog_->client, name);
     if (bytes.why().code == errc::not_found) return {};  // there is nothing to copy or erase

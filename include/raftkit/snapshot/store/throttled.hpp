@@ -19,7 +19,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 template <class Throttle>
 class paced_calls {
-    static_assert(detail::diagnose_throttle<Throttle>::said);
+    static_assert(detail::diagnose_throttle<Throttle>::checked);
 
 public:
     paced_calls(Throttle rule, store_clock clock) noexcept

@@ -33,8 +33,8 @@ struct tier_options {
 
 template <class Local, class Remote>
 class tiered {
-    static_assert(detail::diagnose_snapshot_store<Local>::said);
-    static_assert(detail::diagnose_snapshot_store<Remote>::said);
+    static_assert(detail::diagnose_snapshot_store<Local>::checked);
+    static_assert(detail::diagnose_snapshot_store<Remote>::checked);
     struct tiers {
         Local local;
         Remote remote;

@@ -35,7 +35,7 @@ persisted wal_engine<Files, Clock>::commit_group() noexcept {
     check_background();
     const bool resumed = std::exchange(waits_, false);
     if (resumed) {
-        if (!failed_) cut_first();
+        if (!failed_) compact_ahead_of_queue();
     } else {
         const std::lock_guard hold(guard_);
         std::swap(filling_, working_);

@@ -156,10 +156,10 @@ private:
     bool run_compaction(const job& asked) noexcept;
     bool begin_compaction(const job& asked) noexcept;
     bool run_load(const job& asked) noexcept;
-    void read_again() noexcept;
-    void cut_first() noexcept;
-    bool find_cut(const job_list& among, std::size_t from) noexcept;
-    instant repeat(instant now) noexcept;
+    void retry_pending_loads() noexcept;
+    void compact_ahead_of_queue() noexcept;
+    bool find_queued_compaction(const job_list& among, std::size_t from) noexcept;
+    instant retry_blocked_io(instant now) noexcept;
     bool ends_full_segment(log_id base) const noexcept;
     bool joins_draft(std::span<const run_view> runs) const noexcept;
     void add_run(run_view& run) noexcept;
@@ -180,7 +180,7 @@ private:
     void queue_retired() noexcept;
     void retire_segments() noexcept;
     void check_background() noexcept;
-    result<void> enter_successor() noexcept;
+    result<void> switch_to_prepared_segment() noexcept;
     bool check(const result<void>& done, bool spoilt) noexcept;
     bool halted() const noexcept { return failed_ || waits_; }
     void publish() noexcept;

@@ -10,7 +10,7 @@ RAFTKIT_NAMESPACE_BEGIN
 template <files Files, class Clock>
 instant wal_engine<Files, Clock>::idle_step(instant now) noexcept {
     if (!is_open_ || failed_) return never;
-    if (waits_ || !unread_.empty()) return repeat(now);
+    if (waits_ || !unread_.empty()) return retry_blocked_io(now);
     check_background();
     if (!failed_ && mark_due_ && writer_.writes_directly()) {
         const duration left = frame_at_ + direct_mark_after - clock_.now();
@@ -26,7 +26,7 @@ instant wal_engine<Files, Clock>::idle_step(instant now) noexcept {
     } else if (!failed_ && mark_unsynced_ && now >= written_at_ + idle_before_mark) {
         RAFTKIT_MARK(wal_idle_mark);
         if (check(writer_.sync(), true)) {
-            const result<void> done = enter_successor();
+            const result<void> done = switch_to_prepared_segment();
             check(done, writer_.spoilt());
         }
         mark_unsynced_ = waits_;  // if the sync or the rotation has to wait, repeat both later
@@ -43,7 +43,7 @@ instant wal_engine<Files, Clock>::idle_step(instant now) noexcept {
 // placeholder header, which requires disk format 2. Completing the switch leaves an idle or closed
 // log in disk format 1.
 template <files Files, class Clock>
-result<void> wal_engine<Files, Clock>::enter_successor() noexcept {
+result<void> wal_engine<Files, Clock>::switch_to_prepared_segment() noexcept {
     const result<bool> named = successor_.settle();
     if (!named) return named.why();
     if (!*named && !writer_.next_is_named()) return {};
@@ -80,7 +80,7 @@ void wal_engine<Files, Clock>::check_background() noexcept {
 
 // Retries the reads of log entries that failed because no file descriptor was available.
 template <files Files, class Clock>
-void wal_engine<Files, Clock>::read_again() noexcept {
+void wal_engine<Files, Clock>::retry_pending_loads() noexcept {
     unread_.erase_if([this](const load_request& asked) {
         loaded read = reader_.load(places_, base_.index, asked);
         if (detail::lacks_descriptor(read.status)) return false;
@@ -94,7 +94,8 @@ void wal_engine<Files, Clock>::read_again() noexcept {
 // restriction after a repair), because a compaction must not overtake such a job. Otherwise returns
 // true, even if no compaction was found.
 template <files Files, class Clock>
-bool wal_engine<Files, Clock>::find_cut(const job_list& among, std::size_t from) noexcept {
+bool wal_engine<Files, Clock>::find_queued_compaction(const job_list& among,
+                                                      std::size_t from) noexcept {
     for (std::size_t i = from; i < among.jobs.size(); ++i) {
         const job& each = among.jobs[i];
         if (each.resets || each.has_fence) return false;
@@ -112,12 +113,14 @@ bool wal_engine<Files, Clock>::find_cut(const job_list& among, std::size_t from)
 // restriction after a repair), because it stores the log base and the fence that are valid when it
 // is written.
 template <files Files, class Clock>
-void wal_engine<Files, Clock>::cut_first() noexcept {
+void wal_engine<Files, Clock>::compact_ahead_of_queue() noexcept {
     cut_.clear();
     cut_.base = {};
     {
         const std::lock_guard hold(guard_);
-        if (!find_cut(working_, job_at_) || !find_cut(filling_, 0) || !cut_.base.index) return;
+        if (!find_queued_compaction(working_, job_at_) || !find_queued_compaction(filling_, 0) ||
+            !cut_.base.index)
+            return;
     }
     cut_.end = last_;
     cut_.bases = true;
@@ -132,11 +135,11 @@ void wal_engine<Files, Clock>::cut_first() noexcept {
 // Retries the writes and reads that had to wait for disk space or a file descriptor. Returns the
 // time at which idle_step() should be called again.
 template <files Files, class Clock>
-instant wal_engine<Files, Clock>::repeat(instant now) noexcept {
+instant wal_engine<Files, Clock>::retry_blocked_io(instant now) noexcept {
     // `now` may have a different epoch than clock_, so convert the deadline through a duration.
     const auto next = [&] { return now + std::max(again_at_ - clock_.now(), duration{}); };
     if (clock_.now() < again_at_) return next();
-    read_again();
+    retry_pending_loads();
     const bool waited = waits_;
     again_at_ = {};
     while (waits_ || waiting()) {
@@ -166,7 +169,7 @@ void wal_engine<Files, Clock>::close() noexcept {
     if (!check(writer_.write_mark(hard_, last_), true) || !check(writer_.sync(), true)) return;
     // The pending rotation and the retirement of old segments come last, because they may fail for
     // lack of file descriptors.
-    const result<void> entered = enter_successor();
+    const result<void> entered = switch_to_prepared_segment();
     if (check(entered, writer_.spoilt())) check(retirer_.run(), true);
 }
 

@@ -79,7 +79,7 @@ private:
 
     result<void> write(file& to, u64 offset, std::span<byte_span> pieces, u64 bytes) noexcept;
     result<void> write_direct(file& to, u64 offset, std::span<const byte_span> pieces) noexcept;
-    result<void> fall_back(file& of, const error& why) noexcept;
+    result<void> fall_back_to_buffered(file& of, const error& why) noexcept;
     result<typename Files::handle> open(file_name name, bool direct) noexcept {
         name_file(path_, options_->directory, name);
         return files_.open(path_, {true, false, false, direct, options_->file_mode});
@@ -89,8 +89,8 @@ private:
     const wal_options* options_;
     bool direct_ = false;  // the mode for files that are opened from now on
     detail::direct_buffer buffer_, huge_buffer_;
-    const std::byte* last_page_ = nullptr;       // the last page of the latest direct write
-    std::array<std::byte, page_bytes> front_{};  // the page in which the last frame ends
+    const std::byte* last_page_ = nullptr;              // the last page of the latest direct write
+    std::array<std::byte, page_bytes> partial_page_{};  // the page in which the last frame ends
     std::string path_;
 };
 
@@ -119,13 +119,14 @@ template <files Files>
 result<void> page_writer<Files>::resume(file& of, u64 end, bool filled) noexcept {
     of.cached = round_up(end, page_bytes);
     if (!direct_ || !filled) return {};
-    const auto front = mutable_byte_span(front_).first(static_cast<std::size_t>(end % page_bytes));
+    const auto front =
+        mutable_byte_span(partial_page_).first(static_cast<std::size_t>(end % page_bytes));
     const auto read = files_.read_at(of.handle, end - front.size(), front);
     if (!read) return read.why();
     if (*read != front.size()) return error{errc::io, 0, detail::storage_errors.newest_shrank, end};
-    auto again = open_filled(of.name);
-    if (!again) return again.why();
-    of = std::move(*again);
+    auto reopened = open_filled(of.name);
+    if (!reopened) return reopened.why();
+    of = std::move(*reopened);
     return {};
 }
 
@@ -135,7 +136,7 @@ result<void> page_writer<Files>::append(file& to, u64 offset, std::span<byte_spa
     if (auto done = write(to, offset, pieces, bytes); !done) return done;
     if (!to.direct) return {};
     const u64 front = round_up(offset + bytes, sector_bytes) % page_bytes;
-    std::memcpy(front_.data(), last_page_, static_cast<std::size_t>(front));
+    std::memcpy(partial_page_.data(), last_page_, static_cast<std::size_t>(front));
     return {};
 }
 
@@ -146,7 +147,7 @@ result<void> page_writer<Files>::put_page(file& to, u64 offset, byte_span page) 
     if (to.direct) {
         const auto done = write_direct(to, offset, std::span(&page, 1));
         if (done) return done;
-        if (auto buffered = fall_back(to, done.why()); !buffered) return buffered;
+        if (auto buffered = fall_back_to_buffered(to, done.why()); !buffered) return buffered;
     }
     return files_.write_at(to.handle, offset, std::span(&page, 1));
 }
@@ -158,7 +159,7 @@ result<void> page_writer<Files>::write(file& to, u64 offset, std::span<byte_span
     if (to.direct) {
         const auto done = write_direct(to, offset, pieces);
         if (done) return done;
-        if (auto buffered = fall_back(to, done.why()); !buffered) return buffered;
+        if (auto buffered = fall_back_to_buffered(to, done.why()); !buffered) return buffered;
     }
     // Pad to the end of the page, or the kernel would first read the uncached page from disk.
     if (const u64 end = offset + bytes; end > to.cached) {
@@ -178,7 +179,7 @@ result<void> page_writer<Files>::write_direct(file& to, u64 offset,
     const mutable_byte_span buffer = (huge ? huge_buffer_ : buffer_).bytes();
     auto used = static_cast<std::size_t>(offset % page_bytes);
     offset -= used;
-    std::memcpy(buffer.data(), front_.data(), used);
+    std::memcpy(buffer.data(), partial_page_.data(), used);
     for (byte_span piece : pieces) {
         while (!piece.empty()) {
             if (used == buffer.size()) {
@@ -203,13 +204,13 @@ result<void> page_writer<Files>::write_direct(file& to, u64 offset,
 // writes, for example if its blocks are larger than a page. Earlier writes are safe, because a sync
 // on the new descriptor covers the whole file.
 template <files Files>
-result<void> page_writer<Files>::fall_back(file& of, const error& why) noexcept {
+result<void> page_writer<Files>::fall_back_to_buffered(file& of, const error& why) noexcept {
     if (why.os != EINVAL) return why;
     RAFTKIT_MARK(wal_direct_refused);
     direct_ = false;
-    auto again = open(of.name, false);
-    if (!again) return again.why();
-    of = file{std::move(*again), of.name};
+    auto reopened = open(of.name, false);
+    if (!reopened) return reopened.why();
+    of = file{std::move(*reopened), of.name};
     return {};
 }
 

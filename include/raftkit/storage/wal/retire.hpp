@@ -27,11 +27,11 @@ public:
     // `becomes` selects whether the file is renamed to a spare, which will be reused, or to an
     // unfinished spare, which will be deleted.
     void add(u64 seq, file_kind becomes) {
-        const std::lock_guard hold(guard_);
+        const std::lock_guard hold(queue_mutex_);
         queued_.push_back({becomes, seq});
-        wanting_ = true;
+        has_work_ = true;
     }
-    bool wanting() const noexcept { return wanting_.load(); }
+    bool wanting() const noexcept { return has_work_.load(); }
     // Retires all queued segments. If the call fails for lack of file descriptors, the caller may
     // retry it. Any other error is permanent, and every later call returns it.
     result<void> run() noexcept;
@@ -42,11 +42,11 @@ private:
     Files files_;
     const wal_options* options_;
     segment_preparer<Files>* spares_;
-    std::mutex guard_;  // protects queued_; never held during I/O
+    std::mutex queue_mutex_;  // protects queued_; never held during I/O
     // The queued segments: the number that each has now, and the kind of file that it will become.
     detail::lean_vector<file_name> queued_;
-    std::atomic<bool> wanting_{false};
-    std::mutex working_;  // held throughout run(); protects the members below
+    std::atomic<bool> has_work_{false};
+    std::mutex run_mutex_;  // held throughout run(); protects the members below
     detail::lean_vector<file_name> renamed_;
     error failed_;
     std::string from_, to_;
@@ -54,7 +54,7 @@ private:
 
 template <files Files>
 result<void> segment_retirer<Files>::run() noexcept {
-    const std::lock_guard hold(working_);
+    const std::lock_guard hold(run_mutex_);
     if (failed_) return failed_;
     result<void> done = rename_queued();
     if (done && !renamed_.empty()) done = files_.sync_directory(options_->directory);
@@ -64,14 +64,14 @@ result<void> segment_retirer<Files>::run() noexcept {
     }
     for (const file_name& each : renamed_) spares_->retire(each.number, each.kind);
     renamed_.clear();
-    const std::lock_guard lists(guard_);
-    wanting_ = !queued_.empty();
+    const std::lock_guard lists(queue_mutex_);
+    has_work_ = !queued_.empty();
     return {};
 }
 
 template <files Files>
 result<void> segment_retirer<Files>::rename_queued() noexcept {
-    std::unique_lock hold(guard_);
+    std::unique_lock hold(queue_mutex_);
     std::size_t count = 0;
     result<void> done;
     while (done && count < queued_.size()) {

@@ -32,21 +32,21 @@ public:
     // Returns true if the next segment's file name is durable. Only then may the current segment
     // get a seal, which is the record that states that the next segment exists.
     bool named() const noexcept { return stage_.load() == stage::named; }
-    bool holds_spare() const noexcept { return stage_.load() >= stage::headed; }
+    bool holds_spare() const noexcept { return stage_.load() >= stage::placeholder_written; }
     // Waits for a concurrent step() to complete. Returns true if the spare file has been renamed to
     // the next segment. Otherwise cancels the request made by want() and returns false.
     result<bool> settle() noexcept;
     // Calls settle() and returns its result. If the result is true, the caller takes over the
     // renamed segment file.
     result<bool> claim() noexcept {
-        const result<bool> there = settle();
-        if (there && *there) stage_ = stage::none;
-        return there;
+        const result<bool> renamed = settle();
+        if (renamed && *renamed) stage_ = stage::none;
+        return renamed;
     }
 
     bool wanting() const noexcept {
         const stage now = stage_.load();
-        return now == stage::wanted || now == stage::headed;
+        return now == stage::wanted || now == stage::placeholder_written;
     }
     // Performs the next step, which either writes the placeholder header or renames the file, and
     // costs one sync. After any error other than a lack of file descriptors, it is unknown which
@@ -54,17 +54,17 @@ public:
     result<void> step() noexcept;
 
 private:
-    enum class stage : u8 { none, wanted, headed, renamed, named };
+    enum class stage : u8 { none, wanted, placeholder_written, renamed, named };
 
     void write_placeholder() noexcept;
-    result<void> give_name() noexcept;
+    result<void> rename_spare() noexcept;
 
     Files files_;
     const wal_options* options_;
     segment_preparer<Files>* spares_;
     std::atomic<stage> stage_{stage::none};
     segment_header placeholder_;  // changes only while the stage is none
-    std::mutex working_;          // held throughout a step; protects the members below
+    std::mutex step_mutex_;       // held throughout a step; protects the members below
     u64 spare_ = 0;
     error failed_;
     std::string from_, to_;
@@ -82,17 +82,18 @@ bool segment_successor<Files>::want(const segment_header& current) noexcept {
 
 template <files Files>
 result<bool> segment_successor<Files>::settle() noexcept {
-    const std::lock_guard hold(working_);
+    const std::lock_guard hold(step_mutex_);
     if (failed_) return failed_;
     if (stage_.load() >= stage::renamed) return true;
-    if (stage_.exchange(stage::none) == stage::headed) spares_->retire(spare_, file_kind::spare);
+    if (stage_.exchange(stage::none) == stage::placeholder_written)
+        spares_->retire(spare_, file_kind::spare);
     return false;
 }
 
 template <files Files>
 result<void> segment_successor<Files>::step() noexcept {
-    const std::lock_guard hold(working_);
-    if (stage_.load() == stage::headed) return give_name();
+    const std::lock_guard hold(step_mutex_);
+    if (stage_.load() == stage::placeholder_written) return rename_spare();
     if (stage_.load() == stage::wanted) write_placeholder();
     return {};
 }
@@ -109,7 +110,7 @@ void segment_successor<Files>::write_placeholder() noexcept {
     auto file = files_.open(from_, {true, false, false, false, options_->file_mode});
     const auto put = [&](u64 at) { return files_.write_at(*file, at, std::span(&piece, 1)); };
     if (file && put(0) && put(placeholder_.bytes - page_bytes) && files_.sync_data(*file))
-        return stage_.store(stage::headed);
+        return stage_.store(stage::placeholder_written);
     if (file) {
         spares_->discard(spare_);
     } else {
@@ -121,7 +122,7 @@ void segment_successor<Files>::write_placeholder() noexcept {
 // Renames the spare and syncs the directory. If no file descriptor is available for the sync, the
 // rotation syncs the directory later.
 template <files Files>
-result<void> segment_successor<Files>::give_name() noexcept {
+result<void> segment_successor<Files>::rename_spare() noexcept {
     name_file(to_, options_->directory, {file_kind::segment, placeholder_.seq});
     const result<void> renamed = files_.rename(from_, to_);
     if (!renamed && detail::lacks_descriptor(renamed.why())) return renamed;

@@ -91,7 +91,7 @@ private:
     result<recovered_log> open(const identity& who, completion_port port,
                                const wal_mending& mending) noexcept;
     bool is_open() const noexcept;
-    void end_turn() noexcept;
+    void flush_unless_deferred() noexcept;
     static persisted stopped() noexcept;
 
     detail::owned<parts> parts_;

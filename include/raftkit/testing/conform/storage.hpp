@@ -68,7 +68,7 @@ public:
 
 private:
     using store = std::remove_reference_t<decltype(std::declval<Places&>().fresh())>;
-    static_assert(raftkit::detail::diagnose_optional_in_storage<store>::said);
+    static_assert(raftkit::detail::diagnose_optional_in_storage<store>::checked);
     using user = storage_user<store, Places>;
 
     void say(const char* name, bool ok, const char* why) { (*report_)(name, ok, ok ? "" : why); }

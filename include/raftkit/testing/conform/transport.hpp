@@ -89,7 +89,7 @@ private:
     using base::arrives, base::at, base::keep_alive, base::poll_all;
     using base::clear, base::start_cluster, base::distribute_addresses, base::start_endpoint;
     using typename base::transport;
-    static_assert(raftkit::detail::said_of_near_misses<transport>(
+    static_assert(raftkit::detail::check_near_misses<transport>(
         raftkit::detail::optional_in_transport::all{}));
     static constexpr u32 flood_bytes = 60'000;
 

@@ -104,10 +104,10 @@ auto make_process(member_state& member, const node_options& options, machine_che
         report_unchecked_syncs("state machine");
     delayed_transport transport(make_part<role::transport>(other_host, all...), member);
     watched_policies policies(make_part<role::policies>(other_host, all...), member);
-    static_assert(raftkit::detail::diagnose_storage<decltype(log)>::said);
-    static_assert(raftkit::detail::diagnose_snapshot_store<decltype(store)>::said);
+    static_assert(raftkit::detail::diagnose_storage<decltype(log)>::checked);
+    static_assert(raftkit::detail::diagnose_snapshot_store<decltype(store)>::checked);
     static_assert(
-        raftkit::detail::diagnose_together<Machine, decltype(store), decltype(policies)>::said);
+        raftkit::detail::diagnose_together<Machine, decltype(store), decltype(policies)>::checked);
 
     const auto make_with_machine = [&]<class State>(State state,
                                                     std::shared_ptr<void> machine_owner) {

@@ -82,7 +82,7 @@ public:
         if (found == records_.end()) return "entry " + words(at);
         byte_span body = as_bytes(found->second.body);
         if (any_member::request_key key; raftkit::detail::read_command_frame(body, key))
-            body = raftkit::detail::behind_frame(body);
+            body = raftkit::detail::command_after_header(body);
         return "command " + excerpt(as_text(body)) + " (entry " + words(at) + ")";
     }
     /// Returns true if two replies are equal, ignoring bytes that have no meaning, such as padding.

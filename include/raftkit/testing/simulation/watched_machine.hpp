@@ -68,7 +68,7 @@ struct simple_machine_image : raftkit::detail::simple_image {
 template <class Machine>
 class watched_machine : public raftkit::detail::schema_of<full_machine<Machine>> {
     using inner = full_machine<Machine>;
-    static_assert(raftkit::detail::diagnose_state_machine<inner>::said);
+    static_assert(raftkit::detail::diagnose_state_machine<inner>::checked);
 
 public:
     static constexpr bool restores_in_place = in_place_machine<inner>;

@@ -30,7 +30,7 @@ struct member_state {
 // derives from that transport so that the node still detects its optional members.
 template <class Transport>
 class delayed_transport : public Transport {
-    static_assert(raftkit::detail::diagnose_transport<Transport>::said);
+    static_assert(raftkit::detail::diagnose_transport<Transport>::checked);
 
 public:
     delayed_transport(Transport&& inner, member_state& of)
@@ -88,7 +88,7 @@ inline void record(member_state& of, const snapshot_failed& failed) {
 inline void record(member_state& of, const damage_found& found) {
     const std::string file = found.what.file.empty() ? "" : " in " + found.what.file;
     of.in->log.fail("Data that " + node_name(of.id) + " had stored is lost or unreadable" + file +
-                        ": " + raftkit::detail::damage_words(found.what.where) + ".",
+                        ": " + raftkit::detail::corruption_text(found.what.where) + ".",
                     std::string(sync_advice) +
                         " The state machine must be able to read every snapshot that it writes.");
 }
@@ -110,7 +110,7 @@ struct recording_observer {
 // nondeterministic.
 template <class Policies>
 struct watched_policies : Policies {
-    static_assert(raftkit::detail::diagnose_policies<Policies>::said);
+    static_assert(raftkit::detail::diagnose_policies<Policies>::checked);
 
     watched_policies(Policies&& users, member_state& of)
         : Policies(std::move(users)), work_on(of.work), observer{&of} {}

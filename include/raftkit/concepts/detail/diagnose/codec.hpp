@@ -50,7 +50,7 @@ struct diagnose_codec {
                      "noexcept");
     RAFTKIT_SAY(!lax::key<C> || !chunk_codec<C> || keyed_codec<C>,
                 "a codec's optional `key` must be declared as `u64 key() const noexcept`");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 template <class C>
 struct diagnose_cipher {
@@ -67,7 +67,7 @@ struct diagnose_cipher {
         lax::open<C>, need::cipher_opens<C>, "a cipher",
         "bool open(u64 key, byte_span bound, byte_span sealed, mutable_byte_span plain)",
         "noexcept");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 
 }  // namespace detail

@@ -96,14 +96,14 @@ constexpr bool initializes(std::index_sequence<Each...>) noexcept {
 // Finds the largest number of initializers, up to `Count`, that `Level` accepts, and returns
 // whether one of those elements is a misspelled policy.
 template <class Policies, class Level, std::size_t Count>
-constexpr bool refuses_an_element() noexcept {
+constexpr bool has_misspelt_element() noexcept {
     constexpr std::make_index_sequence<Count> each{};
     if constexpr (Count == 0) {
         return false;
     } else if constexpr (initializes<Level, any_element>(each)) {
         return !initializes<Level, used_element<Policies, Level>>(each);
     } else {
-        return refuses_an_element<Policies, Level, Count - 1>();
+        return has_misspelt_element<Policies, Level, Count - 1>();
     }
 }
 
@@ -111,7 +111,7 @@ template <class Policies, class Level>
 constexpr bool has_misspelt_policy() noexcept {
     if constexpr (std::is_aggregate_v<Level> && std::is_base_of_v<default_policies, Level> &&
                   !std::is_same_v<Level, default_policies>) {
-        return refuses_an_element<Policies, Level, 16>();
+        return has_misspelt_element<Policies, Level, 16>();
     } else {
         return false;
     }

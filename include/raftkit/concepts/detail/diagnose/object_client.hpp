@@ -23,7 +23,7 @@ struct diagnose_object_client {
                 "list(const std::string& prefix, const std::string& after)`");
     RAFTKIT_SAY(need::client_erases<C>,
                 "an object client lacks `result<void> erase(const std::string& name)`");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 
 }  // namespace detail

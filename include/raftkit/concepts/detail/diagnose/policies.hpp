@@ -60,7 +60,7 @@ struct diagnose_trigger {
     RAFTKIT_SAY(!lax::wake_at<T> || !snapshot_trigger<T> || timed_trigger<T>,
                 "a snapshot trigger's optional `wake_at` must be declared as `instant "
                 "wake_at(const growth&) const noexcept`");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 template <class C>
 struct diagnose_compaction {
@@ -69,13 +69,13 @@ struct diagnose_compaction {
     RAFTKIT_SAY(!lax::wake_at_shape<C> || !compaction_policy<C> || timed_compaction<C>,
                 "a compaction policy's optional `wake_at` must be declared as `instant "
                 "wake_at(const log_shape&) const noexcept`");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 template <class R>
 struct diagnose_retention {
     RAFTKIT_SAY_BOTH(lax::keeps<R>, retention_policy<R>, "a retention policy",
                      "bool keeps(const kept_snapshot&, instant now)", "const noexcept");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 template <class T>
 struct diagnose_throttle {
@@ -84,13 +84,13 @@ struct diagnose_throttle {
     RAFTKIT_SAY(!lax::log_synced<T> || !throttle_policy<T> || log_watching_throttle<T>,
                 "a throttle's optional `log_synced` must be declared as `void log_synced(duration "
                 "took, instant now) noexcept`");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 template <class C>
 struct diagnose_install_conflict {
     RAFTKIT_SAY_BOTH(lax::decide_clash<C>, install_conflict_policy<C>, "an install conflict policy",
                      "clash_verdict decide(const install_clash&)", "const noexcept");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 template <class C>
 struct diagnose_corruption {
@@ -98,7 +98,7 @@ struct diagnose_corruption {
     RAFTKIT_SAY_BOTH(lax::decide_damage<C>, (corruption_policy<C> || !lax::repairs<C>),
                      "a corruption policy", "damage_verdict decide(const damage&)",
                      "const noexcept");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 template <class X>
 struct diagnose_executor {
@@ -107,14 +107,14 @@ struct diagnose_executor {
     RAFTKIT_SAY(
         !lax::bind<X> || !executor<X> || bindable_executor<X>,
         "an executor's optional `bind` must be declared as `void bind(completion_port) noexcept`");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 template <class Q>
 struct diagnose_quota {
     RAFTKIT_SAY(group_quota<Q>,
                 "the optional `quota` policy must have a type `slot` with the member functions "
                 "`take`, `came`, `waits` and `give`");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 template <class Observer>
 struct diagnose_observer {
@@ -124,18 +124,18 @@ struct diagnose_observer {
     RAFTKIT_SAY(
         !observed_events::any_refused<Observer>,
         "each event handler of an observer must be declared as `void on(const Event&) noexcept`");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 
 // Checks that Policies has the member `name`, and if so applies `diagnose` to its type.
-#define RAFTKIT_SAY_MEMBER(name, diagnose)                                    \
-    RAFTKIT_SAY(                                                              \
-        requires(P& p) { p.name; }, "Policies lacks the member `" #name "`"); \
-    static_assert([] {                                                        \
-        if constexpr (requires(P& p) { p.name; }) {                           \
-            return diagnose<bare<decltype((std::declval<P&>().name))>>::said; \
-        }                                                                     \
-        return true;                                                          \
+#define RAFTKIT_SAY_MEMBER(name, diagnose)                                       \
+    RAFTKIT_SAY(                                                                 \
+        requires(P& p) { p.name; }, "Policies lacks the member `" #name "`");    \
+    static_assert([] {                                                           \
+        if constexpr (requires(P& p) { p.name; }) {                              \
+            return diagnose<bare<decltype((std::declval<P&>().name))>>::checked; \
+        }                                                                        \
+        return true;                                                             \
     }())
 
 template <class P>
@@ -153,13 +153,13 @@ struct diagnose_policies {
                 "Policies has a policy under a name that the node ignores; name the member "
                 "`trigger`, `compaction`, `retention`, `throttle`, `conflict`, `corruption`, "
                 "`observer`, `quota` or `archive`");
-    static_assert(said_of_near_misses<P>(optional_members<misspelt_executor>{}));
+    static_assert(check_near_misses<P>(optional_members<misspelt_executor>{}));
     static_assert([] {
         if constexpr (requires(P& p) { p.quota; })
-            return diagnose_quota<bare<decltype((std::declval<P&>().quota))>>::said;
+            return diagnose_quota<bare<decltype((std::declval<P&>().quota))>>::checked;
         return true;
     }());
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 
 }  // namespace detail

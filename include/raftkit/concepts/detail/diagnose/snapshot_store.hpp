@@ -83,8 +83,8 @@ struct diagnose_snapshot_writer {
     RAFTKIT_SAY(!lax::is_timed<W> || !snapshot_writer<W> || timed_writer<W>,
                 "SnapshotStore::writer's optional `took` must be declared as `void took(duration) "
                 "noexcept`");
-    static_assert(said_of_near_misses<W>(optional_in_writer::all{}));
-    static constexpr bool said = true;
+    static_assert(check_near_misses<W>(optional_in_writer::all{}));
+    static constexpr bool checked = true;
 };
 template <class R>
 struct diagnose_snapshot_reader {
@@ -94,21 +94,21 @@ struct diagnose_snapshot_reader {
     RAFTKIT_SAY(need::reader_chunk<R>,
                 "SnapshotStore::reader lacks "
                 "`result<chunk> read(u32 section, u64 offset, u32 bytes_max)`");
-    static_assert(said_of_near_misses<R>(optional_in_reader::all{}));
-    static constexpr bool said = true;
+    static_assert(check_near_misses<R>(optional_in_reader::all{}));
+    static constexpr bool checked = true;
 };
 template <class S>
 concept names_writer = requires { typename S::writer; };
 template <class S>
 concept names_reader = requires { typename S::reader; };
 template <class S>
-constexpr bool said_of_writer() noexcept {
-    if constexpr (names_writer<S>) return diagnose_snapshot_writer<typename S::writer>::said;
+constexpr bool check_store_writer() noexcept {
+    if constexpr (names_writer<S>) return diagnose_snapshot_writer<typename S::writer>::checked;
     return true;
 }
 template <class S>
-constexpr bool said_of_reader() noexcept {
-    if constexpr (names_reader<S>) return diagnose_snapshot_reader<typename S::reader>::said;
+constexpr bool check_store_reader() noexcept {
+    if constexpr (names_reader<S>) return diagnose_snapshot_reader<typename S::reader>::checked;
     return true;
 }
 template <class S>
@@ -125,9 +125,9 @@ struct diagnose_snapshot_store {
                 "SnapshotStore lacks `result<std::vector<snapshot_manifest>> list()`");
     RAFTKIT_SAY(need::store_removes<S>, "SnapshotStore lacks `result<void> remove(snapshot_id)`");
     RAFTKIT_SAY(need::store_settles<S>, "SnapshotStore lacks `result<void> settle(snapshot_id)`");
-    static_assert(said_of_writer<S>() && said_of_reader<S>());
-    static_assert(said_of_near_misses<S>(optional_in_store::all{}));
-    static constexpr bool said = true;
+    static_assert(check_store_writer<S>() && check_store_reader<S>());
+    static_assert(check_near_misses<S>(optional_in_store::all{}));
+    static constexpr bool checked = true;
 };
 // Checks that a store that the node owns is movable. This is separate from the other checks of a
 // store, because a store that is only borrowed need not be movable.
@@ -136,7 +136,7 @@ struct diagnose_owned_store {
     RAFTKIT_SAY(std::is_move_constructible_v<S>,
                 "SnapshotStore is not movable, but a node takes it by value; hold its immovable "
                 "members in a std::unique_ptr");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 
 }  // namespace detail

@@ -46,7 +46,7 @@ struct diagnose_image {
                 "an image's optional `section` must be declared as `section_meta section() const`");
     RAFTKIT_SAY(!lax::at<I> || positioned_image<I>,
                 "an image's optional `at` must be declared as `log_id at() const noexcept`");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 template <class R>
 struct diagnose_restore_writer {
@@ -56,17 +56,17 @@ struct diagnose_restore_writer {
                 "`result<void> write(const chunk&)`");
     RAFTKIT_SAY_BOTH(lax::commit<R>, need::restore_commit<R>,
                      "a restore writer (the result of `restore`)", "void commit()", "noexcept");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 template <class M>
-constexpr bool said_of_image() noexcept {
-    if constexpr (need::machine_captures<M>) return diagnose_image<image_of<M>>::said;
+constexpr bool check_machine_image() noexcept {
+    if constexpr (need::machine_captures<M>) return diagnose_image<image_of<M>>::checked;
     return true;
 }
 template <class M>
-constexpr bool said_of_restore_writer() noexcept {
+constexpr bool check_restore_writer() noexcept {
     if constexpr (need::machine_restores<M>) {
-        return diagnose_restore_writer<restore_writer_of<M>>::said;
+        return diagnose_restore_writer<restore_writer_of<M>>::checked;
     }
     return true;
 }
@@ -80,7 +80,7 @@ struct diagnose_machine_extras {
     RAFTKIT_SAY(!lax::reads<M> || versioned_machine<M>,
                 "a StateMachine that versions its snapshots must declare both `static bool "
                 "reads(u32) noexcept` and `static constexpr u32 schema`");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 
 template <class M>
@@ -91,8 +91,8 @@ struct diagnose_state_machine {
     RAFTKIT_SAY(need::machine_captures<M>, "StateMachine lacks `result<Image> capture()`");
     RAFTKIT_SAY(need::machine_restores<M>,
                 "StateMachine lacks `result<RestoreWriter> restore(const snapshot_meta&)`");
-    static_assert(said_of_image<M>() && said_of_restore_writer<M>());
-    static_assert(diagnose_machine_extras<M>::said);
+    static_assert(check_machine_image<M>() && check_restore_writer<M>());
+    static_assert(diagnose_machine_extras<M>::checked);
     RAFTKIT_SAY(!lax::durable_index<M> || durable_machine<M>,
                 "StateMachine's optional `durable_index` must be declared as `log_id "
                 "durable_index() const noexcept`");
@@ -104,7 +104,7 @@ struct diagnose_state_machine {
                 "StateMachine's optional `capture_delta` must be declared as `result<Image> "
                 "capture_delta(const Image&)`, where Image is the image type of `capture` and has "
                 "`section_meta section() const`");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 
 }  // namespace detail

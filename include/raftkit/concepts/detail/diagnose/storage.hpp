@@ -97,8 +97,8 @@ struct diagnose_optional_in_storage {
                          "log_base* snapshot, index_t reaches)");
     RAFTKIT_SAY_OPTIONAL(!lax::storage_scrub<S> || need::storage_scrub<S>, "Storage", "scrub",
                          "Scrubber scrub()` with `result<log_scrubbed> Scrubber::step()");
-    static_assert(said_of_near_misses<S>(optional_in_storage::all{}));
-    static constexpr bool said = true;
+    static_assert(check_near_misses<S>(optional_in_storage::all{}));
+    static constexpr bool checked = true;
 };
 template <class S>
 struct diagnose_storage {
@@ -114,8 +114,8 @@ struct diagnose_storage {
     RAFTKIT_SAY(std::is_move_constructible_v<S>,
                 "Storage is not movable, but a node takes it by value; hold its immovable members "
                 "in a std::unique_ptr");
-    static_assert(diagnose_optional_in_storage<S>::said);
-    static constexpr bool said = true;
+    static_assert(diagnose_optional_in_storage<S>::checked);
+    static constexpr bool checked = true;
 };
 
 }  // namespace detail

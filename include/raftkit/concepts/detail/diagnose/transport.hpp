@@ -66,14 +66,14 @@ struct diagnose_drain {
                      "template <class Sink> void drain(Sink&)", "noexcept");
     RAFTKIT_SAY_OPTIONAL(!lax::attach<T> || need::transport_attach<T>, "Transport", "attach",
                          "result<void> attach(poller&)");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 // Checks the declaration of drain() if the transport has attach() or drain(), and so appears to be
 // pollable. If drain() were declared wrongly, the node would not call it. The node would instead
 // wait for the transport to post messages to it, and would never receive any.
 template <class T>
-constexpr bool said_of_drain() noexcept {
-    if constexpr (need::transport_attach<T> || lax::drain<T>) return diagnose_drain<T>::said;
+constexpr bool check_transport_drain() noexcept {
+    if constexpr (need::transport_attach<T> || lax::drain<T>) return diagnose_drain<T>::checked;
     return true;
 }
 template <class T>
@@ -91,16 +91,16 @@ struct diagnose_transport {
     RAFTKIT_SAY(std::is_move_constructible_v<T>,
                 "Transport is not movable, but a node takes it by value; hold its immovable "
                 "members in a std::unique_ptr");
-    static_assert(said_of_drain<T>());
-    static_assert(said_of_near_misses<T>(optional_in_transport::all{}));
-    static constexpr bool said = true;
+    static_assert(check_transport_drain<T>());
+    static_assert(check_near_misses<T>(optional_in_transport::all{}));
+    static constexpr bool checked = true;
 };
 template <class T>
 struct diagnose_pollable_transport {
-    static_assert(diagnose_transport<T>::said);
+    static_assert(diagnose_transport<T>::checked);
     RAFTKIT_SAY(need::transport_attach<T>,
                 "a pollable Transport lacks `result<void> attach(poller&)`");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 
 }  // namespace detail

@@ -18,7 +18,7 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 // Owns a snapshot image, which is therefore destroyed on the thread that destroys the proxy.
-class image_proxy : public stand_in {
+class image_proxy : public type_erased_proxy {
 public:
     struct calls {
         result<image_step> (*next)(void*, std::span<std::byte>);
@@ -39,7 +39,7 @@ private:
 };
 
 // Owns a restore writer.
-class writer_proxy : public stand_in {
+class writer_proxy : public type_erased_proxy {
 public:
     struct calls {
         result<void> (*write)(void*, const chunk&);
@@ -77,7 +77,7 @@ struct machine_calls {
 // A non-owning, type-erased reference to a state machine. Its optional features are known only at
 // run time, so the helpers in concepts/refinements.hpp query them through member functions such as
 // is_durable().
-class machine_proxy : public stand_in {
+class machine_proxy : public type_erased_proxy {
 public:
     machine_proxy(void* machine, const machine_calls& table) noexcept
         : machine_(machine), calls_(&table) {}

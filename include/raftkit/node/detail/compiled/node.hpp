@@ -155,7 +155,7 @@ struct diagnose_parts {
             requires { sizeof(diagnose_typed_parts<Storage, Transport, SnapshotStore>); },
         "raftkit: in precompiled mode (RAFTKIT_COMPILED), a node with a custom Storage, Transport "
         "or SnapshotStore needs #include <raftkit/node/typed.hpp>");
-    static constexpr bool said = true;
+    static constexpr bool checked = true;
 };
 
 template <class Storage, class Transport, class StateMachine, class SnapshotStore, class Policies>

@@ -12,7 +12,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-class reader_proxy : public stand_in {
+class reader_proxy : public type_erased_proxy {
 public:
     struct calls {
         const snapshot_manifest& (*manifest)(const void*) noexcept;

@@ -29,7 +29,7 @@ public:
     /// claims to support every command version and state machine feature.
     void introduce(const auto& machine, prng& random) noexcept {
         own_.level_max = core::level_newest;
-        own_.commands_max = state_.is_witness ? ~u32{0} : detail::commands_known_to(machine);
+        own_.commands_max = state_.is_witness ? ~u32{0} : detail::command_version_of(machine);
         own_.traits = detail::takes_keys(machine) ? core::traits_of_exactly_once : u16{0};
         if (state_.is_witness) own_.traits = 0xffff;
         if constexpr (has_extensions) {

@@ -44,7 +44,7 @@ public:
     /// the request gets one in this node's session.
     void begin(proposal& submitted) {
         const bool own_id = submitted.what == operation::kind::propose_once;
-        if (!own_id && !is_sound(static_cast<any_member::write&>(submitted).key))
+        if (!own_id && !is_valid_request_key(static_cast<any_member::write&>(submitted).key))
             return state_.complete(submitted, {errc::invalid_option, 0, request_errors.bad_id});
         advance();
         if (!leader_) return state_.complete(submitted, {errc::not_leader, 0, "core.propose"});

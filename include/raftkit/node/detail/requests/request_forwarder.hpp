@@ -60,7 +60,7 @@ public:
         if (!read_command_frame(entry, id) || id.session.empty())
             return reject(errc::invalid_option);
         if (!proposer_.frames_commands()) return reject(errc::not_started);
-        const byte_span command = behind_frame(entry);
+        const byte_span command = command_after_header(entry);
         const instant deadline =
             request.patience_ms == 0 ? never : state_.now + milliseconds(request.patience_ms);
         propose(from, request.number, entry.first(entry.size() - command.size()), command,

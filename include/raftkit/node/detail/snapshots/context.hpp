@@ -52,8 +52,8 @@ public:
     /// Passes the next step of `job` to the work executor.
     void run_now(work_job& job) {
         job.running = true;
-        job.low_priority =
-            detail::spares_log(parts_.policies.throttle) && parts_.log_busy() && !closing();
+        job.low_priority = detail::adapts_to_log_latency(parts_.policies.throttle) &&
+                           parts_.log_busy() && !closing();
         parts_.policies.work_on.run(job);
     }
     /// Cancels `job` and ends its wait for the throttle.

@@ -235,7 +235,7 @@ enum class restore_phase : u8 {
     ending       // The job's last step destroys the writer.
 };
 
-constexpr bool may_follow(restore_phase next, restore_phase now) noexcept {
+constexpr bool is_valid_transition(restore_phase next, restore_phase now) noexcept {
     using phase = restore_phase;
     switch (next) {
         case phase::none: return now != phase::none && now != phase::committing;
@@ -512,7 +512,7 @@ public:
 private:
     bool in_place() const noexcept { return restores_in_place(parts_.machine); }
     void enter(restore_phase next) noexcept {
-        RAFTKIT_ASSERT(may_follow(next, phase_));
+        RAFTKIT_ASSERT(is_valid_transition(next, phase_));
         phase_ = next;
     }
 

@@ -17,7 +17,7 @@ namespace drive {
 
 template <class Node>
 class loop {
-    static_assert(detail::diagnose_loop<typename Node::policies_type>::said);
+    static_assert(detail::diagnose_loop<typename Node::policies_type>::checked);
 
 public:
     using hook = void (*)(void* with) noexcept;

@@ -16,17 +16,17 @@ public:
     // Calls `recover` unless an earlier call succeeded, and returns the inner store's report.
     template <class Recover>
     result<store_report> by(Recover recover) {
-        if (kept_) return *kept_;
+        if (report_) return *report_;
         result<store_report> report = recover();
-        if (report) kept_ = *report;
+        if (report) report_ = *report;
         return report;
     }
     // Marks the wrapping store's recover() as complete. A further recover() is then forwarded to
     // the inner store, which decides whether to reject the call.
-    void end() noexcept { kept_.reset(); }
+    void end() noexcept { report_.reset(); }
 
 private:
-    std::optional<store_report> kept_;
+    std::optional<store_report> report_;
 };
 
 }  // namespace detail

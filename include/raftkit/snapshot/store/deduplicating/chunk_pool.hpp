@@ -80,11 +80,11 @@ private:
     result<void> load_key() noexcept;
     result<void> load_pack(u64 serial) noexcept;
     // Those with the lock held.
-    result<void> finish_open() noexcept;
+    result<void> finish_open_pack() noexcept;
     result<void> fetch(const place& of, mutable_byte_span into, bool from_disk) noexcept;
     void forget_pack(u64 serial) noexcept;
     void remove_pack(u64 serial) noexcept;
-    void write_anew(const std::vector<u64>& packs) noexcept;
+    void compact_packs(const std::vector<u64>& packs) noexcept;
 
     Files files_;
     std::string directory_;

@@ -35,7 +35,7 @@ public:
     // Renames the directory to `to`. The caller must sync the parent directory.
     template <class Files>
     result<void> move(Files& files, std::string to) noexcept {
-        const std::lock_guard held(moving_);
+        const std::lock_guard held(rename_mutex_);
         const result<void> renamed = move_directory(files, directory_, to);
         if (renamed) directory_ = std::move(to);
         return renamed;
@@ -43,14 +43,14 @@ public:
     // Returns `open(directory)`, and blocks any rename during that call. Thread-safe.
     template <class Open>
     auto stays_for(Open&& open) noexcept {
-        const std::lock_guard held(moving_);
+        const std::lock_guard held(rename_mutex_);
         return open(std::as_const(directory_));
     }
 
     std::atomic<u32> readers{0};
 
 private:
-    std::mutex moving_;
+    std::mutex rename_mutex_;
     std::string directory_;
 };
 

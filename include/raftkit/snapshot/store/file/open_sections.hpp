@@ -40,7 +40,7 @@ public:
             for (; found + 1 != open_.end(); ++found) std::swap(found[0], found[1]);
         } else {
             if (open_.size() == files_max) {
-                if (const auto closed = close_first(files); !closed) return closed.why();
+                if (const auto closed = close_least_recent(files); !closed) return closed.why();
             }
             result<handle> opened = files.open(directory + "/" + section_file_name(section),
                                                {.write = true, .create = true});
@@ -55,7 +55,7 @@ public:
     result<void> close(Files& files) noexcept {
         result<void> all;
         while (!open_.empty()) {
-            const result<void> closed = close_first(files);
+            const result<void> closed = close_least_recent(files);
             if (all) all = closed;
         }
         return all;
@@ -64,19 +64,19 @@ public:
     void drop() noexcept { open_.clear(); }
 
 private:
-    struct one {
+    struct open_file {
         u32 section;
         handle file;
         bool written;
     };
 
-    result<void> close_first(Files& files) noexcept {
-        one first = std::move(open_.front());
+    result<void> close_least_recent(Files& files) noexcept {
+        open_file first = std::move(open_.front());
         open_.erase(open_.begin());
         return first.written ? files.sync_data(first.file) : result<void>();
     }
 
-    std::vector<one> open_;  // ordered from least to most recently used
+    std::vector<open_file> open_;  // ordered from least to most recently used
 };
 
 }  // namespace snapshot_disk

@@ -40,7 +40,7 @@ public:
     result<void> digests(u32 section, u64 first, std::span<digest128> into) noexcept;
 
 private:
-    detail::owned<published_snapshot<Files>> of_;
+    detail::owned<published_snapshot<Files>> snapshot_;
 };
 
 }  // namespace snapshot_disk

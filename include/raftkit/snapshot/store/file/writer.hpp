@@ -56,7 +56,7 @@ public:
     result<void> suspend() noexcept;
 
 private:
-    detail::owned<staged_snapshot<Files>> of_;  // null in a moved-from writer
+    detail::owned<staged_snapshot<Files>> snapshot_;  // null in a moved-from writer
 };
 
 }  // namespace snapshot_disk

@@ -133,13 +133,13 @@ struct object_catalog : detail::snapshot_catalog<const stored_place> {
     }
 
     result<void> put_manifest(const snapshot_manifest& of, const stored_place& at) {
-        return put_places(at.manifest, of, at);
+        return put_manifest_object(at.manifest, of, at);
     }
     // Records the progress of an install, so that it can be resumed after a restart.
     result<void> put_staged(const snapshot_manifest& of, const stored_place& at) {
         const std::string name = staged_name(of.meta.id);
         std::erase(left_over, name);
-        return put_places(name, of, at);
+        return put_manifest_object(name, of, at);
     }
     // Schedules the objects of the unfinished install in `suspended`, if there is one, for erasure.
     void drop_suspended() {
@@ -195,8 +195,8 @@ struct object_catalog : detail::snapshot_catalog<const stored_place> {
     }
 
 private:
-    result<void> put_places(const std::string& name, const snapshot_manifest& of,
-                            const stored_place& at) {
+    result<void> put_manifest_object(const std::string& name, const snapshot_manifest& of,
+                                     const stored_place& at) {
         std::vector<std::byte> bytes;
         encode(of, bytes);
         encode(at.frames, bytes);

@@ -28,7 +28,8 @@ result<store_report> object_snapshots<Client>::recover(const identity& who) {
     if (catalog_->ready()) return error{errc::busy, 0, detail::store_errors.recovered_twice};
     if (const result<void> sound = catalog_->options.validate(); !sound) return sound.why();
     catalog_->root = catalog_->options.prefix + "/" + snapshot_objects::owner_name(who) + "/";
-    const result<void> usable = catalog_->options.read_only ? result<void>() : probe();
+    const result<void> usable =
+        catalog_->options.read_only ? result<void>() : check_bucket_writable();
     result<store_report> report = usable ? scan_bucket() : result<store_report>(usable.why());
     if (!report) {
         catalog_->root.clear();
@@ -64,7 +65,7 @@ result<std::vector<identity>> object_snapshots<Client>::owners(Client& client,
 // Writes and erases a test object, so that an unwritable bucket is reported at startup instead of
 // at the first save.
 template <class Client>
-result<void> object_snapshots<Client>::probe() {
+result<void> object_snapshots<Client>::check_bucket_writable() {
     const std::string name = catalog_->root + "probe";
     const result<void> put = catalog_->client.put(name, as_bytes("raftkit"));
     return put ? catalog_->client.erase(name) : put;
@@ -72,7 +73,7 @@ result<void> object_snapshots<Client>::probe() {
 
 // Returns the sorted names of all objects in `folder`, relative to that folder.
 template <class Client>
-result<std::vector<std::string>> object_snapshots<Client>::names_below(const char* folder) {
+result<std::vector<std::string>> object_snapshots<Client>::list_folder(const char* folder) {
     const std::string prefix = catalog_->root + folder;
     names all;
     for (std::string last;;) {
@@ -90,9 +91,9 @@ result<std::vector<std::string>> object_snapshots<Client>::names_below(const cha
 
 template <class Client>
 result<store_report> object_snapshots<Client>::scan_bucket() {
-    const result<names> manifests = names_below("manifest/"), aside = names_below("corrupt/"),
-                        staged = names_below("staged/"), data = names_below("data/");
-    for (const result<names>* each : {&manifests, &aside, &staged, &data}) {
+    const result<names> manifests = list_folder("manifest/"), quarantined = list_folder("corrupt/"),
+                        staged = list_folder("staged/"), data = list_folder("data/");
+    for (const result<names>* each : {&manifests, &quarantined, &staged, &data}) {
         if (!*each) return each->why();
     }
     names wanted;  // the name prefixes of the data objects to keep
@@ -112,9 +113,10 @@ result<store_report> object_snapshots<Client>::scan_bucket() {
             report.found.push_back(damage_in(id, why, catalog_->manifest_name(id)));
         return report;
     }
-    for (const std::string& each : *aside) wanted.push_back(each.substr(0, each.rfind('-') + 1));
+    for (const std::string& each : *quarantined)
+        wanted.push_back(each.substr(0, each.rfind('-') + 1));
     for (const auto& [id, why] : damaged) {
-        const result<void> done = set_aside(id, catalog_->draws.next());
+        const result<void> done = quarantine_manifest(id, catalog_->draws.next());
         if (!done) return done.why();
         ++report.quarantined;
         report.found.push_back(damage_in(id, why, catalog_->manifest_name(id)));
@@ -135,8 +137,8 @@ result<store_report> object_snapshots<Client>::scan_bucket() {
             return (std::string(attempt) + "/").starts_with(each);
         };
         return std::any_of(wanted.begin(), wanted.end(), is_of) ||
-               may_have_unlisted("staged/", id, *staged) ||
-               may_have_unlisted("corrupt/", id, *aside);
+               listing_may_be_incomplete("staged/", id, *staged) ||
+               listing_may_be_incomplete("corrupt/", id, *quarantined);
     });
     catalog_->sweep(erased_per_call);
     return report;
@@ -221,8 +223,8 @@ result<void> object_snapshots<Client>::find_suspended(const names& staged, names
 // Returns whether the first listing of `folder`, which is `known`, may have missed an object of the
 // snapshot `id`. It lists those objects again, and returns true if that finds a new name or fails.
 template <class Client>
-bool object_snapshots<Client>::may_have_unlisted(const char* folder, std::string_view id,
-                                                 const names& known) {
+bool object_snapshots<Client>::listing_may_be_incomplete(const char* folder, std::string_view id,
+                                                         const names& known) {
     const std::string root = catalog_->root + folder;
     const result<names> found = catalog_->client.list(root + std::string(id), "");
     return !found || std::any_of(found->begin(), found->end(), [&](const std::string& each) {
@@ -237,16 +239,16 @@ template <class Wanted>
 u32 object_snapshots<Client>::collect_abandoned(const names& data, Wanted&& wanted) {
     u32 attempts = 0;
     std::string_view last;
-    bool stays = true;
+    bool keep = true;
     for (const std::string& name : data) {
         const std::string_view attempt = std::string_view(name).substr(0, name.find('/'));
         if (attempt != last) {
             const std::string_view id = snapshot_objects::id_of_object(name);
-            stays = !snapshot_disk::id_in(id, "") || wanted(attempt, id);
-            attempts += stays ? 0 : 1;
+            keep = !snapshot_disk::id_in(id, "") || wanted(attempt, id);
+            attempts += keep ? 0 : 1;
             last = attempt;
         }
-        if (!stays) catalog_->left_over.push_back(catalog_->root + "data/" + name);
+        if (!keep) catalog_->left_over.push_back(catalog_->root + "data/" + name);
     }
     return attempts;
 }

@@ -67,16 +67,17 @@ template <class Files, class Runner>
 result<recovered_log> basic_wal<Files, Runner>::open(const identity& who, completion_port port,
                                                      const wal_mending& mending) noexcept {
     RAFTKIT_ASSERT(!is_open());
-    const wal_options& numbers = parts_->options;
-    if (auto valid = numbers.validate(); !valid) return valid.why();
-    const u64 seed = numbers.seed != 0 ? numbers.seed : os_random();
+    const wal_options& settings = parts_->options;
+    if (auto valid = settings.validate(); !valid) return valid.why();
+    const u64 seed = settings.seed != 0 ? settings.seed : os_random();
     Files& files = parts_->files;
     Runner& runner = parts_->runner;
     auto made =
-        detail::make_owned<typename parts::log_engine>(files, numbers, runner.clock(), seed);
+        detail::make_owned<typename parts::log_engine>(files, settings, runner.clock(), seed);
     auto found = made->open(who, port, mending);
     if (!found || found->found) return found;
-    if (auto started = runner.start(wal_work::of(*made, port, numbers.sync_inline_max)); !started) {
+    if (auto started = runner.start(wal_work::of(*made, port, settings.sync_inline_max));
+        !started) {
         return started.why();
     }
     parts_->engine = std::move(made);
@@ -115,20 +116,20 @@ template <class Files, class Runner>
 void basic_wal<Files, Runner>::load(load_request asked) noexcept {
     if (!is_open()) return;
     parts_->engine->enqueue(asked);
-    end_turn();
+    flush_unless_deferred();
 }
 
 template <class Files, class Runner>
 void basic_wal<Files, Runner>::compact(const log_base& upto) noexcept {
     if (!is_open()) return;
     parts_->engine->enqueue_compaction(upto);
-    end_turn();
+    flush_unless_deferred();
 }
 
 // Starts the queued work, unless the caller calls flush() at the end of each event-loop iteration.
 // If that work fails, the next persist() reports the error.
 template <class Files, class Runner>
-void basic_wal<Files, Runner>::end_turn() noexcept {
+void basic_wal<Files, Runner>::flush_unless_deferred() noexcept {
     if (!turns_end_by_flush_) parts_->runner.flush();
 }
 
@@ -187,8 +188,9 @@ log_scrub<Files> basic_wal<Files, Runner>::scrub() const {
 
 template <class Files, class Runner>
 result<identity> basic_wal<Files, Runner>::stored_identity() noexcept {
-    const wal_options& numbers = parts_->options;
-    auto stored = identity_store<Files>(parts_->files, numbers.directory, numbers.file_mode).read();
+    const wal_options& settings = parts_->options;
+    auto stored =
+        identity_store<Files>(parts_->files, settings.directory, settings.file_mode).read();
     if (!stored) return stored.why();
     if (!*stored) return error{errc::not_found, 0, detail::storage_errors.directory_is_new};
     return (*stored)->self;

@@ -53,7 +53,8 @@ instant tcp_state<Stream>::next_due() const noexcept {
     for (const auto& each : connections_) {
         if (each->is_closed()) continue;
         due = earliest(due, each->give_up);
-        if (Stream::secures && each->is_paused()) due = earliest(due, handshake_budget_.again());
+        if (Stream::secures && each->is_paused())
+            due = earliest(due, handshake_budget_.available_at());
     }
     for (const auto& [id, peer] : peers_) {
         if (!should_dial(id, peer)) continue;
@@ -266,7 +267,8 @@ void tcp_state<Stream>::record_failed_dial(const tcp_connection& connection) noe
 }
 
 // Records a failed attempt to reach a peer. Nodes rarely start at the same moment, so a failure is
-// reported only after it has lasted for `reconnect_max`, and then once per `unreachable_report_interval`.
+// reported only after it has lasted for `reconnect_max`, and then once per
+// `unreachable_report_interval`.
 template <class Stream>
 void tcp_state<Stream>::record_unreachable(node_id id, tcp_peer& peer, error why) noexcept {
     if (peer.reachable) return;

@@ -15,8 +15,9 @@ void tcp_state<Stream>::disconnect(tcp_connection& connection) noexcept {
     close(connection);
 }
 
-// Closes the socket and detaches the connection from its peer. The object lives until free_closed_connections(),
-// because a caller up the stack may still refer to it or to bytes borrowed from its input buffer.
+// Closes the socket and detaches the connection from its peer. The object lives until
+// free_closed_connections(), because a caller up the stack may still refer to it or to bytes
+// borrowed from its input buffer.
 template <class Stream>
 void tcp_state<Stream>::close(tcp_connection& connection) noexcept {
     tcp_peer* peer = connection.peer ? peers_.find(connection.peer) : nullptr;

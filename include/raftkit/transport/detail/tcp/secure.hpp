@@ -22,8 +22,8 @@ namespace detail {
 template <class Stream>
 void tcp_state<Stream>::accept_with_handshake() noexcept {
     const instant now = monotonic_now();
-    if (!handshake_budget_.has_some(now) && steps_since_accept_ < steps_per_accept_max)
-        return pause_accepting_until(handshake_budget_.again());
+    if (!handshake_budget_.has_budget(now) && steps_since_accept_ < steps_per_accept_max)
+        return pause_accepting_until(handshake_budget_.available_at());
     steps_since_accept_ = 0;
     const duration before = thread_time();
     if (tcp_connection* const made = accept_one()) begin_handshake(*made);
@@ -53,7 +53,7 @@ void tcp_state<Stream>::on_handshake_ready(tcp_connection& connection) noexcept 
 template <class Stream>
 bool tcp_state<Stream>::run_budgeted_handshake_step(tcp_connection& connection) noexcept {
     const instant now = monotonic_now();
-    if (!handshake_budget_.has_some(now)) return false;
+    if (!handshake_budget_.has_budget(now)) return false;
     const duration before = thread_time();
     ++steps_since_accept_;
     run_handshake_step(connection);
@@ -150,8 +150,9 @@ void tcp_state<Stream>::dial_secure_upgrade(tcp_link& link, instant now) noexcep
     link.trial->called = link.dialled->called;
 }
 
-// Updates the link just before `connection` is closed. In mode::both, a failed handshake makes the next
-// dial use plain TCP, so that a wrong certificate cannot partition a cluster that is migrating.
+// Updates the link just before `connection` is closed. In mode::both, a failed handshake makes the
+// next dial use plain TCP, so that a wrong certificate cannot partition a cluster that is
+// migrating.
 template <class Stream>
 void tcp_state<Stream>::update_link_before_close(tcp_connection& connection,
                                                  tcp_link& link) noexcept {

@@ -3,9 +3,9 @@
 // movable, but this object keeps its address because the poller points to it. The member functions
 // are defined in the headers that are included at the end of this file.
 //
-// In these headers, a "hello" is the first message of a connection, which identifies its sender. A
-// "stranger" is an incoming connection whose hello has not been accepted yet. A "link" is the state
-// of one lane to one peer: the bulk lane for snapshot chunks, or the control lane for the rest.
+// In these headers, a "hello" is the first message of a connection, which identifies its sender. An
+// incoming connection is "unidentified" until its hello has been accepted. A "link" is the state of
+// one lane to one peer: the bulk lane for snapshot chunks, or the control lane for the rest.
 
 #include <algorithm>
 #include <memory>
@@ -93,8 +93,8 @@ private:
     static constexpr u32 spare_blocks_max = 8;
     static constexpr duration accept_pause = milliseconds(100);
     // A new incoming connection from a peer replaces the peer's previous one. If a live connection
-    // is replaced more than `takeovers_max` times in a row, at most `takeover_window` apart, two nodes
-    // are assumed to share an id. A node that restarts replaces its connection only once.
+    // is replaced more than `takeovers_max` times in a row, at most `takeover_window` apart, two
+    // nodes are assumed to share an id. A node that restarts replaces its connection only once.
     static constexpr duration takeover_window = seconds(10);
     static constexpr u32 takeovers_max = 2;
     // If a peer disconnects within this time after it was sent a large message, the transport

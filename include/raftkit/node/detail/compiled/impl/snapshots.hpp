@@ -14,7 +14,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-class precompiled_snapshots : public stand_in {
+class precompiled_snapshots : public type_erased_proxy {
     using witness_store = metadata_snapshots<file_snapshots>;
 
 public:

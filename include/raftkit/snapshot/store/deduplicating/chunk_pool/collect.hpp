@@ -53,7 +53,7 @@ std::vector<u64> chunk_pool<Files>::sweep(u32 users) noexcept {
         (void)files_.remove(path_of(chunk_pack::new_prefix, serial));
     }
     if (small.size() > small_packs_max) sparse.swap(small);
-    if (!sparse.empty()) write_anew(sparse);
+    if (!sparse.empty()) compact_packs(sparse);
     return alone;
 }
 
@@ -80,7 +80,7 @@ void chunk_pool<Files>::remove_pack(u64 serial) noexcept {
 // Copies the marked chunks of `packs` into one new pack, and deletes the old packs. Lookups switch
 // to the new pack only after it is durable.
 template <class Files>
-void chunk_pool<Files>::write_anew(const std::vector<u64>& packs) noexcept {
+void chunk_pool<Files>::compact_packs(const std::vector<u64>& packs) noexcept {
     result<builder> fresh = builder::begin(files_, directory_, ++last_serial_);
     if (!fresh) return;
     std::vector<std::pair<digest128, place>> moved;

@@ -11,7 +11,7 @@ result<void> chunk_pool<Files>::keep(const digest128& id, byte_span bytes) noexc
     const std::lock_guard held(guard_);
     if (places_.contains(id)) return {};
     if (open_ && open_->bytes() + bytes.size() > pack_bytes_max) {
-        const result<void> finished = finish_open();
+        const result<void> finished = finish_open_pack();
         if (!finished) return finished;
     }
     if (!open_) {
@@ -21,7 +21,7 @@ result<void> chunk_pool<Files>::keep(const digest128& id, byte_span bytes) noexc
     }
     const chunk_pack::entry entry{id, static_cast<u32>(bytes.size()), chunk_pack::crc_of(bytes)};
     const result<u64> at = open_->append(files_, entry, bytes);
-    if (!at && open_->is_lost()) (void)finish_open();
+    if (!at && open_->is_lost()) (void)finish_open_pack();
     if (!at) return at.why();
     places_.emplace(id, place{open_->serial(), *at, entry.bytes, entry.crc});
     return {};
@@ -30,14 +30,14 @@ result<void> chunk_pool<Files>::keep(const digest128& id, byte_span bytes) noexc
 template <class Files>
 result<void> chunk_pool<Files>::sync() noexcept {
     const std::lock_guard held(guard_);
-    return open_ ? finish_open() : result<void>();
+    return open_ ? finish_open_pack() : result<void>();
 }
 
 // Makes the pack file that is being written durable. If that fails, the pack and its chunks are
 // discarded, because after a failed fsync the data may be missing on disk even though it can still
 // be read from the page cache.
 template <class Files>
-result<void> chunk_pool<Files>::finish_open() noexcept {
+result<void> chunk_pool<Files>::finish_open_pack() noexcept {
     const u64 serial = open_->serial();
     const result<void> done = open_->finish(files_, directory_);
     const u64 bytes = open_->bytes();

@@ -14,13 +14,13 @@ namespace snapshot_disk {
 template <class Files>
 file_snapshot_reader<Files>::file_snapshot_reader(
     detail::owned<published_snapshot<Files>> of) noexcept
-    : of_(std::move(of)) {}
+    : snapshot_(std::move(of)) {}
 template <class Files>
 file_snapshot_reader<Files>::file_snapshot_reader(file_snapshot_reader&&) noexcept = default;
 template <class Files>
 file_snapshot_reader<Files>& file_snapshot_reader<Files>::operator=(
     file_snapshot_reader&& other) noexcept {
-    std::swap(of_, other.of_);
+    std::swap(snapshot_, other.snapshot_);
     return *this;
 }
 template <class Files>
@@ -28,20 +28,20 @@ file_snapshot_reader<Files>::~file_snapshot_reader() = default;
 
 template <class Files>
 const snapshot_manifest& file_snapshot_reader<Files>::manifest() const noexcept {
-    return of_->manifest();
+    return snapshot_->manifest();
 }
 template <class Files>
 result<chunk> file_snapshot_reader<Files>::read(u32 section, u64 offset, u32 bytes_max) noexcept {
-    return of_->read(section, offset, bytes_max);
+    return snapshot_->read(section, offset, bytes_max);
 }
 template <class Files>
 result<void> file_snapshot_reader<Files>::read_from_disk() noexcept {
-    return of_->read_from_disk();
+    return snapshot_->read_from_disk();
 }
 template <class Files>
 result<void> file_snapshot_reader<Files>::digests(u32 section, u64 first,
                                                   std::span<digest128> into) noexcept {
-    return of_->digests(section, first, into);
+    return snapshot_->digests(section, first, into);
 }
 
 template <class Files>

@@ -44,7 +44,7 @@ public:
     void took(duration time) noexcept { builder_.took(time); }
     result<void> read_back(u32 number, u64 offset, mutable_byte_span into) noexcept {
         if (catalog_ == nullptr) return ended_writer();
-        return builder_.read_back(number, offset, into, frames_back());
+        return builder_.read_back(number, offset, into, frame_read_callback());
     }
     // The next three functions implement the resumable_writer concept.
     result<u64> recheck() noexcept;
@@ -66,17 +66,17 @@ private:
     snapshot_id id() const noexcept { return builder_.manifest().meta.id; }
     Files& files() noexcept { return catalog_->files; }
 
-    result<void> start_afresh() noexcept;
-    result<void> take_over() noexcept;
+    result<void> create_staging_directory() noexcept;
+    result<void> adopt_staging_directory() noexcept;
     result<u64> recheck_frame() noexcept;
     result<void> store_frame(u32 number, u64 frame, byte_span bytes,
                              const digest128& digest) noexcept;
-    result<void> store_part(const chunk& piece) noexcept;
+    result<void> store_partial_frame(const chunk& piece) noexcept;
     result<void> end_section(u32 number) noexcept;
     // Returns the callback with which the builder reads back stored chunks. The callback needs a
     // temporary buffer, because a chunk is verified together with the digest and checksum that
     // follow it in the file, and `into` has no space for those.
-    auto frames_back() noexcept {
+    auto frame_read_callback() noexcept {
         return [this, whole = std::vector<std::byte>()](
                    u32 number, u64 frame, mutable_byte_span into) mutable -> result<void> {
             const result<handle*> file = section(number, section_use::reads);
@@ -105,11 +105,11 @@ private:
     steady_writes writes_;
     // During a save, the number of bytes of the current, incomplete chunk that are already in the
     // file.
-    std::size_t early_bytes_ = 0;
+    std::size_t partial_frame_bytes_ = 0;
     struct {
         bool due = false;  // true while frames of a resumed install remain to be verified
         // True if even intact chunks must be rewritten, because an earlier fsync may have failed.
-        bool unproven = false;
+        bool needs_rewrite = false;
         u32 section = 0;
         u64 frame = 0;
     } recheck_;  // the position of the next frame to verify in a resumed install
@@ -132,13 +132,14 @@ result<detail::owned<staged_snapshot<Files>>> staged_snapshot<Files>::begin(
     catalog->reserve(wanted.meta.id);
     detail::owned made(
         new staged_snapshot(std::move(catalog), std::move(builder), std::move(directory)));
-    const result<void> ready = resumes ? made->take_over() : made->start_afresh();
+    const result<void> ready =
+        resumes ? made->adopt_staging_directory() : made->create_staging_directory();
     if (!ready) return ready.why();
     return made;
 }
 
 template <class Files>
-result<void> staged_snapshot<Files>::start_afresh() noexcept {
+result<void> staged_snapshot<Files>::create_staging_directory() noexcept {
     const result<void> cleared = remove_tree(files(), directory_);  // left by an earlier writer
     if (!cleared) return cleared;
     const result<void> created = files().make_directory(directory_);
@@ -152,11 +153,11 @@ result<void> staged_snapshot<Files>::start_afresh() noexcept {
 // before syncing anything, or after a failed fsync. After a failed fsync, the kernel marks pages as
 // clean although they never reached the disk, so they become durable only if they are rewritten.
 template <class Files>
-result<void> staged_snapshot<Files>::take_over() noexcept {
+result<void> staged_snapshot<Files>::adopt_staging_directory() noexcept {
     const result<void> removed = files().remove(directory_ + "/" + installing_name);
     if (!removed && removed.why().code != errc::not_found) return removed;
     recheck_.due = true;
-    recheck_.unproven = catalog_->suspended_unproven;
+    recheck_.needs_rewrite = catalog_->suspended_unproven;
     std::vector<std::byte> encoded;
     encode(builder_.manifest(), encoded);
     return write_file(files(), directory_ + "/" + manifest_name, encoded, {.write = true});
@@ -167,15 +168,15 @@ result<u64> staged_snapshot<Files>::recheck() noexcept {
     if (catalog_ == nullptr) return ended_writer();
     u64 bytes = 0;
     while (recheck_.due && bytes < recheck_bytes) {
-        const result<u64> looked = recheck_frame();
-        if (!looked) discard();
-        if (!looked) return looked;
-        bytes += *looked;
+        const result<u64> checked_bytes = recheck_frame();
+        if (!checked_bytes) discard();
+        if (!checked_bytes) return checked_bytes;
+        bytes += *checked_bytes;
     }
     if (bytes != 0) return bytes;
     // Add chunks that arrived out of order to their section's digest, a bounded amount per call.
     // Otherwise publish() would read all of them back in one long call that cannot be cancelled.
-    const result<u64> digested = builder_.catch_up(recheck_bytes, frames_back());
+    const result<u64> digested = builder_.catch_up(recheck_bytes, frame_read_callback());
     if (!digested) discard();
     return digested;
 }
@@ -209,10 +210,11 @@ result<u64> staged_snapshot<Files>::recheck_frame() noexcept {
     if (!read && read.why().code != errc::corrupt) return read.why();
     if (read) {
         const byte_span bytes = frame.bytes().first(static_cast<std::size_t>(size));
-        const result<void> again = recheck_.unproven ? store_frame(recheck_.section, recheck_.frame,
-                                                                   bytes, digest_of(bytes))
-                                                     : result<void>();
-        if (!again) return again.why();
+        const result<void> rewritten =
+            recheck_.needs_rewrite
+                ? store_frame(recheck_.section, recheck_.frame, bytes, digest_of(bytes))
+                : result<void>();
+        if (!rewritten) return rewritten.why();
         builder_.adopt(recheck_.section, recheck_.frame, bytes);
     }
     ++recheck_.frame;
@@ -230,7 +232,7 @@ result<void> staged_snapshot<Files>::suspend() noexcept {
     directory_.clear();  // keeps discard() from deleting the directory
     catalog_->drop_suspended();
     catalog_->suspended = builder_.manifest();
-    catalog_->suspended_unproven = !synced || (recheck_.due && recheck_.unproven);
+    catalog_->suspended_unproven = !synced || (recheck_.due && recheck_.needs_rewrite);
     discard();
     return {};
 }
@@ -257,7 +259,8 @@ result<void> staged_snapshot<Files>::write(const chunk& piece) noexcept {
             return store_frame(number, frame, bytes, digest);
         });
     const bool ends = piece.end_of_section && !builder_.described();
-    if (written && !ends && !builder_.described() && !referenced_) written = store_part(piece);
+    if (written && !ends && !builder_.described() && !referenced_)
+        written = store_partial_frame(piece);
     if (written && ends && referenced_) {
         written = referenced_->finish(files(), builder_.manifest().sections[piece.section].bytes);
         referenced_.reset();
@@ -280,23 +283,23 @@ result<void> staged_snapshot<Files>::store_frame(u32 number, u64 frame, byte_spa
             referenced_->compare(files(), frame * builder_.chunk_bytes(), bytes);
         return same ? files().write_at(**file, frame * frame_tail_bytes, piece) : same;
     }
-    const std::size_t early = std::exchange(early_bytes_, 0);
-    const std::array<byte_span, 2> pieces{bytes.subspan(early), byte_span(tail)};
-    return writes_.write(files(), **file, place_of_frame(frame, builder_.chunk_bytes()) + early,
-                         pieces);
+    const std::size_t already_written = std::exchange(partial_frame_bytes_, 0);
+    const std::array<byte_span, 2> pieces{bytes.subspan(already_written), byte_span(tail)};
+    return writes_.write(files(), **file,
+                         place_of_frame(frame, builder_.chunk_bytes()) + already_written, pieces);
 }
 
 // Writes the trailing bytes of `piece` that do not yet fill a frame, which is the checksummed unit
 // of storage. Writing them at once spreads out the I/O of a caller that writes small chunks,
 // instead of concentrating it in the call that completes the frame.
 template <class Files>
-result<void> staged_snapshot<Files>::store_part(const chunk& piece) noexcept {
+result<void> staged_snapshot<Files>::store_partial_frame(const chunk& piece) noexcept {
     const u64 end = piece.offset + piece.bytes.size(), frame = end / builder_.chunk_bytes();
     const auto part = static_cast<std::size_t>(end % builder_.chunk_bytes());
-    if (part == early_bytes_) return {};
+    if (part == partial_frame_bytes_) return {};
     const result<handle*> file = section(piece.section, section_use::writes);
     if (!file) return file.why();
-    const std::size_t fresh = part - std::exchange(early_bytes_, part);
+    const std::size_t fresh = part - std::exchange(partial_frame_bytes_, part);
     const std::array<byte_span, 1> pieces{piece.bytes.bytes().last(fresh)};
     return writes_.write(files(), **file,
                          place_of_frame(frame, builder_.chunk_bytes()) + part - fresh, pieces);
@@ -319,7 +322,7 @@ result<snapshot_manifest> staged_snapshot<Files>::publish() noexcept {
 
 template <class Files>
 result<snapshot_manifest> staged_snapshot<Files>::publish_steps() noexcept {
-    result<snapshot_manifest> whole = builder_.finish(frames_back());
+    result<snapshot_manifest> whole = builder_.finish(frame_read_callback());
     if (!whole) return whole;
     // Create the files of an install's empty sections, for which no chunk was written.
     for (u32 number = 0; number < whole->sections.size() && builder_.described(); ++number) {

@@ -12,13 +12,13 @@ namespace snapshot_disk {
 
 template <class Files>
 file_snapshot_writer<Files>::file_snapshot_writer(detail::owned<staged_snapshot<Files>> of) noexcept
-    : of_(std::move(of)) {}
+    : snapshot_(std::move(of)) {}
 template <class Files>
 file_snapshot_writer<Files>::file_snapshot_writer(file_snapshot_writer&&) noexcept = default;
 template <class Files>
 file_snapshot_writer<Files>& file_snapshot_writer<Files>::operator=(
     file_snapshot_writer&& other) noexcept {
-    std::swap(of_, other.of_);
+    std::swap(snapshot_, other.snapshot_);
     return *this;
 }
 template <class Files>
@@ -26,36 +26,36 @@ file_snapshot_writer<Files>::~file_snapshot_writer() = default;
 
 template <class Files>
 result<void> file_snapshot_writer<Files>::begin_section(const section_meta& of) noexcept {
-    return of_ ? of_->begin_section(of) : result<void>(ended_writer());
+    return snapshot_ ? snapshot_->begin_section(of) : result<void>(ended_writer());
 }
 template <class Files>
 result<void> file_snapshot_writer<Files>::write(const chunk& piece) noexcept {
-    return of_ ? of_->write(piece) : result<void>(ended_writer());
+    return snapshot_ ? snapshot_->write(piece) : result<void>(ended_writer());
 }
 template <class Files>
 result<snapshot_manifest> file_snapshot_writer<Files>::publish() noexcept {
-    return of_ ? of_->publish() : result<snapshot_manifest>(ended_writer());
+    return snapshot_ ? snapshot_->publish() : result<snapshot_manifest>(ended_writer());
 }
 template <class Files>
 void file_snapshot_writer<Files>::took(duration time) noexcept {
-    if (of_) of_->took(time);
+    if (snapshot_) snapshot_->took(time);
 }
 template <class Files>
 result<void> file_snapshot_writer<Files>::read_back(u32 number, u64 offset,
                                                     mutable_byte_span into) noexcept {
-    return of_ ? of_->read_back(number, offset, into) : result<void>(ended_writer());
+    return snapshot_ ? snapshot_->read_back(number, offset, into) : result<void>(ended_writer());
 }
 template <class Files>
 result<u64> file_snapshot_writer<Files>::recheck() noexcept {
-    return of_ ? of_->recheck() : result<u64>(ended_writer());
+    return snapshot_ ? snapshot_->recheck() : result<u64>(ended_writer());
 }
 template <class Files>
 bool file_snapshot_writer<Files>::holds(u32 section, u64 offset, u64 bytes) const noexcept {
-    return of_ && of_->holds(section, offset, bytes);
+    return snapshot_ && snapshot_->holds(section, offset, bytes);
 }
 template <class Files>
 result<void> file_snapshot_writer<Files>::suspend() noexcept {
-    return of_ ? of_->suspend() : result<void>(ended_writer());
+    return snapshot_ ? snapshot_->suspend() : result<void>(ended_writer());
 }
 
 #if defined(RAFTKIT_IMPL)

@@ -55,7 +55,7 @@ TEST_CASE("files open from reserved descriptors, and closing a file refills the 
     descriptor_hog clients;
     for (u32 round = 0; round < 20; ++round) {
         std::vector<posix_file> open;
-        for (std::size_t i = 0; i < detail::kept_descriptors::count; ++i) {
+        for (std::size_t i = 0; i < detail::descriptor_reserve::count; ++i) {
             auto made =
                 files.open(where.path + "/" + std::to_string(i), {.write = true, .create = true});
             REQUIRE(made);

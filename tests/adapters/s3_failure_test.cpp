@@ -1,11 +1,11 @@
 #include <doctest/doctest.h>
 
-#include <raftkit/adapters/detail/s3_refusal.hpp>
+#include <raftkit/adapters/detail/s3_failure.hpp>
 
 #include <string>
 
 using namespace raftkit;
-using detail::s3_repeat;
+using detail::s3_retry;
 
 namespace {
 
@@ -21,9 +21,9 @@ TEST_CASE("each S3 error maps to an error code and a retry decision") {
         long status;
         const char* code;
         errc means;
-        s3_repeat repeat = s3_repeat::no;
+        s3_retry repeat = s3_retry::no;
     };
-    constexpr s3_repeat later = s3_repeat::later, renewed = s3_repeat::with_credentials;
+    constexpr s3_retry later = s3_retry::later, renewed = s3_retry::with_credentials;
     const row rows[] = {
         // The error occurred after S3 had already sent the status 200.
         {200, "InternalError", errc::io, later},
@@ -49,7 +49,7 @@ TEST_CASE("each S3 error maps to an error code and a retry decision") {
     for (const row& each : rows) {
         CAPTURE(each.code);
         const std::string text = because(each.code);
-        const detail::s3_refusal said = detail::s3_refusal_of(each.status, text);
+        const detail::s3_failure said = detail::classify_s3_response(each.status, text);
         CHECK(said.why.code == each.means);
         CHECK(said.why.detail == u64(each.status));
         CHECK(said.code == each.code);
@@ -60,15 +60,16 @@ TEST_CASE("each S3 error maps to an error code and a retry decision") {
 TEST_CASE("a response without a valid S3 error code is neither retried nor quoted") {
     for (const long status : {307L, 409L, 500L, 503L}) {
         CAPTURE(status);
-        const detail::s3_refusal said = detail::s3_refusal_of(status, "<html>SlowDown</html>");
+        const detail::s3_failure said =
+            detail::classify_s3_response(status, "<html>SlowDown</html>");
         CHECK(said.why.code == errc::io);
-        CHECK(said.repeat == s3_repeat::no);
+        CHECK(said.repeat == s3_retry::no);
         CHECK(said.code.empty());
     }
     for (const std::string& code :
          {std::string("AKIA0123"), std::string("a b"), std::string("<i>"), std::string(65, 'a')}) {
         CAPTURE(code);
-        CHECK(detail::s3_code_of(because(code)).empty());
+        CHECK(detail::parse_s3_error_code(because(code)).empty());
     }
-    CHECK_FALSE(detail::s3_refusal_of(200, "<Code>InternalError</Code>").why);
+    CHECK_FALSE(detail::classify_s3_response(200, "<Code>InternalError</Code>").why);
 }

@@ -16,20 +16,20 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-class kept_descriptors {
+class descriptor_reserve {
 public:
     // Enough for the files that a node has open at once: a segment, a directory and snapshot files.
     static constexpr std::size_t count = 8;
 
     // Enables and fills the reserve.
-    void keep() noexcept {
-        keeps_.store(true, std::memory_order_relaxed);
+    void enable() noexcept {
+        enabled_.store(true, std::memory_order_relaxed);
         refill();
     }
-    // Replaces missing descriptors, as far as the system allows. Does nothing before keep().
+    // Replaces missing descriptors, as far as the system allows. Does nothing before enable().
     void refill() noexcept {
-        if (!keeps_.load(std::memory_order_relaxed)) return;
-        for (std::atomic<int>& each : places_) {
+        if (!enabled_.load(std::memory_order_relaxed)) return;
+        for (std::atomic<int>& each : slots_) {
             if (each.load(std::memory_order_relaxed) != empty) continue;
             const int made = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
             if (made < 0) return;
@@ -39,8 +39,8 @@ public:
     }
     // Closes one reserved descriptor, and returns false if there is none. Another thread may take
     // the freed descriptor first.
-    bool give() noexcept {
-        for (std::atomic<int>& each : places_) {
+    bool release_one() noexcept {
+        for (std::atomic<int>& each : slots_) {
             const int kept = each.exchange(empty);
             if (kept == empty) continue;
             ::close(kept - 1);
@@ -53,7 +53,7 @@ public:
     template <class Open>
     int open_with(Open open) noexcept {
         int made = open();
-        while (made < 0 && (errno == EMFILE || errno == ENFILE) && give()) made = open();
+        while (made < 0 && (errno == EMFILE || errno == ENFILE) && release_one()) made = open();
         return made;
     }
 
@@ -61,11 +61,11 @@ private:
     // A slot holds its descriptor plus one, so that a zero-initialized reserve is empty.
     static constexpr int empty = 0;
 
-    std::array<std::atomic<int>, count> places_{};
-    std::atomic<bool> keeps_{false};
+    std::array<std::atomic<int>, count> slots_{};
+    std::atomic<bool> enabled_{false};
 };
 
-inline kept_descriptors descriptors_for_files;
+inline descriptor_reserve descriptors_for_files;
 
 }  // namespace detail
 
