@@ -253,8 +253,6 @@ private:
     void send_held(node_id to, const stamp& needs, const Body& body) noexcept;
     void make_room_to_hold(node_id to) noexcept;
     void release_held() noexcept;
-    void empty(turn& taken) noexcept;
-    void empty_rare(turn& taken, u32 has) noexcept;
 
     // consensus/identity.hpp
     bool named_in(const configuration& members) const noexcept;
@@ -322,6 +320,8 @@ private:
     result<void> may_propose(u64 bytes) const noexcept;
     result<log_id> append_copy(entry_kind kind, byte_span frame, byte_span command,
                                i64 unix_ns) noexcept;
+    void empty(turn& taken) noexcept;
+    void empty_rare(turn& taken, u32 has) noexcept;
     void flush_leader() noexcept;
     void flush_peer(leader_state& office, progress& peer, bool round_begins) noexcept;
     void send_append(leader_state& office, progress& peer, const run_view& entries) noexcept;

@@ -94,6 +94,46 @@ inline void basic_consensus<Unused>::append_own(entry_kind kind, run_view& made)
     touch();
 }
 
+// What it calls in a steady state is flattened, and what is rare stays out of line: a tenth of the
+// time of a committed entry at batch 1 (bench/core_bench).
+template <class Unused>
+inline effects& basic_consensus<Unused>::take_effects() noexcept {
+    work_ = false;
+    if (running()) {
+        if (peers_due_) flush_leader();
+        if (dirty_ || persist_cursor_.index <= log_.last_index()) flush_persist();
+        if (reply_.due) flush_reply();
+        if (handed_ < std::min(commit_, stable_.stable())) flush_apply();
+    }
+    turn& full = *filling_;
+    filling_ = filling_ == turns_ ? turns_ + 1 : turns_;
+    empty(*filling_);
+    return full.out;
+}
+
+// Only what `has` names was filled; capacities stay. The batch is written whole when it is made.
+template <class Unused>
+inline void basic_consensus<Unused>::empty(turn& taken) noexcept {
+    const u32 has = std::exchange(taken.out.has, 0);
+    taken.out.send.clear();
+    taken.out.apply.clear();
+    const u32 frequent = effects::persisting | effects::sending | effects::applying;
+    if ((has & ~frequent) != 0 || !taken.loads.empty()) empty_rare(taken, has);
+}
+
+template <class Unused>
+[[gnu::noinline]] inline void basic_consensus<Unused>::empty_rare(turn& taken, u32 has) noexcept {
+    taken.out.load.clear();
+    taken.out.reads.clear();
+    taken.loads.clear();
+    if (!(has & effects::rarely)) return;
+    taken.out.rare.compact.reset();
+    taken.out.rare.members.reset();
+    taken.out.rare.snapshots.clear();
+    taken.out.rare.role.reset();
+    taken.out.rare.transfer.reset();
+}
+
 template <class Unused>
 inline progress* basic_consensus<Unused>::peer(node_id id) noexcept {
     leader_state* office = leading();
