@@ -292,7 +292,9 @@ private:
     }
 
     void flush_transport() noexcept {
-        if (parts_.transport_open) detail::transport_adapter::flush(parts_.transport);
+        if constexpr (need::transport_flush<typename types::transport>) {
+            if (parts_.transport_open) parts_.transport.flush();
+        }
     }
 
     void write_log(persist_batch batch) noexcept {

@@ -1,6 +1,6 @@
 #pragma once
-// Calls the optional members of a Transport, and reads the optional fields of its reports about
-// rejected connections. The rest of the node does not have to detect either.
+// Passes the node's message size limits to a Transport, and reads the transport's reports about
+// rejected connections. A custom transport may omit the function and most fields of a report.
 
 #include <algorithm>
 
@@ -15,26 +15,12 @@ namespace detail {
 
 namespace transport_adapter {
 
-/// Sends the small messages that the transport has gathered.
-template <class Transport>
-void flush([[maybe_unused]] Transport& transport) noexcept {
-    if constexpr (need::transport_flush<Transport>) transport.flush();
-}
-
 template <class Transport>
 void set_frame_limits([[maybe_unused]] Transport& transport, const node_options& options) noexcept {
     [[maybe_unused]] const u32 payload =
         std::max(options.message_bytes_max, options.command_bytes_max);
     if constexpr (need::transport_expect_frames<Transport>)
         transport.expect_frames(need::frame_sizes::for_payload(payload));
-}
-
-/// Closes the connection to `peer`, which has delivered corrupt data. Returns false if the
-/// transport does not support this operation.
-template <class Transport>
-bool distrust([[maybe_unused]] Transport& transport, [[maybe_unused]] node_id peer) noexcept {
-    if constexpr (need::transport_distrust<Transport>) transport.distrust(peer);
-    return need::transport_distrust<Transport>;
 }
 
 /// A transport's report that this node or a peer has rejected the connection between them.

@@ -9,7 +9,7 @@
 // Invariants: the durable ticket never decreases, and the core starts only after the bootstrap
 // records are durable. Event loop only.
 
-#include <raftkit/node/detail/components/storage_adapter.hpp>
+#include <raftkit/concepts/storage.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -60,7 +60,8 @@ public:
     /// newly durable writes, an error or a new log size, and std::nullopt otherwise.
     std::optional<persisted> flush() noexcept {
         if (!state_.storage_open) return std::nullopt;
-        const std::optional<persisted> done = storage_adapter::flush(storage_);
+        std::optional<persisted> done;
+        if constexpr (need::storage_flush<Storage>) done = storage_.flush();
         // The storage does not acknowledge a compaction as it does a write. A completed compaction
         // shows only as a change of the log's size.
         const bool resized = done && done->log_bytes != 0 && done->log_bytes != state_.log_bytes;
@@ -71,7 +72,9 @@ public:
     /// defers a blocking flush so that it answers its clients first. A follower flushes at once,
     /// because its leader is waiting for the acknowledgement.
     bool try_defer_flush() noexcept {
-        return flush_deferred_ = storage_adapter::flush_blocks(storage_) && state_.leads();
+        if constexpr (need::storage_flush_waits<Storage>)
+            flush_deferred_ = storage_.flush_waits() && state_.leads();
+        return flush_deferred_;
     }
     bool flush_is_deferred() const noexcept { return flush_deferred_; }
     std::optional<persisted> run_deferred_flush() noexcept {
@@ -103,7 +106,9 @@ public:
     /// Runs the storage's periodic work. Returns true if that work may have failed. The caller must
     /// then call flush(), because the storage reports the error only there.
     bool tick() noexcept {
-        if (state_.storage_open) next_tick_ = storage_adapter::tick(storage_, state_.now);
+        if constexpr (need::storage_tick<Storage>) {
+            if (state_.storage_open) next_tick_ = storage_.tick(state_.now);
+        }
         return need::storage_tick<Storage> && next_tick_ <= state_.now;
     }
     instant deadline() const noexcept {
@@ -111,8 +116,10 @@ public:
     }
     /// Returns how often the storage has failed to preallocate a file since the last call.
     u64 take_prepare_failures() noexcept {
-        const u64 total = std::max(storage_adapter::prepare_failures(storage_), prepare_failures_);
-        return total - std::exchange(prepare_failures_, total);
+        const u64 before = prepare_failures_;
+        if constexpr (need::storage_prepare_failures<Storage>)
+            prepare_failures_ = std::max<u64>(before, storage_.prepare_failures());
+        return prepare_failures_ - before;
     }
 
 private:

@@ -163,8 +163,10 @@ private:
         const run_view& entries = append->entries;
         if (check_run(entries.span(), entries.first, entries.term, entries.count).sound) return;
         // A transport that closes the connection also reports the corruption.
-        if (transport_adapter::distrust(transport_, dropped.peer)) return;
-        notify_(rejected{dropped.peer, {errc::corrupt, 0, node_errors.corrupt_entries}});
+        if constexpr (need::transport_distrust<transport_type>)
+            transport_.distrust(dropped.peer);
+        else
+            notify_(rejected{dropped.peer, {errc::corrupt, 0, node_errors.corrupt_entries}});
     }
 
     void on_announcement(node_id from, const core::about& announced) noexcept {

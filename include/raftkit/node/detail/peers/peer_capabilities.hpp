@@ -7,7 +7,7 @@
 // only.
 
 #include <raftkit/base/prng.hpp>
-#include <raftkit/node/detail/components/transport_adapter.hpp>
+#include <raftkit/concepts/transport.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
 #include <raftkit/node/status.hpp>
 
@@ -87,7 +87,9 @@ public:
     }
     /// Sends the extension messages that the transport has gathered, without waiting for more.
     void flush() noexcept {
-        if (state_.transport_open) transport_adapter::flush(transport_);
+        if constexpr (need::transport_flush<Transport>) {
+            if (state_.transport_open) transport_.flush();
+        }
     }
 
     void describe(node_status& into) const noexcept {

@@ -6,7 +6,7 @@
 // the bytes admitted since the last batch was written. Event loop only.
 
 #include <raftkit/base/detail/owned.hpp>
-#include <raftkit/node/detail/components/storage_adapter.hpp>
+#include <raftkit/concepts/storage.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
 #include <raftkit/snapshot/replacement.hpp>
 
@@ -26,7 +26,7 @@ public:
     /// which may free some space.
     bool has_space_for(u64 bytes) const noexcept {
         RAFTKIT_ASSERT(state_.core.has_value());
-        if (storage_adapter::has_space_for(storage_, batch_bytes_ + bytes)) return true;
+        if (storage_can_hold(batch_bytes_ + bytes)) return true;
         snapshots_->log_rejected(bytes);
         return false;
     }
@@ -37,7 +37,7 @@ public:
     /// gain nothing from the extra call.
     void reserve_ahead(u64 bytes) noexcept {
         const u64 wanted = 8 * (batch_bytes_ + bytes);
-        if (batch_bytes_ != 0 && state_.leads() && storage_adapter::has_space_for(storage_, wanted))
+        if (batch_bytes_ != 0 && state_.leads() && storage_can_hold(wanted))
             reserved_bytes_ = wanted;
     }
     void add_to_batch(u64 bytes) noexcept { batch_bytes_ += bytes; }
@@ -88,6 +88,11 @@ public:
     }
 
 private:
+    bool storage_can_hold([[maybe_unused]] u64 bytes) const noexcept {
+        if constexpr (need::storage_ready_for<Storage>) return bool(storage_.ready_for(bytes));
+        return true;
+    }
+
     bool matches_log(log_id previous) const noexcept {
         const core::status& log = state_.core->status();
         // A compacted entry is committed, so it matches the leader's log.

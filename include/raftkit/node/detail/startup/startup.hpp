@@ -155,7 +155,7 @@ void startup<Parts>::locate(damage& seen, const store_report& report) {
     // If the log is compacted up to the state machine's durable index, a missing state means that
     // the state machine's own files are at fault. No log file is named in that case.
     if (seen.part == damaged_part::no_snapshot && cuts_log(parts_.machine)) return;
-    storage_adapter::locate(parts_.storage, seen);
+    if constexpr (need::storage_locate<typename Parts::storage_type>) parts_.storage.locate(seen);
 }
 
 }  // namespace detail
