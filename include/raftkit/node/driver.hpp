@@ -119,7 +119,7 @@ public:
     void publish() noexcept {
         status_.publish(describe());
         const u64 failures = log_.take_prepare_failures();
-        if (failures != 0 && snapshots_) snapshots_->disk_is_full();
+        if (failures != 0 && snapshots_) snapshots_->installer.disk_is_full();
         if (failures != 0) notify_(prepare_failed{failures});
     }
     void release_thread() noexcept { status_.set_polling_thread(nullptr); }
@@ -152,7 +152,7 @@ public:
     void log_damaged(const damage& found) {
         const bool repair = found.part == damaged_part::log && corruption_.wants_repair(found);
         notify_(damage_found{found, repair ? damage_verdict::repair : damage_verdict::refuse});
-        if (repair) snapshots_->log_corrupt_upto(found.last);
+        if (repair) snapshots_->scheduler.log_corrupt_upto(found.last);
     }
 
 private:
@@ -321,7 +321,7 @@ private:
         if (!todo.rare.role) return;
         const role_change now = *todo.rare.role;
         const bool leads = now.role == role_kind::leader;
-        snapshots_->role_changed(leads);
+        if (!leads) snapshots_->shipper.leadership_lost();
         if (!leads && parts_.options.on_leadership_lost == lost_leadership::unknown_now)
             requests_.fail_proposals(errc::not_leader, detail::node_errors.leadership_lost);
         requests_.fail_if_removed();
@@ -339,8 +339,8 @@ private:
         if (was_bootstrapping && log_.bootstrap_is_durable()) start_core();
         if (const ticket upto = log_.to_core_ticket(done->upto); upto && parts_.core) {
             parts_.core->persisted(upto);
-            if (snapshots_->watches_stable())
-                snapshots_->stable_reached(parts_.core->status().stable);
+            if (snapshots_->installer.watches_stable())
+                snapshots_->installer.stable_reached(parts_.core->status().stable);
         }
         const error superseded = messages_.conflicts.on_durable(done->upto);
         if (done->status || superseded) fail(done->status ? done->status : superseded);
@@ -365,15 +365,16 @@ private:
         const bool installed = progress.committed;
         if (installed) {
             const index_t at = parts_.queue.applied();
-            const bool log_matched = parts_.core->term_at(at) == snapshots_->restoring_term();
+            const bool log_matched =
+                parts_.core->term_at(at) == snapshots_->installer.restore_position().term;
             proposals().covered(at, log_matched, parts_.completer());
             background_.states.replaced();
         }
         background_.states.met(progress.digests);
         if (progress.first || progress.captured || progress.restoring || installed)
             snapshots_->applier_stepped(progress);
-        if (installed && snapshots_->watches_stable())
-            snapshots_->stable_reached(parts_.core->status().stable);
+        if (installed && snapshots_->installer.watches_stable())
+            snapshots_->installer.stable_reached(parts_.core->status().stable);
         const error failed = progress.failed;
         parts_.queue.clear_progress();
         requests_.on_applied();

@@ -52,7 +52,7 @@ TEST_CASE("admission counts the bytes of the current batch, and a shortage reque
     node.admission.add_to_batch(60);
     CHECK(node.admission.has_space_for(40));
     CHECK_FALSE(node.admission.has_space_for(41));
-    CHECK(node.snapshots->wanted_bytes == 41);
+    CHECK(node.snapshots->scheduler.wanted_bytes == 41);
     node.admission.begin_batch();
     CHECK(node.admission.has_space_for(100));
 }

@@ -91,6 +91,11 @@ struct sized_storage {
     u32 queries = 0;
 };
 
+struct fake_scheduler {
+    void log_rejected(u64 bytes) noexcept { wanted_bytes = bytes; }
+    u64 wanted_bytes = 0;
+};
+
 // A fake with only those functions of the snapshot manager that the tested objects call.
 struct fake_snapshots {
     bool replacing() const noexcept { return false; }
@@ -98,12 +103,11 @@ struct fake_snapshots {
     const fake_snapshots& saves() const noexcept { return *this; }
     bool idle() const noexcept { return !busy; }
     void cancel_all() noexcept { ++cancellations; }
-    void log_rejected(u64 bytes) noexcept { wanted_bytes = bytes; }
 
     save_phase saving = save_phase::idle;
     bool busy = false;
     u32 cancellations = 0;
-    u64 wanted_bytes = 0;
+    fake_scheduler scheduler;
 };
 
 }  // namespace lone_tests

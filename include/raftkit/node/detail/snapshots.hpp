@@ -1,7 +1,8 @@
 #pragma once
-// The driver's single interface to snapshots. The manager routes the driver's events to the objects
-// in snapshots/, and queues short calls to the store. It also executes the orders
-// (snapshot/actions.hpp) that the coordinator, the sender and the receiver issue.
+// Owns the objects in snapshots/, and handles the events that concern more than one of them. The
+// rest of the node calls `shipper`, `installer` and `scheduler` directly for all other events. The
+// manager also queues short calls to the store, and executes the orders (snapshot/actions.hpp) that
+// the coordinator, the sender and the receiver issue.
 //
 //   snapshot_manager --+-- snapshot_scheduler   consults the policies
 //                      +-- snapshot_saver       captures and writes snapshots
@@ -38,9 +39,9 @@ public:
         : parts_(parts),
           shared_(parts),
           saver_(parts, shared_),
-          shipper_(parts, shared_),
-          installer_(parts, shared_),
-          scheduler_(parts, shared_, shipper_),
+          shipper(parts, shared_),
+          installer(parts, shared_),
+          scheduler(parts, shared_, shipper),
           store_calls_(parts.snapshots, parts.port()),
           scrubber_(parts.snapshots, parts.port()) {}
 
@@ -49,34 +50,26 @@ public:
     /// Receives the list of the snapshots that are in the store at startup, newest first.
     void take_listing(const std::vector<snapshot_manifest>& listing) {
         shared_.saves.listed(listing, parts_.now);
-        installer_.listed(listing);
+        installer.listed(listing);
         if (!listing.empty()) shared_.newest_bytes = listing.front().meta.bytes;
     }
-    /// Reports the index that the state machine has applied before the node starts.
-    void set_initial_applied(index_t applied) noexcept { scheduler_.starts_at(applied); }
     /// Starts to restore the state machine from the snapshot `of`, before any entry is applied. The
-    /// restore has succeeded when restoring_at_startup() is false, and has failed when
-    /// startup_failure() is set.
+    /// restore has succeeded when installer.restoring_at_startup() is false, and has failed when
+    /// installer.startup_failure() is set.
     void restore_at_startup(const snapshot_meta& of) {
-        installer_.restore_at_startup(of);
+        installer.restore_at_startup(of);
         execute_actions();
     }
-    bool restoring_at_startup() const noexcept { return installer_.at_startup(); }
-    error startup_failure() const noexcept { return installer_.startup_failure(); }
-    /// The corruption that caused startup_failure(), if any.
-    const std::optional<damage>& startup_corruption() const noexcept {
-        return installer_.startup_corruption();
-    }
-    /// Clears startup_failure() and quarantines the corrupt snapshot. A leader must send a new one.
+    /// Clears the startup failure and quarantines the corrupt snapshot. A leader must send another.
     void abandon_startup_restore() {
-        installer_.abandon_startup_restore();
+        installer.abandon_startup_restore();
         execute_actions();
     }
     /// Enables or disables the saving of snapshots and the periodic verification (scrubbing) of
     /// stored ones.
     void set_serving(bool on) {
-        if (scheduler_.serving() == on) return;
-        scheduler_.set_serving(on);
+        if (scheduler.serving() == on) return;
+        scheduler.set_serving(on);
         if (on) scrubber_.every(parts_.options.snapshot_scrub_interval, parts_.now);
     }
 
@@ -87,30 +80,30 @@ public:
     void close(instant deadline) {
         shared_.close_at = deadline;
         shared_.saves.close(deadline, shared_.actions);
-        shipper_.cancel_all();
+        shipper.cancel_all();
         scrubber_.stop(shared_.actions);
         shared_.check_trigger = true;
         execute_actions();
     }
     /// Cancels all work that can be cancelled, so that idle() soon becomes true.
     void cancel_all() {
-        shipper_.cancel_all();
+        shipper.cancel_all();
         saver_.cancel_merge();
-        installer_.suspend_install();
+        installer.suspend_install();
         saver_.cancel_save();
-        installer_.cancel_restore();
+        installer.cancel_restore();
         execute_actions();
     }
     /// Whether no job is running or waiting to run.
     bool idle() const noexcept {
-        return saver_.idle() && shipper_.idle() && installer_.idle() && store_calls_.idle() &&
+        return saver_.idle() && shipper.idle() && installer.idle() && store_calls_.idle() &&
                scrubber_.idle() && shared_.idle();
     }
     /// Releases this node's share of the process-wide quota of concurrent snapshot work, for which
     /// other Raft groups may be waiting.
     void release_quota() noexcept {
         saver_.release_quota();
-        installer_.release_quota();
+        installer.release_quota();
     }
 
     // ---- Client requests ----
@@ -126,9 +119,9 @@ public:
     void reconfigure() {
         shared_.saves.reconfigure(parts_.options.for_snapshots());
         shared_.pins.set_idle(parts_.options.snapshot_lease);
-        shipper_.reconfigure();
-        installer_.reconfigure();
-        if (scheduler_.serving())
+        shipper.reconfigure();
+        installer.reconfigure();
+        if (scheduler.serving())
             scrubber_.every(parts_.options.snapshot_scrub_interval, parts_.now);
     }
 
@@ -139,36 +132,24 @@ public:
     void execute_effect(snapshot_effect& what) {
         dispatch(what,
                  overloaded{
-                     [this](const ship_snapshot& needed) { shipper_.ship(needed); },
-                     [this](const cancel_ship& ended) { shipper_.cancel_transfer(ended.to); },
-                     [this](const accept_snapshot& offered) { installer_.handle_offer(offered); },
-                     [this](const cancel_accept& ended) { installer_.cancel_install(ended.id); },
-                     [this](const restore_snapshot&) { installer_.core_allows_restore(); },
+                     [this](const ship_snapshot& needed) { shipper.ship(needed); },
+                     [this](const cancel_ship& ended) { shipper.cancel_transfer(ended.to); },
+                     [this](const accept_snapshot& offered) { installer.handle_offer(offered); },
+                     [this](const cancel_accept& ended) { installer.cancel_install(ended.id); },
+                     [this](const restore_snapshot&) { installer.core_allows_restore(); },
                  });
     }
-    void handle_chunk_request(node_id from, const snapshot_want& wanted) {
-        shipper_.handle_chunk_request(from, wanted);
-    }
-    void handle_chunk(node_id from, const snapshot_piece& got) {
-        installer_.handle_chunk(from, got);
-    }
-    void handle_install_response(node_id from, const snapshot_done& done) {
-        shipper_.handle_response(from, done);
-    }
     void peer_changed(node_id peer, bool reachable) {
-        shipper_.peer_changed(peer, reachable);
-        installer_.peer_changed(peer, reachable);
-    }
-    void role_changed(bool leads) {
-        if (!leads) shipper_.leadership_lost();
+        shipper.peer_changed(peer, reachable);
+        installer.peer_changed(peer, reachable);
     }
 
     // ---- Jobs, the applier and the log ----
 
     /// Passes a completed job step to the owner of the job.
     void job_stepped(const snapshot_step& step) {
-        if (saver_.try_continue(step.job) || installer_.try_continue(step.job) ||
-            shipper_.try_continue(step.job))
+        if (saver_.try_continue(step.job) || installer.try_continue(step.job) ||
+            shipper.try_continue(step.job))
             return;
         if (store_calls_.owns(step.job)) return store_call_finished();
         if (scrubber_.owns(step.job)) return scrubber_stepped();
@@ -176,32 +157,19 @@ public:
     }
     /// Takes the results of a step of the applier, before the driver clears them.
     void applier_stepped(typename snapshot_context<Parts>::apply_progress& moved) {
-        scheduler_.applied(moved);
+        scheduler.applied(moved);
         // The coordinator must learn of a running replace_state() before captured() is called. A
         // snapshot that the replacement has cancelled is then retried only after the replacement
         // has ended.
         shared_.saves.replacing(moved.replacing, parts_.now, shared_.actions);
         shared_.destroy_later({}, std::move(moved.gone));
-        saver_.keep_delta_base(moved, installer_.restore_position().index);
+        saver_.keep_delta_base(moved, installer.restore_position().index);
         if (moved.captured) saver_.captured(moved);
-        if (moved.restoring) installer_.writer_created(moved);
-        if (moved.committed) installer_.restore_committed(moved.commit_took);
+        if (moved.restoring) installer.writer_created(moved);
+        if (moved.committed) installer.restore_committed(moved.commit_took);
     }
-    /// Reports that the log is durable up to `stable`.
-    void stable_reached(index_t stable) { installer_.stable_reached(stable); }
-    /// Whether the driver must call stable_reached(). This is false until the first install.
-    bool watches_stable() const noexcept { return installer_.watches_stable(); }
-    /// Reports that the log entry at index `corrupt` is corrupt. The log is then compacted past
-    /// that entry, after saving a snapshot if none covers it.
-    void log_corrupt_upto(index_t corrupt) noexcept { scheduler_.log_corrupt_upto(corrupt); }
     /// Reports that more of the log has been archived, and may therefore be compacted.
     void log_archived() noexcept { shared_.check_compaction = true; }
-    /// Reports that the log had no space for `bytes`. A snapshot may free some.
-    void log_rejected(u64 bytes) noexcept { scheduler_.log_rejected(bytes); }
-    /// Reports that the disk is full, so that the partly received snapshot of an aborted install is
-    /// deleted. log_rejected() does not delete it, because the log may only be waiting for its next
-    /// file.
-    void disk_is_full() noexcept { installer_.disk_is_full(); }
 
     // ---- The event loop ----
 
@@ -210,37 +178,33 @@ public:
         while (work_job* job = shared_.throttled.take_due(parts_.now)) shared_.run_now(*job);
         saver_.advance();
         shared_.saves.advance(parts_.now, shared_.actions);
-        shipper_.advance();
-        installer_.advance();
-        if (shared_.saves.kept().holds_some()) scheduler_.remove_old_snapshots(true);
+        shipper.advance();
+        installer.advance();
+        if (shared_.saves.kept().holds_some()) scheduler.remove_old_snapshots(true);
         if (measures_disk() && parts_.now >= measure_at_) {
             measure_at_ = parts_.now + measure_interval;
             call_store(store_call::measure);
         }
-        if (scheduler_.serving()) {
+        if (scheduler.serving()) {
             scrubber_.advance(parts_.now, shared_.saves.kept(), parts_.options.snapshot_chunk_bytes,
                               shared_.actions);
         }
-        scheduler_.advance();
+        scheduler.advance();
         execute_actions();
     }
     /// The time by which advance() must be called again.
     instant deadline() const noexcept {
         instant next = earliest(shared_.throttled.deadline(), shared_.saves.deadline());
-        next = earliest(next, earliest(shipper_.deadline(), installer_.deadline()));
+        next = earliest(next, earliest(shipper.deadline(), installer.deadline()));
         if (measures_disk()) next = earliest(next, measure_at_);
-        if (!scheduler_.serving()) return next;
-        return earliest(next, earliest(scrubber_.deadline(), scheduler_.deadline()));
+        if (!scheduler.serving()) return next;
+        return earliest(next, earliest(scrubber_.deadline(), scheduler.deadline()));
     }
 
     // ---- Status ----
 
     const coordinator& saves() const noexcept { return shared_.saves; }
     bool installing() const noexcept { return shared_.install.runs(); }
-    /// Why an in-place restore left the state machine unusable. A successful install clears it.
-    error machine_lost() const noexcept { return installer_.machine_lost(); }
-    /// The term of the snapshot whose restore is being committed.
-    term_t restoring_term() const noexcept { return installer_.restore_position().term; }
     /// Describes the most important work in progress: a restore, else a transfer, else a save.
     snapshot_activity activity() const noexcept {
         snapshot_activity seen;
@@ -260,7 +224,7 @@ public:
             seen.bytes = one->bytes;
             seen.bytes_total = one->bytes_total;
         }
-        if (installing()) seen.source = installer_.leader();
+        if (installing()) seen.source = installer.leader();
         return seen;
     }
 
@@ -278,7 +242,7 @@ private:
             // A handler may append orders, so the current one is moved out of the vector first.
             for (; at < actions.orders.size(); ++at) execute_order(std::move(actions.orders[at]));
         } while (make_deferred_calls());
-        shipper_.send_messages();
+        shipper.send_messages();
         RAFTKIT_ASSERT(at == actions.orders.size());
         actions.clear();
     }
@@ -292,18 +256,16 @@ private:
             [this](order::drop_image&) { saver_.drop_image(); },
             [this](order::start_save& it) { saver_.start_save(it.manifest, it.cause); },
             [this](order::cancel_save&) { saver_.cancel_save(); },
-            [this](order::cancel_restore&) { installer_.cancel_restore(); },
+            [this](order::cancel_restore&) { installer.cancel_restore(); },
             [this](order::remove_snapshot& it) { remove_snapshot(it.id); },
             [this](order::settle_snapshot& it) { call_store(store_call::settle, it.id); },
             [this](order::quarantine_snapshot& it) { quarantine_snapshot(it); },
             [this](order::forget_staged&) { call_store(store_call::forget); },
             [this](order::report_published& it) { parts_.core->snapshot_published(it.meta); },
-            [this](order::report_received& it) { installer_.snapshot_stored(it); },
+            [this](order::report_received& it) { installer.snapshot_stored(it); },
             [this](order::report_filled& it) { parts_.core->snapshot_filled(it.id); },
-            [this](order::report_accept_failed& it) { installer_.answer_offer(it); },
-            [this](order::report_ship_ended& it) {
-                shipper_.transfer_failed(it.to, it.id, it.why);
-            },
+            [this](order::report_accept_failed& it) { installer.answer_offer(it); },
+            [this](order::report_ship_ended& it) { shipper.transfer_failed(it.to, it.id, it.why); },
             [this](order::finish_ticket& it) { finish_request(*it.ticket, it.status); },
             [this](order::save_failed& it) { report_failed_save(it.why, it.cause); },
         });
@@ -315,13 +277,13 @@ private:
         const bool offered = shared_.install.phase() == install_phase::asking;
         if (!shared_.actions.next.any() && !offered) return false;
         const snapshot_actions::calls due = std::exchange(shared_.actions.next, {});
-        if (due.install_ended) installer_.install_ended(due.installed);
-        if (offered) installer_.admit_offer(saver_.waits_for_quota());
-        if (due.compact.asked()) scheduler_.compact_log(due.compact);
-        if (due.retention) scheduler_.remove_old_snapshots(false);
-        if (due.compact_again.asked()) scheduler_.compact_log(due.compact_again);
-        if (due.resume_transfers) shipper_.resume_transfers();
-        if (due.trigger) scheduler_.save_if_due();
+        if (due.install_ended) installer.install_ended(due.installed);
+        if (offered) installer.admit_offer(saver_.waits_for_quota());
+        if (due.compact.asked()) scheduler.compact_log(due.compact);
+        if (due.retention) scheduler.remove_old_snapshots(false);
+        if (due.compact_again.asked()) scheduler.compact_log(due.compact_again);
+        if (due.resume_transfers) shipper.resume_transfers();
+        if (due.trigger) scheduler.save_if_due();
         return true;
     }
 
@@ -335,7 +297,7 @@ private:
     }
 
     void report_failed_save(error why, const char* cause) {
-        if (why.code == errc::no_space) disk_is_full();
+        if (why.code == errc::no_space) installer.disk_is_full();
         saver_.report_failure(why, cause);
     }
 
@@ -403,9 +365,13 @@ private:
     Parts& parts_;
     snapshot_context<Parts> shared_;
     snapshot_saver<Parts> saver_;
-    snapshot_shipper<Parts> shipper_;
-    snapshot_installer<Parts> installer_;
-    snapshot_scheduler<Parts> scheduler_;
+
+public:
+    snapshot_shipper<Parts> shipper;
+    snapshot_installer<Parts> installer;
+    snapshot_scheduler<Parts> scheduler;
+
+private:
     store_queue<store> store_calls_;
     scrubber<store> scrubber_;
     instant measure_at_{};

@@ -86,7 +86,7 @@ void driver<Parts>::start_core() noexcept {
     if (parts_.clocks.monotonic != nullptr) parts_.now = parts_.clocks.monotonic();
     const index_t applied = parts_.core->status().applied;
     parts_.queue.starts_at(applied);
-    snapshots_->set_initial_applied(applied);
+    snapshots_->scheduler.set_initial_applied(applied);
     requests_.waiting.applied(applied, parts_.completer());
     recovery_.start(to_restore, [this](node_phase next) { enter(next); });
 }

@@ -45,16 +45,17 @@ public:
             serve_at_ = std::max(serve_at_, state_.core->status().commit);
             enter(node_phase::replaying);
         };
-        if (snapshots_->machine_lost()) return enter(node_phase::failed), error{};
+        if (snapshots_->installer.machine_lost()) return enter(node_phase::failed), error{};
         if (state_.phase == node_phase::failed) replay_after_install();
         if (state_.core->status().needs_install) return enter(node_phase::needs_install), error{};
         if (state_.phase == node_phase::needs_install) replay_after_install();
         if (state_.phase == node_phase::restoring) {
-            if (snapshots_->startup_failure()) return wait_for_leaders_snapshot(corruption, enter);
-            if (snapshots_->restoring_at_startup()) return {};
+            if (snapshots_->installer.startup_failure())
+                return wait_for_leaders_snapshot(corruption, enter);
+            if (snapshots_->installer.restoring_at_startup()) return {};
             restoring_ = false;
             enter(node_phase::replaying);
-            snapshots_->stable_reached(state_.core->status().stable);
+            snapshots_->installer.stable_reached(state_.core->status().stable);
         }
         const core::status& now = state_.core->status();
         if (state_.phase == node_phase::replaying && now.applied >= serve_at_ && !now.fenced)
@@ -93,8 +94,9 @@ private:
     // The restore at startup has failed. If its snapshot is corrupt and the policy allows a repair,
     // the node keeps voting and storing entries until the leader sends a snapshot.
     error wait_for_leaders_snapshot(auto& corruption, auto& enter) noexcept {
-        if (!snapshots_->startup_corruption()) return snapshots_->startup_failure();
-        const damage found = *snapshots_->startup_corruption();
+        if (!snapshots_->installer.startup_corruption())
+            return snapshots_->installer.startup_failure();
+        const damage found = *snapshots_->installer.startup_corruption();
         const bool has_source = others_vote(state_.core->members(), state_.self.self);
         if (!corruption.wants_repair(found) || !has_source || !state_.core->wait_for_install())
             return corruption.reject(found, nullptr);

@@ -86,13 +86,13 @@ public:
     /// chunk.
     void on_bulk_message(const bulk_envelope& message) noexcept {
         if (!state_.core) return;
-        dispatch(message.body, overloaded{[&](const snapshot_want& request) {
-                                              snapshots_->handle_chunk_request(message.peer,
-                                                                               request);
-                                          },
-                                          [&](const snapshot_piece& chunk) {
-                                              snapshots_->handle_chunk(message.peer, chunk);
-                                          }});
+        dispatch(message.body,
+                 overloaded{[&](const snapshot_want& request) {
+                                snapshots_->shipper.handle_chunk_request(message.peer, request);
+                            },
+                            [&](const snapshot_piece& chunk) {
+                                snapshots_->installer.handle_chunk(message.peer, chunk);
+                            }});
     }
 
     /// Handles a message of protocol version 2 that is not a Raft RPC: an announcement of
@@ -151,7 +151,7 @@ private:
             on_directory_rejected(message.peer);
         if (state_.core->rejected() != dropped) return check_for_corruption(message);
         if (const auto* done = std::get_if<snapshot_done>(&message.body))
-            snapshots_->handle_install_response(message.peer, *done);
+            snapshots_->shipper.handle_response(message.peer, *done);
     }
 
     // Checks whether the core dropped an AppendEntries because its entries were corrupt, which can

@@ -27,7 +27,7 @@ public:
     bool has_space_for(u64 bytes) const noexcept {
         RAFTKIT_ASSERT(state_.core.has_value());
         if (storage_can_hold(batch_bytes_ + bytes)) return true;
-        snapshots_->log_rejected(bytes);
+        snapshots_->scheduler.log_rejected(bytes);
         return false;
     }
     /// Returns true if `bytes` are known to fit without asking the storage.

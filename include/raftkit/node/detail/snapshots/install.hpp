@@ -481,8 +481,9 @@ public:
         if (interrupted_ == restoring_.id) interrupted_.reset();
         shared_.actions.add(order::quarantine_snapshot{restoring_.id});
     }
-    bool at_startup() const noexcept { return at_startup_; }
+    bool restoring_at_startup() const noexcept { return at_startup_; }
     error startup_failure() const noexcept { return startup_failure_; }
+    /// The corruption that caused startup_failure(), if any.
     const std::optional<damage>& startup_corruption() const noexcept { return startup_corruption_; }
 
     // ---- Timers, events and queries ----
@@ -493,6 +494,9 @@ public:
         receiver_.peer_changed(peer, reachable, parts_.now, shared_.actions);
     }
     void reconfigure() noexcept { receiver_.reconfigure(parts_.options.for_snapshots()); }
+    /// Reports that the disk is full, so that the partly received snapshot of an aborted install is
+    /// deleted. A rejected append is no such report, because the log may only be waiting for its
+    /// next file.
     void disk_is_full() noexcept { receiver_.space_ran_out(); }
     void release_quota() noexcept { slot_.give(); }
 
@@ -506,7 +510,9 @@ public:
     node_id leader() const noexcept { return receiver_.leader(); }
     /// The log position of the snapshot that the most recent restore read.
     log_id restore_position() const noexcept { return restoring_.id.at; }
+    /// Why an in-place restore left the state machine unusable. A successful install clears it.
     error machine_lost() const noexcept { return machine_lost_; }
+    /// Whether the driver must call stable_reached(). This is false until the first install.
     bool watches_stable() const noexcept { return watches_stable_; }
 
 private:

@@ -15,6 +15,25 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
+/// Replaces the shipper, the installer and the scheduler of a snapshot_manager.
+struct null_snapshot_handler {
+    void handle_chunk_request(node_id, const snapshot_want&) noexcept {}
+    void handle_response(node_id, const snapshot_done&) noexcept {}
+    void leadership_lost() noexcept {}
+    bool restoring_at_startup() const noexcept { return false; }
+    error startup_failure() const noexcept { return {}; }
+    std::optional<damage> startup_corruption() const noexcept { return {}; }
+    void handle_chunk(node_id, const snapshot_piece&) noexcept {}
+    void stable_reached(index_t) noexcept {}
+    bool watches_stable() const noexcept { return false; }
+    void disk_is_full() noexcept {}
+    error machine_lost() const noexcept { return {}; }
+    log_id restore_position() const noexcept { return {}; }
+    void set_initial_applied(index_t) noexcept {}
+    void log_corrupt_upto(index_t) noexcept {}
+    void log_rejected(u64) noexcept {}
+};
+
 template <class Parts>
 class null_snapshot_manager {
 public:
@@ -27,7 +46,6 @@ public:
     }
 
     void take_listing(const std::vector<snapshot_manifest>&) noexcept {}
-    void set_initial_applied(index_t) noexcept {}
     void restore_at_startup(const snapshot_meta&) noexcept {}
     void set_serving(bool) noexcept {}
     void close(instant) noexcept {}
@@ -39,19 +57,11 @@ public:
     void request_snapshot(snapshot_ticket& waiter) noexcept {
         parts_.complete(waiter, {errc::no_snapshot});
     }
-    void handle_chunk_request(node_id, const snapshot_want&) noexcept {}
-    void handle_chunk(node_id, const snapshot_piece&) noexcept {}
-    void handle_install_response(node_id, const snapshot_done&) noexcept {}
     void peer_changed(node_id, bool) noexcept {}
-    void role_changed(bool) noexcept {}
     void job_stepped(const snapshot_step&) noexcept {}
     void applier_stepped(
         const typename applier<typename Parts::machine_type>::progress_t&) noexcept {}
-    void stable_reached(index_t) noexcept {}
-    void log_corrupt_upto(index_t) noexcept {}  // No snapshot could replace the corrupt entries.
     void log_archived() noexcept {}
-    void log_rejected(u64) noexcept {}
-    void disk_is_full() noexcept {}
     void advance() noexcept {}
     void release_quota() noexcept {}
 
@@ -60,12 +70,8 @@ public:
     const coordinator& saves() const noexcept { return never_used_; }
     bool installing() const noexcept { return false; }
     snapshot_activity activity() const noexcept { return {}; }
-    bool restoring_at_startup() const noexcept { return false; }
-    error startup_failure() const noexcept { return {}; }
-    std::optional<damage> startup_corruption() const noexcept { return {}; }
-    error machine_lost() const noexcept { return {}; }
-    bool watches_stable() const noexcept { return false; }
-    term_t restoring_term() const noexcept { return {}; }
+
+    null_snapshot_handler shipper, installer, scheduler;
 
 private:
     Parts& parts_;

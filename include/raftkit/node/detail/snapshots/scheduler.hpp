@@ -32,7 +32,7 @@ public:
 
     /// Records that a durable state machine already holds the state up to `applied` at startup.
     /// That state can be saved in a snapshot, and the log can be compacted up to it.
-    void starts_at(index_t applied) noexcept {
+    void set_initial_applied(index_t applied) noexcept {
         if (!detail::is_durable(parts_.machine)) return;
         shared_.saves.applied(applied);
         last_command_ = applied;
@@ -60,10 +60,13 @@ public:
         if (moved.first || replaced_at_ < moved.replaced) shared_.check_trigger = true;
         replaced_at_ = moved.replaced;
     }
+    /// Records that the log had no space for `bytes`. A snapshot may free some.
     void log_rejected(u64 bytes) noexcept {
         rejected_bytes_ = std::max(rejected_bytes_, bytes);
         shared_.check_trigger = shared_.check_compaction = true;
     }
+    /// Records that the log entry at index `last` is corrupt. The log is then compacted past that
+    /// entry, after saving a snapshot if none covers it.
     void log_corrupt_upto(index_t last) noexcept {
         corrupt_upto_ = std::max(corrupt_upto_, last);
         const coordinator& saves = shared_.saves;
