@@ -124,7 +124,7 @@ inline void mark_sent(const message& of) {
         [](const introduce&) { RAFTKIT_MARK(sim_introduced); },
         [](const snapshot_offer&) { RAFTKIT_MARK(sim_offer); },
         [](const snapshot_done& done) { mark_install(done.status); },
-        raftkit::detail::ignoring<vote_request, append_request>{}};
+        [](const auto&) {}};  // A message type does not have to set a mark.
     raftkit::detail::dispatch(of, mark);
 }
 inline void mark_sent(const bulk_message& of) {
