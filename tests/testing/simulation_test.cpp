@@ -6,8 +6,12 @@
 
 #include <doctest/doctest.h>
 
+#include <unistd.h>
 #include <cstring>
 #include <ctime>
+#include <filesystem>
+#include <fstream>
+#include <set>
 #include <sstream>
 #include <unordered_map>
 
@@ -42,7 +46,8 @@ enum class flaw : u8 {
     restless,
     index_ahead,
     forgets_log,
-    forgets_vote
+    forgets_vote,
+    ignores_returning_member
 };
 
 struct table {
@@ -91,12 +96,19 @@ struct table {
 struct wire : inproc_posting_transport {
     wire(inproc_hub& hub, flaw with) : inproc_posting_transport(hub), wrong(with) {}
     void send(const envelope& mail) noexcept {
-        if (wrong != flaw::deaf) inproc_posting_transport::send(mail);
+        if (wrong != flaw::deaf && !dropped.contains(mail.peer))
+            inproc_posting_transport::send(mail);
+    }
+    void members(const configuration& now) noexcept {
+        for (u64 id = 1; id <= 3 && wrong == flaw::ignores_returning_member; ++id) {
+            if (now.index && now.find({id}) == nullptr) dropped.insert({id});
+        }
     }
     void send(const bulk_envelope& mail) noexcept {
         if (wrong != flaw::no_chunks) inproc_posting_transport::send(mail);
     }
     flaw wrong;
+    std::set<node_id> dropped;
 };
 
 struct own_log : basic_wal<testing::sim_files, testing::sim_runner> {
@@ -295,6 +307,53 @@ struct with_union {
     u64 large;
 };
 
+// Optionally lowers the index in every ReadIndex reply, so that followers serve reads too early.
+struct read_index_transport : inproc_transport {
+    void send_note(core::note_envelope mail) noexcept {
+        auto* reply = std::get_if<core::read_tell>(&mail.body);
+        if (lowers_index && reply != nullptr && reply->index) reply->index = {1};
+        inproc_transport::send_note(mail);
+    }
+    bool lowers_index = false;
+};
+
+template <class Machine, class... More>
+simulation_report simulate_with_extensions(u64 seed, bool lowers_index, More... more) {
+    inproc_hub hub;
+    return simulation<Machine>(seed, more..., use::transport([&] {
+                                   return read_index_transport{inproc_transport(hub), lowers_index};
+                               }));
+}
+
+// Tracks the number of voters, but leaves that number out of its snapshots.
+struct forgetful_voter_count : testing::register_map {
+    void on_membership(log_id, const configuration& now) {
+        lowest = std::min<std::size_t>(lowest, now.members.size());
+    }
+    std::size_t lowest = 3;
+};
+
+// Records the largest step backwards between the timestamps of two commands.
+struct timestamp_watcher : dated<true> {
+    void apply(const command& entry, reply_sink& replies) noexcept {
+        went_back = went_back || entry.unix_ns < latest - minutes(24 * 60).ns;
+        latest = entry.unix_ns;
+        dated::apply(entry, replies);
+    }
+    i64 latest = 0;
+    bool went_back = false;
+};
+
+// A file for a timeline, which is deleted at the end of the test.
+struct timeline_file {
+    ~timeline_file() { std::remove(path.c_str()); }
+    std::string read() const { return (std::ostringstream() << std::ifstream(path).rdbuf()).str(); }
+
+    std::string path = (std::filesystem::temp_directory_path() /
+                        ("raftkit_timeline_" + std::to_string(::getpid()) + ".html"))
+                           .string();
+};
+
 }  // namespace
 
 TEST_CASE("a correct state machine passes although its snapshots use hash table order") {
@@ -310,7 +369,8 @@ TEST_CASE("even the shortest run has every kind of fault") {
     check_report(report, true, {"seed 1: passed"});
     CHECK(report.commands >= 200);
     CHECK(std::min({report.power_cuts, report.restarts, report.partitions, report.snapshots,
-                    report.installs}) > 0);
+                    report.installs, report.reads, report.clock_jumps}) > 0);
+    CHECK(report.membership_changes == 6);
 }
 
 TEST_CASE("the seed determines the run") {
@@ -373,7 +433,7 @@ TEST_CASE("invalid options are reported") {
 
 TEST_CASE("a state machine with digest() is compared by its digest") {
     const simulation_report report =
-        simulate<testing::register_map>(1, flaw::none, some_addition, quiet());
+        simulate_with_extensions<testing::register_map>(1, false, some_addition, quiet());
     check_report(report, true, {});
     CHECK(report.text.find("Not checked") == std::string::npos);
 }
@@ -405,7 +465,7 @@ TEST_CASE("the padding of a reply is not compared") {
 
 TEST_CASE("a state machine in exactly_once is tested with retries, or the report says why not") {
     using tickets = exactly_once<dirty_tickets<incomparable>>;
-    const simulation_report report = simulation<tickets>(1, some_key, quiet());
+    const simulation_report report = simulate_with_extensions<tickets>(1, false, some_key, quiet());
     check_report(report, true, {", retries "});
     CHECK(report.retries > 20);
     CHECK(report.text.find("Not checked: retries") == std::string::npos);
@@ -433,4 +493,83 @@ TEST_CASE("an applied entry must be the same on every node") {
     SUBCASE("changed") { in.past.entry({{2}}, {{{5}, {1}}, entry_kind::command, as_bytes("pax")}); }
     SUBCASE("lost") { in.past.entry({{2}}, {{{5}, {2}}, entry_kind::barrier, {}}); }
     check_report(in.log.report(), false, {"node 1 applied command \"pay\" (entry 5), but node 2"});
+}
+
+TEST_CASE("a stale read at a follower is detected") {
+    using testing::register_map;
+    const simulation_report report =
+        simulate_with_extensions<register_map>(1, false, some_addition, quiet());
+    check_report(report, true, {", reads "});
+    CHECK(report.follower_reads > 50);
+    CHECK(report.reads > report.follower_reads);
+    check_report(simulate_with_extensions<register_map>(1, true, some_addition, quiet()), false,
+                 {"A stale read: command", "served that read from its state at entry"});
+    check_report(simulate_table(flaw::none), true, {"Not checked: reads at followers"});
+}
+
+TEST_CASE("bugs that only a membership change reveals are detected") {
+    const auto simulate_voter_count = [](bool changes_membership) {
+        simulation_options options = quiet();
+        options.changes_membership = changes_membership;
+        return simulate<forgetful_voter_count>(
+            1, flaw::none, some_addition, options, use::view([](const forgetful_voter_count& of) {
+                return std::to_string(of.lowest) + " " + std::to_string(of.digest());
+            }));
+    };
+    check_report(simulate_voter_count(true), false, {"The states after", "restored the snapshot"});
+    check_report(simulate_voter_count(false), true, {});
+    check_report(simulate_table(flaw::ignores_returning_member), false,
+                 {"No progress", "Failed step: remove the leader and add it again"});
+}
+
+TEST_CASE("a state machine that trusts the order of timestamps fails when a wall clock jumps") {
+    const auto simulate_timestamps = [](bool jumps_wall_clocks) {
+        simulation_options options = quiet();
+        options.jumps_wall_clocks = jumps_wall_clocks;
+        return simulate<timestamp_watcher>(
+            1, flaw::none, some_addition, options,
+            use::invariant("ordered", [](const timestamp_watcher& of) { return !of.went_back; }));
+    };
+    check_report(simulate_timestamps(true), false,
+                 {"\"ordered\" does not hold", "jumps a year ahead", "jumps a year behind"});
+    check_report(simulate_timestamps(false), true, {});
+}
+
+TEST_CASE("only a failed run writes a timeline, and the report names the file") {
+    const timeline_file file;
+    simulation_options options = quiet(0);
+    options.timeline = file.path;
+    check_report(simulate_table(flaw::none, 1, options), true, {});
+    CHECK(!std::filesystem::exists(file.path));
+
+    check_report(simulate_table(flaw::merges, 1, options), false,
+                 {("Timeline: " + file.path).c_str()});
+    const std::string page = file.read();
+    for (const std::string_view each :
+         {"restore() must replace", "<b>node 3</b>", "T1 leader", "row1 down", "row2 partitioned",
+          "loses power", "row5 saved", "row5 received", "make a node install a snapshot",
+          "failure on node ", "class=\"lane failed\""})
+        CHECK_MESSAGE(page.find(each) != std::string::npos, each);
+    for (const std::string_view each : {"<script", "src=", "href=", "url("})
+        CHECK_MESSAGE(page.find(each) == std::string::npos, each);
+
+    options.timeline = file.path + "/timeline.html";
+    check_report(simulate_table(flaw::merges, 1, options), false,
+                 {"restore() must replace", "The timeline could not be written to",
+                  "/timeline.html: Not a directory"});
+}
+
+TEST_CASE("a timeline escapes all text and has a bounded size") {
+    using testing::simulated::lane_row;
+    const std::string markup = "<script>\"'&";
+    testing::simulated::timeline lanes;
+    for (i64 i = 0; i < 20'000; ++i) {
+        lanes.failed_at = instant{} + seconds(i);
+        lanes.events.push_back({lanes.failed_at, {1}, lane_row::role, "leader", markup});
+    }
+    const std::string page = lanes.page(markup, markup + std::string(1'000'000, 'x'));
+    CHECK(page.find("<script") == std::string::npos);
+    CHECK(page.find("&#60;script&#62;&#34;&#39;&#38;") != std::string::npos);
+    CHECK(page.find("18500 earlier events are omitted") != std::string::npos);
+    CHECK(page.size() < 300'000);
 }

@@ -77,6 +77,8 @@ simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
     if (is_exactly_once && in.log.counts.retries == 0)
         in.log.not_checked(retries_not_checked_reason(reply_form::dropped, reply_form::opaque));
     simulation_report report = in.log.report();
+    if (!report.ok && !in.options.timeline.empty())
+        report.text += in.log.write_timeline(in.options.timeline);
     if (report.ok && in.options.wait_for_clock) waited_for_clock<Machine> = true;
     if (in.options.print) std::fputs(report.text.c_str() + heading.size(), stderr);
     return report;

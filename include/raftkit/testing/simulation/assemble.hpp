@@ -8,6 +8,7 @@
 #include <raftkit/node/detail/compiled/machine.hpp>
 #include <raftkit/testing/simulation/member.hpp>
 #include <raftkit/testing/simulation/watched_machine.hpp>
+#include <raftkit/transport/inproc.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -90,9 +91,9 @@ auto make_process(member_state& member, const node_options& options, machine_che
                    other_host = member.host();
     auto log = make_part<role::storage>(storage_host, all...);
     auto store = make_part<role::snapshots>(store_host, all...);
-    watched_machine<Machine> machine(make_part<role::machine>(other_host, all...), checks,
-                                     *member.in, member.host());
+    watched_machine<Machine> machine(make_part<role::machine>(other_host, all...), checks, member);
     const auto report_unchecked_syncs = [&](const std::string& part) {
+        member.in->may_wipe = false;
         member.in->log.not_checked(
             "whether the " + part +
             " syncs its writes, because it does not use simulated_host::files()");
@@ -103,6 +104,11 @@ auto make_process(member_state& member, const node_options& options, machine_che
     if (!other_host.disk_used() && durable_machine<Machine>)
         report_unchecked_syncs("state machine");
     delayed_transport transport(make_part<role::transport>(other_host, all...), member);
+    // A wiped node must answer a leader before it knows any members, which a custom Transport that
+    // was written for a fixed membership may not support.
+    if (!std::derived_from<decltype(transport), inproc_transport> &&
+        !std::derived_from<decltype(transport), inproc_posting_transport>)
+        member.in->may_wipe = false;
     watched_policies policies(make_part<role::policies>(other_host, all...), member);
     static_assert(raftkit::detail::diagnose_storage<decltype(log)>::checked);
     static_assert(raftkit::detail::diagnose_snapshot_store<decltype(store)>::checked);

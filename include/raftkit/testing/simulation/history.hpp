@@ -74,6 +74,10 @@ public:
         : log_(&log), same_reply_(same_reply) {}
 
     index_t last() const noexcept { return last_; }
+    /// Returns the index of the last command that any node has applied, or 0.
+    index_t last_recorded() const noexcept {
+        return records_.empty() ? index_t{} : records_.rbegin()->first;
+    }
     // Returns true if any command produced a different reply or state than the first command did.
     // If none did, the workload had no visible effect.
     bool varied() const noexcept { return varied_; }

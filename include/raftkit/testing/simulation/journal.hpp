@@ -2,12 +2,16 @@
 // Collects the events and the first failure of a simulation, and produces the report.
 
 #include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <raftkit/testing/sim/trace.hpp>
 #include <raftkit/testing/simulation/options.hpp>
+#include <raftkit/testing/simulation/timeline.hpp>
 #include <raftkit/testing/words.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -47,9 +51,27 @@ public:
         mix(crc32c(as_bytes(what)));
         events_.say(time_->now(), what);
     }
+    /// Records an event in both the report and the timeline.
+    void event(node_id node, lane_row row, std::string_view style, const std::string& what) {
+        event(what);
+        draw(node, row, style, what);
+    }
+    /// Records an event in the timeline only.
+    void draw(node_id node, lane_row row, std::string_view style, const std::string& what) {
+        if (ok()) timeline_.events.push_back({time_->now(), node, row, style, what});
+    }
+    /// Starts the step of the scenario that `what` describes.
+    void step(const std::string& what) {
+        if (ok()) step_ = what;
+        draw({}, lane_row::step, "step", what);
+    }
     // Records a failure. Only the first one is kept, because later ones are its consequences.
     void fail(const std::string& what, std::string_view hint) {
-        if (ok()) failure_ = what + "\n  Hint: " + std::string(hint);
+        if (!ok()) return;
+        failure_ = what + "\n  Hint: " + std::string(hint);
+        if (!step_.empty()) failure_ += "\n  Failed step: " + step_ + ".";
+        timeline_.failed_at = time_->now();
+        timeline_.failed_node = running_node;
     }
     void not_checked(const std::string& what) {
         const std::string line = "  Not checked: " + what + ".\n";
@@ -67,17 +89,35 @@ public:
         return made;
     }
 
+    /// Writes the timeline of a failed run to `path`. Returns a line for the report that names the
+    /// file, or says why it could not be written.
+    std::string write_timeline(const std::string& path) const {
+        const std::string page = timeline_.page(heading() + "FAILED", "  " + failure_);
+        std::FILE* file = std::fopen(path.c_str(), "wb");
+        bool written =
+            file != nullptr && std::fwrite(page.data(), 1, page.size(), file) == page.size();
+        if (file != nullptr) written = std::fclose(file) == 0 && written;
+        if (written) return "  Timeline: " + path + "\n";
+        const std::string reason = std::strerror(errno);
+        return "  The timeline could not be written to " + path + ": " + reason + ".\n";
+    }
+
     simulation_report counts;
+    node_id running_node;  // the node whose code is running, or 0
 
 private:
     std::string success_text() const {
+        const auto unless_zero = [](const char* name, u64 count) {
+            return count != 0 ? name + std::to_string(count) : "";
+        };
         return "passed (commands " + std::to_string(counts.commands) + ", restarts " +
                std::to_string(counts.restarts) + ", power cuts " +
                std::to_string(counts.power_cuts) + ", partitions " +
                std::to_string(counts.partitions) + ", snapshots " +
                std::to_string(counts.snapshots) + ", installs " + std::to_string(counts.installs) +
-               (counts.retries != 0 ? ", retries " + std::to_string(counts.retries) : "") + ")\n" +
-               unchecked_;
+               unless_zero(", retries ", counts.retries) + unless_zero(", reads ", counts.reads) +
+               unless_zero(", membership changes ", counts.membership_changes) +
+               unless_zero(", clock jumps ", counts.clock_jumps) + ")\n" + unchecked_;
     }
     std::string failure_text() const {
         const std::string text = "FAILED\n  " + failure_ +
@@ -91,7 +131,8 @@ private:
     u64 seed_;
     const scheduler* time_;
     trace events_{true};
-    std::string failure_, unchecked_;
+    timeline timeline_;
+    std::string failure_, unchecked_, step_;
 };
 
 }  // namespace testing::simulated

@@ -47,6 +47,8 @@ public:
     }
     bool leads() const noexcept { return serves() && status_.role == role_kind::leader; }
     const node_status& status() const noexcept { return status_; }  // as of the last poll
+    /// Returns the node's newest configuration, or null if it has none yet. Requires: up().
+    const configuration* members() const noexcept { return process_->node->members(); }
     std::string in_words() const;
 
     void start();
@@ -57,11 +59,15 @@ public:
         if (up()) state_.disk.crash_at(nth, crash_moment::inside);
     }
     void shut_down();
+    /// Kills the node and erases its disk. Returns the earliest time at which it can start again.
+    instant wipe();
+    /// Sets the wall clock `years` ahead of the true time. The error persists across restarts.
+    void set_wall_clock_error(i64 years);
     // Handles a crash, failure or shutdown of the node. Call it after every step of the scheduler.
     void check_after_step();
     void wake() { wake_at(shared_.time.now()); }
 
-    void pass_on(const parcel& mail) {
+    void pass_on(const auto& mail) {
         if (up()) node().transport().pass_on(mail);
     }
     bool accepts_commands() const noexcept { return leads() && commands_.size() < commands_max; }
@@ -70,12 +76,16 @@ public:
     void enable_idempotent_requests();
     /// Sends the next attempt of `client` to this node, if the node can accept one.
     void send_attempt(retrying_client& client, callback<std::string, prng&> workload, prng& dice);
+    /// Starts a linearizable read, if the node can accept one.
+    void read();
+    /// Proposes the configuration `next`, unless an earlier membership change is still pending.
+    void change_members(configuration next);
     // Saves a snapshot and compacts the log that it covers. Does nothing if the previous snapshot
     // is still in progress or completed less than three heartbeat intervals ago.
     void compact();
 
 private:
-    static constexpr std::size_t commands_max = 8;
+    static constexpr std::size_t commands_max = 8, reads_max = 4;
     static constexpr u32 busy_polls_max = 10'000;
 
     struct command_request : any_member::write {
@@ -83,6 +93,14 @@ private:
         retrying_client* client = nullptr;  // null unless the request is idempotent
         std::string body;
         bool is_plain = false, finished = false;
+    };
+    struct read_request : any_member::read {
+        cluster_member* of = nullptr;
+        index_t must_see;
+        bool finished = false;
+    };
+    struct change_request : membership_change {
+        member_state* of = nullptr;  // null unless the request is pending
     };
     struct snapshot_request : snapshot_ticket {
         member_state* of = nullptr;
@@ -95,7 +113,17 @@ private:
     void wake_at(instant when) {
         if (up() && when < next_poll_at_) alarm_.set(next_poll_at_ = when);
     }
+    // Returns the time on the monotonic clock of the node's current process.
+    instant monotonic_time() const noexcept { return shared_.time.now() + monotonic_origin_; }
+    instant request_deadline() const noexcept {
+        return monotonic_time() + shared_.options.node.election_timeout_max;
+    }
     void poll();
+    void draw_role();
+    void record_fault(const char* what) {
+        shared_.log.event(id(), lane_row::fault, "fault", name() + what);
+    }
+    void on_read(read_request& request, error why);
     command_request& new_request(std::string&& body);
     void submit(command_request& request, operation::kind what = operation::kind::propose);
     void on_reply(command_request& request, error why, byte_span reply);
@@ -106,11 +134,17 @@ private:
     process_maker<Node> make_process_;
     scheduler::alarm alarm_;
     instant next_poll_at_ = never;
-    duration wall_clock_offset_;
+    duration wall_clock_offset_, monotonic_origin_;
+    i64 wall_clock_error_years_ = 0;
+    u64 wipes_ = 0;
+    instant may_start_at_{};
+    std::string drawn_role_;
     node_status status_;
     index_t acknowledged_;  // the highest committed index that the Storage reported as durable
     u32 busy_polls_ = 0;
     std::list<command_request> commands_;
+    std::list<read_request> reads_;
+    change_request change_;
     snapshot_request snapshot_;
     std::optional<process<Node>> process_;
 };
@@ -129,8 +163,14 @@ template <class Node>
 node_options cluster_member<Node>::make_options() {
     node_options made = shared_.options.node;
     made.who.self = id();
-    made.who.incarnation = id().value << 48;  // otherwise the Storage would pick a random one
+    // Without an incarnation, the Storage would pick a random one.
+    made.who.incarnation = id().value << 48 | wipes_ << 16;
     made.seed = shared_.dice.next() | 1;
+    if (wipes_ != 0) {
+        made.who.cluster = status_.cluster;
+        made.bootstrap.reset();
+        return made;
+    }
     made.bootstrap.emplace();
     for (u64 each = 1; each <= shared_.options.nodes; ++each)
         made.bootstrap->members.push_back({{each}, member_role::voter, member_role::none, 0, ""});
@@ -139,7 +179,9 @@ node_options cluster_member<Node>::make_options() {
 
 template <class Node>
 void cluster_member<Node>::start() {
-    if (up() || !shared_.log.ok()) return;
+    if (up() || !shared_.log.ok() || shared_.time.now() < may_start_at_) return;
+    shared_.log.running_node = id();
+    monotonic_origin_ = drawn(shared_.dice, {}, minutes(30 * 24 * 60));
     const bool is_restart = state_.work != nullptr;
     if (is_restart) ++shared_.log.counts.restarts;
     shared_.log.event(name() + " starts");
@@ -166,7 +208,9 @@ void cluster_member<Node>::start() {
     }
     node().publish_status();
     status_ = node().status();
+    draw_role();
     check_recovery();
+    shared_.log.running_node = {};
     wake();
 }
 
@@ -193,14 +237,14 @@ void cluster_member<Node>::check_recovery() {
 template <class Node>
 void cluster_member<Node>::kill() {
     if (!up()) return;
-    shared_.log.event(name() + " is killed");
+    record_fault(" is killed");
     destroy_process();
     state_.disk.process_crash();
 }
 
 template <class Node>
 void cluster_member<Node>::cut_power() {
-    shared_.log.event(name() + " loses power");
+    record_fault(" loses power");
     // Every second power cut loses all unsynced data. The others lose a random part of it.
     const power_cut_odds all{.survive_per_million = 0, .names = power_cut_odds::names_fate::lost};
     destroy_process();
@@ -210,10 +254,35 @@ void cluster_member<Node>::cut_power() {
 template <class Node>
 void cluster_member<Node>::shut_down() {
     if (!up()) return;
-    shared_.log.event(name() + " shuts down");
-    node().close(shared_.time.now() + shared_.options.node.election_timeout_max);
+    record_fault(" shuts down");
+    node().close(request_deadline());
     status_.closing = true;
     wake();
+}
+
+template <class Node>
+instant cluster_member<Node>::wipe() {
+    kill();
+    record_fault(" is wiped");
+    state_.disk.wipe("");
+    state_.promised = {};
+    acknowledged_ = {};
+    ++wipes_;
+    // A delayed message passes through the Transport of its sender's current process. Wait until
+    // the old messages are gone, or they would appear to come from the new incarnation.
+    const link_faults& faults = shared_.net.faults;
+    return may_start_at_ = shared_.time.now() + (faults.linger_max + faults.delay_max) * 2;
+}
+
+template <class Node>
+void cluster_member<Node>::set_wall_clock_error(i64 years) {
+    if (std::exchange(wall_clock_error_years_, years) == years) return;
+    ++shared_.log.counts.clock_jumps;
+    const char* change = years == 0  ? " is corrected"
+                         : years > 0 ? " jumps a year ahead"
+                                     : " jumps a year behind";
+    shared_.log.event(id(), lane_row::wall_clock, years != 0 ? "skewed" : "",
+                      "the wall clock of " + name() + change);
 }
 
 // Destroys the node as a crash would: writes from destructors must not reach the disk.
@@ -225,7 +294,26 @@ void cluster_member<Node>::destroy_process() {
     alarm_.stop();
     next_poll_at_ = never;
     commands_.clear();
+    reads_.clear();
+    change_.of = nullptr;
     snapshot_.next_allowed_at = {};
+    draw_role();
+}
+
+// Starts a new bar in the timeline if the node's role or term has changed.
+template <class Node>
+void cluster_member<Node>::draw_role() {
+    const auto role = [&]() -> const char* {
+        if (!up()) return "down";
+        if (status_.role == role_kind::leader) return "leader";
+        if (status_.role != role_kind::follower) return "candidate";
+        if (status_.phase != node_phase::serving || members() == nullptr) return "starting";
+        if (members()->find(id()) == nullptr) return "removed";
+        return members()->votes(id()) ? "follower" : "learner";
+    }();
+    const std::string text = up() ? "T" + words(status_.term) + " " + role : role;
+    if (std::exchange(drawn_role_, text) != text)
+        shared_.log.draw(id(), lane_row::role, role, text);
 }
 
 template <class Node>
@@ -249,11 +337,17 @@ template <class Node>
 void cluster_member<Node>::poll() {
     const instant now = shared_.time.now();
     next_poll_at_ = never;
-    wall_clock_ns = (now + wall_clock_offset_).ns;
-    const instant next = node().poll(now);
+    wall_clock_ns =
+        (now + wall_clock_offset_ + minutes(365 * 24 * 60) * wall_clock_error_years_).ns;
+    shared_.log.running_node = id();
+    instant next = node().poll(monotonic_time());
+    shared_.log.running_node = {};
     if (state_.disk.crashed()) return;
+    if (next != never) next = next - monotonic_origin_;
+    reads_.remove_if([](const read_request& each) { return each.finished; });
     commands_.remove_if([](const command_request& each) { return each.finished; });
     status_ = node().status();
+    draw_role();
     acknowledged_ = std::max(acknowledged_, std::min(status_.stable, status_.commit));
     busy_polls_ = next <= now || !node().inbox().may_sleep() ? busy_polls_ + 1 : 0;
     if (busy_polls_ > busy_polls_max) {
@@ -290,7 +384,7 @@ auto cluster_member<Node>::new_request(std::string&& body) -> command_request& {
     request.of = this;
     request.body = std::move(body);
     request.command = as_bytes(request.body);
-    request.deadline = shared_.time.now() + shared_.options.node.election_timeout_max;
+    request.deadline = request_deadline();
     request.finish = [](operation& self, error why, byte_span reply) noexcept {
         auto& typed = static_cast<command_request&>(self);
         typed.of->on_reply(typed, why, reply);
@@ -319,6 +413,51 @@ void cluster_member<Node>::on_reply(command_request& request, error why, byte_sp
         "The command " + excerpt(request.body) + " of " + std::to_string(request.body.size()) +
             " bytes is too large for " + name() + ".",
         "Generate smaller commands, or raise node.command_bytes_max in simulation_options.");
+}
+
+template <class Node>
+void cluster_member<Node>::read() {
+    if (!serves() || reads_.size() >= reads_max) return;
+    read_request& request = reads_.emplace_back();
+    request.of = this;
+    // A command that any node has applied may have been acknowledged, or seen by another read.
+    request.must_see = shared_.past.last_recorded();
+    request.deadline = request_deadline();
+    request.finish = [](operation& self, error why, byte_span) noexcept {
+        auto& typed = static_cast<read_request&>(self);
+        typed.of->on_read(typed, why);
+    };
+    request.what = operation::kind::read_anywhere;
+    node().submit(request);
+}
+
+// The history has already compared the state after each entry, so it is enough to check which
+// entries the state machine has applied when the read may look at it.
+template <class Node>
+void cluster_member<Node>::on_read(read_request& request, error why) {
+    request.finished = true;
+    if (why || state_.disk.crashed()) return;
+    ++shared_.log.counts.reads;
+    if (status_.role != role_kind::leader) ++shared_.log.counts.follower_reads;
+    if (state_.applied >= request.must_see) return;
+    shared_.log.fail("A stale read: " + shared_.past.entry_name(request.must_see) +
+                         " had been applied before a linearizable read began, but " + name() +
+                         " served that read from its state at entry " + words(state_.applied) + ".",
+                     "The Transport must not modify messages, or deliver them to the wrong node.");
+}
+
+template <class Node>
+void cluster_member<Node>::change_members(configuration next) {
+    if (change_.of != nullptr) return;
+    change_.of = &state_;
+    change_.next = std::move(next);
+    change_.deadline = request_deadline();
+    change_.finish = [](operation& self, error why, byte_span) noexcept {
+        member_state& state = *std::exchange(static_cast<change_request&>(self).of, nullptr);
+        if (why) state.trouble = "could not change the membership: " + to_string(why);
+    };
+    change_.what = operation::kind::change;
+    node().submit(change_);
 }
 
 template <class Node>

@@ -15,7 +15,7 @@ namespace testing {
 
 /// Options for `simulation()`.
 struct simulation_options {
-    u32 nodes = 3;  ///< The number of nodes, from 3 to 7. All of them are voters.
+    u32 nodes = 3;  ///< The number of nodes, from 3 to 7. All of them start as voters.
     /// The number of random faults to inject after the fixed sequence of faults that starts every
     /// run.
     u32 faults = 20;
@@ -27,6 +27,13 @@ struct simulation_options {
     bool wait_for_clock = true;
     /// The options of every node. The simulation sets `who`, `bootstrap` and `seed`.
     node_options node = node_defaults();
+    /// The path of an HTML file to which a failed run writes its timeline, or empty for none. An
+    /// existing file is overwritten.
+    std::string timeline{};
+    /// Whether the faults include removing a member and adding it again.
+    bool changes_membership = true;
+    /// Whether the faults include setting a node's wall clock a year ahead or a year behind.
+    bool jumps_wall_clocks = true;
 
     /// Returns the default value of `node`.
     static node_options node_defaults() {
@@ -49,6 +56,11 @@ struct [[nodiscard]] simulation_report {
     u64 power_cuts = 0, restarts = 0, partitions = 0, snapshots = 0, installs = 0;
     /// The number of retries of idempotent requests whose reply was compared with the first reply.
     u64 retries = 0;
+    /// The number of linearizable reads that were checked, and how many of them were served by a
+    /// node other than the leader.
+    u64 reads = 0, follower_reads = 0;
+    /// The number of committed membership changes, and the number of jumps of a wall clock.
+    u64 membership_changes = 0, clock_jumps = 0;
 
     explicit operator bool() const noexcept { return ok; }
 };

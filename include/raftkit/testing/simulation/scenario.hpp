@@ -10,7 +10,7 @@
 #include <vector>
 
 #include <raftkit/io/clock.hpp>
-#include <raftkit/testing/simulation/member.hpp>
+#include <raftkit/testing/simulation/membership_cycle.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -45,11 +45,15 @@ private:
     void restart_from_snapshot();
     void install_snapshot();
     void cut_all_power();
+    void jump_wall_clocks();
+    void change_membership();
+    void finish_membership_cycle();
     void inject_random_faults();
     void inject_random_fault();
 
     member& isolate_until_compacted();
     void isolate(const std::vector<node_id>& some, cut_way way);
+    void draw_partition(const std::vector<node_id>& some, const std::string& text);
     void heal();
     void recover_cluster();
     void commit_commands(u64 commands);
@@ -86,9 +90,10 @@ private:
     prng workload_random_;
     u64 commands_limit_ = 0;
     std::array<retrying_client, 2> clients_{retrying_client("a"), retrying_client("b")};
-    std::vector<node_id> ids_;
+    std::vector<node_id> ids_, isolated_;
     std::deque<member> members_;
     std::deque<receiver> receivers_;
+    membership_cycle<Node> membership_{shared_, members_};
 };
 
 template <class Node>
@@ -98,6 +103,7 @@ void scenario<Node>::play() {
             "A cluster of " + std::to_string(shared_.options.nodes) + " nodes cannot be simulated.",
             "Set simulation_options::nodes to a number from 3 to 7.");
     }
+    shared_.log.step("start the cluster");
     start_cluster();
     if (!shared_.log.ok()) return;
     send_commands();
@@ -110,7 +116,13 @@ void scenario<Node>::play() {
         shared_.log.not_checked("snapshots, because the SnapshotStore does not keep any");
     }
     cut_all_power();
+    if (shared_.options.jumps_wall_clocks) jump_wall_clocks();
+    if (shared_.options.changes_membership) change_membership();
     inject_random_faults();
+    if (shared_.log.counts.follower_reads == 0) {
+        shared_.log.not_checked(
+            "reads at followers, because none succeeded. They need a Transport with send_note");
+    }
     if (shared_.past.varied()) return;
     shared_.log.fail(
         "The workload had no effect: all " + std::to_string(shared_.log.counts.commands) +
@@ -129,10 +141,18 @@ void scenario<Node>::start_cluster() {
         from.pass_on(mail);
         here.to->wake();
     };
+    const auto deliver_extension = [](void* at, const core::note_envelope& mail) {
+        const receiver& here = *static_cast<receiver*>(at);
+        here.of->members_[mail.peer.value - 1].pass_on(
+            core::note_envelope{here.to->id(), mail.incarnation, mail.body});
+        here.to->wake();
+    };
     for (u64 id = 1; id <= shared_.options.nodes; ++id) {
         ids_.push_back({id});
         receivers_.push_back({this, &members_.emplace_back(shared_, ids_.back(), make_process_)});
-        shared_.net.attach({id}, {&receivers_.back(), deliver});
+        shared_.net.attach(
+            {id},
+            {.who = &receivers_.back(), .deliver = deliver, .deliver_note = deliver_extension});
         members_.back().start();
     }
 }
@@ -148,6 +168,10 @@ void scenario<Node>::send_commands() {
     }
     if (shared_.sends_retries && shared_.log.counts.commands < commands_limit_)
         send_idempotent_requests();
+    // Reads get their own instants, so that some begin just after the leader applied a command.
+    shared_.time.after(drawn(shared_.dice, {}, shared_.options.node.heartbeat_interval / 10), 0,
+                       [this] { pick_any_member().read(); });
+    membership_.advance();
     const duration pause =
         drawn(shared_.dice, microseconds(1), shared_.options.node.heartbeat_interval);
     shared_.time.after(pause, 0, [this] { send_commands(); });
@@ -165,6 +189,7 @@ void scenario<Node>::send_idempotent_requests() {
 
 template <class Node>
 void scenario<Node>::replay_log() {
+    shared_.log.step("kill a follower and replay its log");
     pick_member(false).kill();
     commit_commands(commands_per_step);
     if (shared_.options.wait_for_clock && shared_.log.ok()) {
@@ -177,6 +202,7 @@ void scenario<Node>::replay_log() {
 
 template <class Node>
 void scenario<Node>::restart_from_snapshot() {
+    shared_.log.step("restart a follower from its snapshot");
     member& one = pick_member(false);
     const u64 before = one.status().snapshots_saved;
     wait_until(
@@ -194,6 +220,7 @@ void scenario<Node>::restart_from_snapshot() {
 
 template <class Node>
 void scenario<Node>::install_snapshot() {
+    shared_.log.step("make a node install a snapshot");
     const member& one = isolate_until_compacted();
     const u64 before = one.status().snapshots_installed;
     heal();
@@ -207,19 +234,64 @@ void scenario<Node>::install_snapshot() {
 
 template <class Node>
 void scenario<Node>::cut_all_power() {
+    shared_.log.step("cut the power of all nodes");
     for (member& each : members_) each.cut_power();
     recover_cluster();
 }
 
 template <class Node>
+void scenario<Node>::jump_wall_clocks() {
+    shared_.log.step("make the leader's wall clock jump");
+    for (const i64 years : {1, -1}) {
+        pick_member(true).set_wall_clock_error(years);
+        commit_commands(commands_per_step / 2);
+    }
+    recover_cluster();
+}
+
+template <class Node>
+void scenario<Node>::change_membership() {
+    shared_.log.step("remove the leader and add it again");
+    membership_.start(pick_member(true), false);
+    recover_cluster();
+    if (!shared_.may_wipe) {
+        return shared_.log.not_checked(
+            "adding a node with an empty disk, which needs components that use "
+            "simulated_host::files() and an in-process Transport");
+    }
+    shared_.log.step("remove a follower, wipe it and add it again");
+    membership_.start(pick_member(false), true);
+    recover_cluster();
+}
+
+template <class Node>
+void scenario<Node>::finish_membership_cycle() {
+    while (membership_.running() && shared_.log.ok()) {
+        const u64 before = shared_.log.counts.membership_changes;
+        wait_until("the membership change by which " + membership_.goal_text(),
+                   "The Transport must reach a node that is added after members() omitted it.",
+                   [&] { return shared_.log.counts.membership_changes > before; });
+    }
+}
+
+template <class Node>
 void scenario<Node>::inject_random_faults() {
     for (u32 left = shared_.options.faults; left > 0 && shared_.log.ok();) {
+        const u32 injected = shared_.options.faults - left;
+        shared_.log.step("random faults " + std::to_string(injected + 1) + " to " +
+                         std::to_string(injected + std::min(left, 4U)));
         // Start a snapshot install in half of the rounds, so that the next fault interrupts it.
         if (has_snapshots && shared_.dice.below(2) == 0) {
             member& one = isolate_until_compacted();
             heal();
             run_until(election_timeout(), [&] { return one.status().installing; });
             if (shared_.dice.below(2) == 0) one.cut_power_at_call(shared_.dice.between(1, 40));
+        }
+        // Start a membership change in half of the rounds, so that the faults interrupt it.
+        if (shared_.options.changes_membership && shared_.dice.below(2) == 0) {
+            member& one = pick_member(shared_.dice.below(2) == 0);
+            membership_.start(one, shared_.may_wipe && shared_.dice.below(2) == 0);
+            run_for(drawn(shared_.dice, {}, shared_.options.node.heartbeat_interval * 2));
         }
         shared_.net.faults.loss = static_cast<u32>(shared_.dice.below(100'000));
         shared_.net.faults.repeat = shared_.net.faults.linger = 20'000;
@@ -239,6 +311,10 @@ void scenario<Node>::inject_random_faults() {
 template <class Node>
 void scenario<Node>::inject_random_fault() {
     member& one = pick_member(shared_.dice.below(2) == 0);
+    if (shared_.options.jumps_wall_clocks && shared_.dice.below(4) == 0) {
+        member& skewed = pick_member(shared_.dice.below(2) == 0);
+        skewed.set_wall_clock_error(shared_.dice.below(2) == 0 ? 1 : -1);
+    }
     switch (shared_.dice.below(8)) {
         case 0: return one.kill();
         case 1: return one.shut_down();
@@ -283,18 +359,25 @@ void scenario<Node>::isolate(const std::vector<node_id>& some, cut_way way) {
     const char* const direction = way == cut_way::both ? "off "
                                   : way == cut_way::in ? "messages to "
                                                        : "messages from ";
-    shared_.log.event(std::string("a partition cuts ") + direction + who);
+    const std::string text = std::string("a partition cuts ") + direction + who;
+    shared_.log.event(text);
+    draw_partition(some, text);
     ++shared_.log.counts.partitions;
     shared_.net.partition(ids_, some, way);
 }
 
+// A new partition replaces the previous one.
+template <class Node>
+void scenario<Node>::draw_partition(const std::vector<node_id>& some, const std::string& text) {
+    for (const node_id each : std::exchange(isolated_, some))
+        shared_.log.draw(each, lane_row::network, "", "the partition ends");
+    for (const node_id each : some) shared_.log.draw(each, lane_row::network, "partitioned", text);
+}
+
 template <class Node>
 void scenario<Node>::heal() {
-    bool partitioned = false;
-    for (const node_id each : ids_)
-        partitioned =
-            partitioned || !shared_.net.connected(each, {1}) || !shared_.net.connected({1}, each);
-    if (partitioned) shared_.log.event("the partition ends");
+    if (!isolated_.empty()) shared_.log.event("the partition ends");
+    draw_partition({}, {});
     shared_.net.heal();
 }
 
@@ -308,8 +391,10 @@ void scenario<Node>::recover_cluster() {
         wait_until(each.name() + " to shut down",
                    "Look for a snapshot image or a component whose work never completes.",
                    [&] { return !each.up() || !each.status().closing; });
+        each.set_wall_clock_error(0);
         each.start();
     }
+    finish_membership_cycle();
     commit_commands(commands_per_step);
     const index_t last = shared_.past.last();
     for (const member& each : members_) {

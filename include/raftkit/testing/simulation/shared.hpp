@@ -44,6 +44,8 @@ struct shared {
     history past;
     /// Whether clients send and retry idempotent requests. This requires exactly_once.
     bool sends_retries = false;
+    /// Whether the components allow a node to return with an empty disk.
+    bool may_wipe = true;
 };
 
 }  // namespace testing::simulated

@@ -13,7 +13,7 @@
 #include <raftkit/node/simple_machine.hpp>
 #include <raftkit/session/detail/portable_reply.hpp>
 #include <raftkit/testing/conform/state_machine/user.hpp>
-#include <raftkit/testing/simulation/shared.hpp>
+#include <raftkit/testing/simulation/watched_parts.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -91,18 +91,18 @@ public:
         }
     };
 
-    watched_machine(Machine machine, machine_checks<Machine> checks, shared& in,
-                    simulated_host host)
+    watched_machine(Machine machine, machine_checks<Machine> checks, member_state& member)
         : machine_(std::move(machine)),
           checks_(checks),
-          shared_(&in),
-          disk_(&host.disk()),
-          lineage_{host.id()} {
+          shared_(member.in),
+          member_(&member),
+          lineage_{member.id} {
         if constexpr (durable_machine<inner>) {
             lineage_.at = machine_.durable_index().index;
             has_state_ = bool(lineage_.at);
             if (has_state_) lineage_.from = lineage::kind::own_files;
         }
+        member.applied = lineage_.at;
     }
 
     result<void> apply(command_range batch, reply_sink& replies);
@@ -152,7 +152,7 @@ public:
 private:
     // Returns true if results should still be checked. After a power cut during a disk call, the
     // node runs to the end of its poll(), and its results are ignored.
-    bool should_check() const noexcept { return shared_->log.ok() && !disk_->crashed(); }
+    bool should_check() const noexcept { return shared_->log.ok() && !member_->disk.crashed(); }
     const Machine& user_machine() const noexcept {
         if constexpr (state_machine<Machine>) {
             return machine_;
@@ -168,7 +168,7 @@ private:
     inner machine_;
     machine_checks<Machine> checks_;
     shared* shared_;
-    const sim_disk* disk_;
+    member_state* member_;
     lineage lineage_;
     bool has_state_ = false;
 };
@@ -223,6 +223,7 @@ void watched_machine<Machine>::apply_and_check(const run_view& entries, reply_si
             if (rejection) replies.refuse(each.at.index, rejection);
         }
     }
+    member_->applied = entries.last();
     if (has_state_) check_state(entries.last());
 }
 
@@ -230,9 +231,10 @@ template <class Machine>
 void watched_machine<Machine>::on_restored(index_t at) {
     lineage_.from =
         std::exchange(has_state_, true) ? lineage::kind::restored_over : lineage::kind::restored;
-    lineage_.at = at;
+    member_->applied = lineage_.at = at;
     if (!should_check()) return;
-    shared_->log.event(node_name(lineage_.node) + " restores the snapshot of entry " + words(at));
+    shared_->log.event(lineage_.node, lane_row::snapshot, "restored",
+                       node_name(lineage_.node) + " restores the snapshot of entry " + words(at));
     check_state(at);
 }
 

@@ -22,6 +22,7 @@ struct member_state {
     std::shared_ptr<sim_workshop> work{};
     hard_state promised{};  // the last vote that the node granted to a peer
     std::string trouble{};  // the last problem that the node reported
+    index_t applied{};      // the last entry that the state of the node's state machine includes
 
     simulated_host host() { return {id, disk, work}; }
 };
@@ -48,14 +49,15 @@ public:
     void send(const bulk_envelope& mail) noexcept {
         if (!member_->disk.crashed()) member_->in->net.send(member_->id, mail);
     }
-    /// Sends an extension message. Partitions and message loss can drop it, but it is never
-    /// delayed.
     void send_note(const core::note_envelope& mail) noexcept
         requires raftkit::need::transport_send_note<Transport>
     {
-        shared& in = *member_->in;
-        if (member_->disk.crashed() || !in.net.connected(member_->id, mail.peer)) return;
-        if (!in.dice.chance(in.net.faults.loss)) Transport::send_note(mail);
+        if (!member_->disk.crashed()) member_->in->net.send_note(member_->id, mail);
+    }
+    void pass_on([[maybe_unused]] const core::note_envelope& mail) noexcept {
+        Transport& inner = *this;
+        if constexpr (raftkit::need::transport_send_note<Transport>) inner.send_note(mail);
+        if constexpr (requires { inner.flush(); }) inner.flush();
     }
     void pass_on(const parcel& mail) noexcept {
         Transport& inner = *this;
@@ -75,8 +77,9 @@ inline void record(member_state& of, const role_changed& now) {
 inline void record(member_state& of, const snapshot_published& made) {
     const bool received = made.origin == snapshot_origin::installed;
     ++(received ? of.in->log.counts.installs : of.in->log.counts.snapshots);
-    of.in->log.event(node_name(of.id) + (received ? " receives" : " saves") +
-                     " the snapshot of entry " + words(made.id.at.index));
+    of.in->log.event(of.id, lane_row::snapshot, received ? "received" : "saved",
+                     node_name(of.id) + (received ? " receives" : " saves") +
+                         " the snapshot of entry " + words(made.id.at.index));
 }
 inline void record(member_state& of, const snapshot_failed& failed) {
     if (failed.why.code == errc::cancelled) return;
