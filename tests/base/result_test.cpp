@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-#include <support/ended_process.hpp>
+#include <support/child_process.hpp>
 
 using namespace raftkit;
 
@@ -152,9 +152,9 @@ TEST_CASE("a value that can only be moved passes through a chain") {
 }
 
 TEST_CASE("value() of an error ends the process, and names the error") {
-    const auto end = ended_process::in_a_process([] {
+    const auto end = child_process::run_in_child_process([] {
         (void)result<int>(error{errc::busy, 0, "here"}).value();
     });
     CHECK(end.aborted);
-    CHECK(end.said.find("holds the error busy (here)") != std::string::npos);
+    CHECK(end.error_output.find("holds the error busy (here)") != std::string::npos);
 }

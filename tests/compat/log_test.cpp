@@ -8,7 +8,7 @@
 #include <map>
 #include <thread>
 
-#include "compat/kept.hpp"
+#include "compat/unpacked_data.hpp"
 
 using namespace raftkit;
 
@@ -21,7 +21,7 @@ struct sleeping_waiter {
 }  // namespace
 
 TEST_CASE("a log written by 0.1 opens, and every entry can be read") {
-    const compat::kept data("nodes");
+    const compat::unpacked_data data("nodes");
     wal_options options;
     options.directory = data / "1";
     options.segment_bytes = 64 << 10;

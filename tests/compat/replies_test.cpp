@@ -6,14 +6,14 @@
 #include <fstream>
 #include <iterator>
 
-#include "kept.hpp"
 #include "replies/member.hpp"
+#include "unpacked_data.hpp"
 
 using namespace raftkit;
 
 namespace {
 
-using office = compat::replica<compat::ticket_office>;
+using office = compat::replica<compat::ticket_dispenser>;
 using reply = result<compat::ticket>;
 
 std::string contents_of(const std::string& path) {
@@ -26,7 +26,7 @@ std::string contents_of(const std::string& path) {
 // recorded runs.
 template <class Machine>
 void restore_from_0_2(compat::replica<Machine>& into, const std::string& process) {
-    const compat::kept data("0.2-replies");
+    const compat::unpacked_data data("0.2-replies");
     conform::image_bytes sections;
     for (const char* name : {"/once", "/state"}) {
         const std::string bytes = contents_of(data / (process + name));
@@ -39,9 +39,9 @@ reply decoded(const result<std::string>& bytes) {
     return detail::decode_reply<reply>({}, as_bytes(bytes.value())).value();
 }
 
-// A state machine whose reply contains views. The reply has the same size as that of ticket_office,
-// so both state machines can read the same snapshots.
-struct office_with_views : compat::ticket_office {
+// A state machine whose reply contains views. The reply has the same size as that of
+// ticket_dispenser, so both state machines can read the same snapshots.
+struct office_with_views : compat::ticket_dispenser {
     struct texts {
         std::string_view first, second;
     };
@@ -51,7 +51,7 @@ struct office_with_views : compat::ticket_office {
 }  // namespace
 
 TEST_CASE("beside a 0.2 member, a table fills up at the same requests as that member's") {
-    const std::string expected = contents_of(compat::kept("0.2-replies") / "1/outcomes");
+    const std::string expected = contents_of(compat::unpacked_data("0.2-replies") / "1/outcomes");
     REQUIRE(expected.find("busy busy") != std::string::npos);
     REQUIRE(expected.find("ok reply_lost") != std::string::npos);
 

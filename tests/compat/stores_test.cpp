@@ -19,7 +19,7 @@
 #include <map>
 #include <vector>
 
-#include "compat/kept.hpp"
+#include "compat/unpacked_data.hpp"
 
 #if __has_include(<zstd.h>)
 #include <raftkit/adapters/zstd_codec.hpp>
@@ -125,35 +125,35 @@ struct folder {  // a bucket backed by a folder
 }  // namespace
 
 TEST_CASE("file snapshots saved by 0.1 can be read") {
-    const compat::kept data("store-file");
+    const compat::unpacked_data data("store-file");
     check_all(file_snapshots(data / "1/snap"), {3, 2, 1});
 }
 
 TEST_CASE("object snapshots saved by 0.1 can be read") {
-    const compat::kept data("store-object");
+    const compat::unpacked_data data("store-object");
     check_all(object_snapshots<folder>(folder{data / "1/bucket"},
                                        {.prefix = "compat", .object_bytes = 65536}),
               {3, 2, 1});
 }
 
 TEST_CASE("a delta chain saved by 0.1 can be read") {
-    const compat::kept data("store-chained");
+    const compat::unpacked_data data("store-chained");
     check_all(chained(file_snapshots(data / "1/snap")), {3});
 }
 
 TEST_CASE("a merging delta chain saved by 0.1 can be read") {
-    const compat::kept data("store-merging");
+    const compat::unpacked_data data("store-merging");
     check_all(chained<file_snapshots, merge_maps>(file_snapshots(data / "1/snap")), {3});
 }
 
 TEST_CASE("snapshots saved by 0.1 that refer to the state machine's files can be read") {
-    const compat::kept data("store-referencing");
+    const compat::unpacked_data data("store-referencing");
     check_all(file_snapshots(data / "1/snap"), {3, 2, 1});
 }
 
 TEST_CASE("tiered snapshots saved by 0.1 can be read") {
     // The newest snapshot is in local files, and the older ones are in the bucket.
-    const compat::kept data("store-tiered");
+    const compat::unpacked_data data("store-tiered");
     const object_snapshots<folder> bucket(folder{data / "1/bucket"},
                                           {.prefix = "compat", .object_bytes = 65536});
     check_all(tiered(file_snapshots(data / "1/snap"), bucket,
@@ -162,12 +162,12 @@ TEST_CASE("tiered snapshots saved by 0.1 can be read") {
 }
 
 TEST_CASE("snapshots saved by 0.1 with the zero_runs codec can be read") {
-    const compat::kept data("store-zero_runs");
+    const compat::unpacked_data data("store-zero_runs");
     check_all(coded<file_snapshots, codec::zero_runs>(file_snapshots(data / "1/snap")), {3, 2, 1});
 }
 
 TEST_CASE("deduplicated snapshots saved by 0.1 can be read") {
-    const compat::kept data("store-deduplicating");
+    const compat::unpacked_data data("store-deduplicating");
     check_all(deduplicating_snapshots(data / "1/snap"), {3, 2, 1});
 }
 
@@ -201,13 +201,13 @@ struct toy_cipher {
 }  // namespace
 
 TEST_CASE("compressed snapshots saved by 0.1 can be read") {
-    const compat::kept data("store-zstd");
+    const compat::unpacked_data data("store-zstd");
     check_all(coded<file_snapshots, codec::zstd, codec::zero_runs>(file_snapshots(data / "1/snap")),
               {3, 2, 1});
 }
 
 TEST_CASE("compressed deltas and encrypted snapshots saved by 0.1 can be read") {
-    const compat::kept deltas("store-chained_zstd"), sealed("store-sealed");
+    const compat::unpacked_data deltas("store-chained_zstd"), sealed("store-sealed");
     check_all(chained(coded<file_snapshots, codec::zstd>(file_snapshots(deltas / "1/snap"))), {3});
     check_all(coded<file_snapshots, codec::chain<codec::zstd, codec::sealed<toy_cipher>>>(
                   file_snapshots(sealed / "1/snap")),

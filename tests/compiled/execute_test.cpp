@@ -9,7 +9,7 @@
 #include <raftkit/coroutine.hpp>
 
 #include <node/support/loop_cluster.hpp>
-#include <support/errors_read.hpp>
+#include <support/stderr_capture.hpp>
 
 using namespace node_tests;
 using namespace std::chrono_literals;
@@ -200,7 +200,7 @@ TEST_CASE("policies passed to with() take effect, and logging stays enabled") {
     const group one(1);
     open_options options = one.options(1);
     options.log = true;
-    const testing_support::errors_read said;
+    const testing_support::stderr_capture said;
     auto node = open<returns_size>(options.with(trigger::entries{1})).value();
     CHECK(loop_cluster::eventually([&] {
         REQUIRE(node.execute("a", 20s));

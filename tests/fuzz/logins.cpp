@@ -23,7 +23,7 @@ void as_header(std::string_view text) {
         FUZZ_PROPERTY(found->name.size() + found->password.reveal().size() < text.size());
 }
 
-void as_stranger(std::string_view text) {
+void as_unauthenticated_client(std::string_view text) {
     kvd::request_parser stranger(5u << 20), known(5u << 20);
     stranger.for_stranger = true;
     stranger.add(text);
@@ -43,7 +43,7 @@ void run_logins(fuzz::byte_span input) {
     const fuzz::exact_copy held(input);
     as_users_file(held.text());
     as_header(held.text());
-    as_stranger(held.text());
+    as_unauthenticated_client(held.text());
 }
 
 std::vector<fuzz::seed> logins_seeds() {

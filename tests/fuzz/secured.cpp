@@ -16,7 +16,7 @@
 #include <algorithm>
 
 #include <raftkit/transport/tcp/connection.hpp>
-#include <support/odd_stream.hpp>
+#include <support/irregular_stream.hpp>
 #if defined(RAFTKIT_FUZZ_OPENSSL)
 #include <raftkit/adapters/tls_stream.hpp>
 #endif
@@ -125,7 +125,7 @@ void call(byte_span bytes, u8 step, tls::mode how) {
     FUZZ_PROPERTY(fuzz::same(passed, bytes));
 }
 
-std::string as_an_editor_saves(std::string_view text) {
+std::string with_editor_artifacts(std::string_view text) {
     std::string made = "\xef\xbb\xbf";
     while (!text.empty()) made.append(detail::take_line(text)).append(" \r\n");
     return made;
@@ -134,7 +134,7 @@ std::string as_an_editor_saves(std::string_view text) {
 void read_secrets(std::string_view text) {
     std::vector<tls::shared_secret> found, again;
     const std::string why = tls::inner::read_secrets(text, found);
-    FUZZ_PROPERTY(tls::inner::read_secrets(as_an_editor_saves(text), again) == why);
+    FUZZ_PROPERTY(tls::inner::read_secrets(with_editor_artifacts(text), again) == why);
     FUZZ_PROPERTY(found == again);
     FUZZ_PROPERTY(!why.empty() || (!found.empty() && found.size() <= 16));
     for (const tls::shared_secret& each : found)
@@ -144,7 +144,7 @@ void read_secrets(std::string_view text) {
 void read_pem(std::string_view text) {
     const tls::secret plain = tls::inner::plain_pem(text);
     FUZZ_PROPERTY(plain.empty() || plain.reveal().ends_with('\n'));  // the output was not truncated
-    FUZZ_PROPERTY(plain == tls::inner::plain_pem(as_an_editor_saves(text)));
+    FUZZ_PROPERTY(plain == tls::inner::plain_pem(with_editor_artifacts(text)));
     tls::inner::held_chain chain;
     const std::string why = tls::inner::read_certificates(text, chain);
     FUZZ_PROPERTY(!why.empty() || sk_X509_num(chain.get()) > 0);
@@ -158,7 +158,7 @@ void run_secured(byte_span input) {
     const auto step = static_cast<u8>(input[1]);
     const byte_span rest = input.subspan(2);
     if (kind == 0) {
-        FUZZ_PROPERTY(frames_through<stream_support::odd_stream>(rest, step) ==
+        FUZZ_PROPERTY(frames_through<stream_support::irregular_stream>(rest, step) ==
                       frames_through<tcp_streams::plain_stream>(rest, step));
     }
 #if defined(RAFTKIT_FUZZ_OPENSSL)

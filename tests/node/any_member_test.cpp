@@ -129,7 +129,7 @@ TEST_CASE("a leader uses leases only if they were enabled when it started") {
 TEST_CASE("one ReadIndex request covers all earlier reads, and at most two are in flight") {
     // raft-rs #427: the follower sends its request to the leader, not to a quorum.
     running_cluster c;
-    c.at(c.lead).heard.drops_notes = true;
+    c.at(c.lead).heard.drops_extension_messages = true;
     std::vector<std::unique_ptr<recording_read>> reads;
     for (int turn = 0; turn < 5; ++turn) {
         for (int k = 0; k < 10; ++k) reads.push_back(std::make_unique<recording_read>(c, c.other));
@@ -155,7 +155,7 @@ TEST_CASE(
     "etcd #20418: a retried ReadIndex request has a new number, and a late reply confirms no later "
     "read") {
     running_cluster c;
-    c.at(c.lead).heard.drops_notes = true;
+    c.at(c.lead).heard.drops_extension_messages = true;
     recording_read early(c, c.other);
     c.run(milliseconds(250));
     const auto requests = sent_by<core::read_ask>(c, c.other);
@@ -168,13 +168,13 @@ TEST_CASE(
     CHECK(wait_for(c, early) == errc::ok);
     c.run(milliseconds(20));
     CHECK(later.ends == 0);
-    c.at(c.lead).heard.drops_notes = false;
+    c.at(c.lead).heard.drops_extension_messages = false;
     CHECK(wait_for(c, later) == errc::ok);
 }
 
 TEST_CASE("a ReadIndex reply from before a restart does not confirm a read after it") {
     running_cluster c;
-    c.at(c.lead).heard.drops_notes = true;
+    c.at(c.lead).heard.drops_extension_messages = true;
     {
         recording_read first(c, c.other);
         c.run(milliseconds(5));
@@ -195,7 +195,7 @@ TEST_CASE("a ReadIndex reply from before a restart does not confirm a read after
 
 TEST_CASE("scylla #10578: a ReadIndex reply does not advance the follower's commit index") {
     running_cluster c;
-    c.at(c.lead).heard.drops_notes = true;
+    c.at(c.lead).heard.drops_extension_messages = true;
     recording_read asked(c, c.other);
     c.run(milliseconds(5));
     const index_t commit = c.status(c.other).commit;
@@ -213,7 +213,7 @@ TEST_CASE("scylla #10578: a ReadIndex reply does not advance the follower's comm
 TEST_CASE(
     "etcd #11483, #9566: every ReadIndex request is answered, even at a follower or from a "
     "non-member") {
-    cluster c(4, three_and_a_newcomer);
+    cluster c(4, three_voters_and_joiner);
     c.start_all();
     const u64 lead = c.elect(), other = c.follower();
     c.run(milliseconds(50));
@@ -345,7 +345,7 @@ TEST_CASE(
     running_cluster c;
     recording_read first(c, c.other, seconds(10));
     REQUIRE(wait_for(c, first) == errc::ok);
-    c.at(c.lead).heard.drops_notes = true;
+    c.at(c.lead).heard.drops_extension_messages = true;
     recording_read waiting(c, c.other);
     c.run(milliseconds(5));
     core::read_tell ahead = sent_by<core::read_tell>(c, c.lead).back();
@@ -368,7 +368,7 @@ TEST_CASE(
     CHECK(own.ends == 0);
     for (u64 id = 1; id <= 3; ++id) c.hub.cut({id}, {c.lead}, false);
     CHECK(wait_for(c, own) == errc::ok);
-    c.at(c.lead).heard.drops_notes = true;
+    c.at(c.lead).heard.drops_extension_messages = true;
     recording_read asked(c, c.other);
     const instant from = c.now;
     REQUIRE(c.run_until([&] {
@@ -392,7 +392,7 @@ TEST_CASE(
     c.start_all();
     const u64 lead = c.elect(), other = c.follower();
     c.run(milliseconds(50));
-    c.at(lead).heard.drops_notes = true;
+    c.at(lead).heard.drops_extension_messages = true;
     recording_read first(c, other, seconds(10));
     c.run(milliseconds(150));
     send_as(c, lead, other, sent_by<core::read_tell>(c, lead).at(0));

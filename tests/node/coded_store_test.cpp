@@ -64,7 +64,7 @@ TEST_CASE("a node without the codec of its snapshots does not start, and says wh
     test_policies rules;
     rules.observer.to = &c.at(id).heard;
     shelf_trio::node_type plain(options, plain_storage(c.at(id).disk),
-                                heard_transport(c.hub, c.at(id).heard), {},
+                                recording_transport(c.hub, c.at(id).heard), {},
                                 plain_shelf::on(c.at(id).shelf), std::move(rules));
     const error why = plain.open().why();
     CHECK(why.code == errc::incompatible);

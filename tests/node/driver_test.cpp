@@ -248,7 +248,7 @@ TEST_CASE("a leader that closes without peers waits a second for an heir, not fo
 }
 
 TEST_CASE("members that are killed in turn and one that is added serve, vote and lead as any") {
-    cluster c(4, three_and_a_newcomer);
+    cluster c(4, three_voters_and_joiner);
     c.start_all();
     u32 key = 0;
     const auto leads = [&](u64 id) {

@@ -237,7 +237,7 @@ TEST_CASE(
 
 namespace {
 
-void randomize_options(durable_cluster::seat& one, prng& random) {
+void randomize_options(durable_cluster::simulated_node& one, prng& random) {
     one.sync_every = 1 + random.below(9);
     one.ticks_per_job = 1 + random.below(4);
     one.options.snapshot_hold_bytes_max = random.below(4) == 0 ? 200 : 1u << 30;

@@ -7,10 +7,10 @@
 #include <raftkit/open.hpp>
 
 #include <node/support/loop_cluster.hpp>
-#include <support/errors_read.hpp>
+#include <support/stderr_capture.hpp>
 
 using namespace node_tests;
-using testing_support::said;
+using testing_support::new_log_lines;
 
 namespace {
 
@@ -33,8 +33,8 @@ open_options single_node_options(const std::string& path) {
 }
 
 // Returns the new lines of the log without the warnings that only a slow host causes.
-std::string new_lines(const testing_support::errors_read& errors) {
-    std::istringstream all(said(errors));
+std::string new_lines(const testing_support::stderr_capture& errors) {
+    std::istringstream all(new_log_lines(errors));
     std::string kept;
     for (std::string line; std::getline(all, line);) {
         if (line.find("] the disk took ") == line.npos && line.find("] apply took ") == line.npos)
@@ -46,7 +46,7 @@ std::string new_lines(const testing_support::errors_read& errors) {
 }  // namespace
 
 TEST_CASE("at the first start, the log and errors name the member that the node is waiting for") {
-    const testing_support::errors_read errors;
+    const testing_support::stderr_capture errors;
     directory files;
     open_options one = single_node_options(files.path + "/one"),
                  two = single_node_options(files.path + "/two");
@@ -91,7 +91,7 @@ TEST_CASE("at the first start, the log and errors name the member that the node 
 
 TEST_CASE(
     "a joining node reports that it is waiting to be added, and becomes ready once it has been") {
-    const testing_support::errors_read errors;
+    const testing_support::stderr_capture errors;
     directory files;
     open_options one = single_node_options(files.path + "/one"),
                  two = single_node_options(files.path + "/two");
@@ -109,7 +109,8 @@ TEST_CASE(
     CHECK(why.code == errc::not_leader);
     CHECK(to_string(why).starts_with(waits));
     CHECK(second->status().readiness == node_readiness::state::not_added);
-    CHECK(loop_cluster::eventually([&] { return said(errors).find(waits) != std::string::npos; }));
+    CHECK(loop_cluster::eventually(
+        [&] { return new_log_lines(errors).find(waits) != std::string::npos; }));
 
     configuration next = first->members(seconds(20)).value();
     next.members.push_back({{2}, member_role::learner, member_role::none, 0, address});
@@ -119,7 +120,7 @@ TEST_CASE(
 
 TEST_CASE(
     "a node that was started with a different configuration is reported with its member count") {
-    const testing_support::errors_read errors;
+    const testing_support::stderr_capture errors;
     directory files;
     open_options one = single_node_options(files.path + "/one"),
                  three = single_node_options(files.path + "/three");
@@ -138,7 +139,7 @@ TEST_CASE(
     CHECK(to_string(why).find("who.cluster = " + join) != std::string::npos);
     std::string log;
     CHECK(loop_cluster::eventually([&] {
-        log += said(errors);
+        log += new_log_lines(errors);
         return log.find(wrong) != log.npos &&
                log.find("Node 1 was started with other members (3 instead of 4)") != log.npos;
     }));

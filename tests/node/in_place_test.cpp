@@ -159,7 +159,7 @@ TEST_CASE("a restore in place that fails leaves the node failed until another in
         CAPTURE(at_once);
         trio c;
         const u64 slow = c.far_behind();
-        trio::seat& one = c.at(slow);
+        trio::simulated_node& one = c.at(slow);
         (at_once ? one.state.refuses : one.state.fails) = true;
         std::vector<std::unique_ptr<asked<operation>>> early;
         const auto failed = [&] { return one.up->status().phase == node_phase::failed; };
@@ -216,7 +216,7 @@ TEST_CASE("a restore in place that fails leaves the node failed until another in
 TEST_CASE("a node without a machine votes but does not campaign, and a restart heals it") {
     trio c;
     const u64 slow = c.without_machine();
-    trio::seat& one = c.at(slow);
+    trio::simulated_node& one = c.at(slow);
     const u64 led = c.leader(), other = 6 - slow - led;
     const u64 elections = one.up->status().elections;
     c.at(other).up.reset();
@@ -233,7 +233,7 @@ TEST_CASE("a node without a machine votes but does not campaign, and a restart h
 TEST_CASE("a node without a machine gets another one when its log goes on under a new leader") {
     trio c;
     const u64 slow = c.without_machine();
-    trio::seat& one = c.at(slow);
+    trio::simulated_node& one = c.at(slow);
     const u64 led = c.leader(), other = 6 - slow - led;
     c.at(led).up.reset();  // the other has its whole log, and offers nothing by itself
     const index_t before = one.up->status().commit;

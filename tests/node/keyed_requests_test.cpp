@@ -102,13 +102,13 @@ TEST_CASE(
     "forwarded") {
     keyed_cluster c;
     c.enable_idempotent_requests();
-    c.at(c.lead).heard.drops_notes = true;
+    c.at(c.lead).heard.drops_extension_messages = true;
     node_keyed_increment request;
     c.node(c.other).propose_once(request);
     c.run(seconds(1));
     CHECK(!request.done());
     CHECK(c.forwarded_by(c.other) > 2);
-    c.at(c.lead).heard.drops_notes = false;
+    c.at(c.lead).heard.drops_extension_messages = false;
     CHECK(c.wait_for(request).code == errc::ok);
     CHECK(c.count(c.other) == 2);
     const u64 forwarded = c.forwarded_by(c.other);
@@ -186,7 +186,7 @@ TEST_CASE("a forwarded request that times out has an unknown outcome until it is
     for (const bool arrives : {true, false}) {
         keyed_cluster c;
         c.enable_idempotent_requests();
-        bool& silent = c.at(arrives ? c.lead : c.other).heard.drops_notes;
+        bool& silent = c.at(arrives ? c.lead : c.other).heard.drops_extension_messages;
         silent = true;
         client_keyed_increment request, settles, late;
         settles.key = late.key = request.key = c.key(1);
@@ -209,14 +209,14 @@ TEST_CASE("a request too large to forward fails with not_leader, and at most 4 M
     CHECK(why.code == errc::not_leader);
     CHECK(why.detail == c.lead);
     CHECK(c.execute_once(c.lead, at_leader).code == errc::ok);
-    c.at(c.other).heard.drops_notes = true;
+    c.at(c.other).heard.drops_extension_messages = true;
     c.at(c.other).heard.notes.clear();
     std::deque<node_keyed_increment> requests;
     for (int left = 100; left > 0; --left)
         c.node(c.other).propose_once(requests.emplace_back(u32{60} << 10));
     c.run(milliseconds(100));
     CHECK(c.forwarded_by(c.other) == 68);
-    c.at(c.other).heard.drops_notes = false;
+    c.at(c.other).heard.drops_extension_messages = false;
     for (node_keyed_increment& each : requests) CHECK(c.wait_for(each).code == errc::ok);
     CHECK(c.count(c.other) == 102);
 }
@@ -279,7 +279,7 @@ TEST_CASE("an invalid request id is rejected, and a closing node fails its forwa
         request.key = none;
         CHECK(c.execute_once(c.other, request).code == errc::invalid_option);
     }
-    c.at(c.lead).heard.drops_notes = true;
+    c.at(c.lead).heard.drops_extension_messages = true;
     node_keyed_increment request;
     c.node(c.other).propose_once(request);
     c.run(milliseconds(10));

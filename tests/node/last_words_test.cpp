@@ -8,7 +8,7 @@
 #include <raftkit/snapshot/jobs/restore_job.hpp>
 #include <raftkit/snapshot/jobs/save_job.hpp>
 #include <raftkit/snapshot/store/memory.hpp>
-#include <support/ended_process.hpp>
+#include <support/child_process.hpp>
 #include <support/snapshot_jobs.hpp>
 
 #include <functional>
@@ -17,8 +17,8 @@
 #include <string>
 
 using namespace raftkit;
-using ended_process::ended;
-using ended_process::in_a_process;
+using child_process::exit_report;
+using child_process::run_in_child_process;
 
 namespace {
 
@@ -77,8 +77,8 @@ bool has(const std::string& text, const char* part) { return text.find(part) != 
 
 // Applies the commands as one batch, starting at index 1, in a child process.
 template <class Machine>
-ended apply_all(std::initializer_list<const char*> commands) {
-    return in_a_process([&] {
+exit_report apply_all(std::initializer_list<const char*> commands) {
+    return run_in_child_process([&] {
         Machine machine;
         applier<Machine> queue(machine);
         block_pool pool;
@@ -103,34 +103,34 @@ ended apply_all(std::initializer_list<const char*> commands) {
 }  // namespace
 
 TEST_CASE("when apply throws, the last line of output names the entry, its size and a remedy") {
-    const ended seen = apply_all<thrower>({"a", "b", "bad", "c"});
-    CAPTURE(seen.said);
+    const exit_report seen = apply_all<thrower>({"a", "b", "bad", "c"});
+    CAPTURE(seen.error_output);
     CHECK(seen.aborted);
     CHECK(has(seen.last_line(), "apply threw at entry 3 (3 bytes): boom. "));
     CHECK(has(seen.last_line(), "Deploy a version on all members whose apply"));
-    const ended odd = apply_all<thrower>({"number"});
+    const exit_report odd = apply_all<thrower>({"number"});
     CHECK(odd.aborted);
     CHECK(has(odd.last_line(), "apply threw at entry 1 (6 bytes): "));
 }
 
 TEST_CASE("when apply throws bad_alloc, the message first suggests that memory ran out") {
-    const ended seen = apply_all<thrower>({"a", "large"});
-    CAPTURE(seen.said);
+    const exit_report seen = apply_all<thrower>({"a", "large"});
+    CAPTURE(seen.error_output);
     CHECK(seen.aborted);
     CHECK(has(seen.last_line(), "at entry 2 (5 bytes): std::bad_alloc. If the process ran out"));
 }
 
 TEST_CASE("when a batch apply throws, the message names the last entry that got a reply") {
-    const ended seen = apply_all<batch_thrower>({"a", "b", "bad", "c"});
-    CAPTURE(seen.said);
+    const exit_report seen = apply_all<batch_thrower>({"a", "b", "bad", "c"});
+    CAPTURE(seen.error_output);
     CHECK(seen.aborted);
     CHECK(has(seen.last_line(), "in entries 1 to 4 (6 bytes), after the reply to 2: boom. "));
 }
 
 TEST_CASE(
     "when apply returns an error, the message names the entry and the process does not abort") {
-    const ended seen = apply_all<thrower>({"a", "wrong"});
-    CAPTURE(seen.said);
+    const exit_report seen = apply_all<thrower>({"a", "wrong"});
+    CAPTURE(seen.error_output);
     CHECK_FALSE(seen.aborted);
     CHECK(has(seen.last_line(), "apply failed at entry 2 (5 bytes): no such table. "));
 }
@@ -141,16 +141,16 @@ TEST_CASE(
                               const std::function<void()>& work) {
         CAPTURE(member);
         throws_in = member;
-        const ended seen = in_a_process(work);
+        const exit_report seen = run_in_child_process(work);
         throws_in.clear();
-        CAPTURE(seen.said);
+        CAPTURE(seen.error_output);
         CHECK(seen.aborted);
         CHECK(has(seen.last_line(), words));
         CHECK(has(seen.last_line(), "boom. "));
     };
     snapshot_meta meta;
     meta.id = {{{7}, {1}}, 1};
-    const auto queue_does = [&](const auto& what) {
+    const auto queue_action = [&](const auto& what) {
         return [&meta, what] {
             thrower machine;
             applier<thrower> queue(machine);
@@ -159,15 +159,14 @@ TEST_CASE(
             (void)queue.step(nullptr, {});
         };
     };
-    ends_with("capture", "capture threw at entry 7: ", queue_does([](auto& queue, const auto&) {
+    ends_with("capture", "capture threw at entry 7: ", queue_action([](auto& queue, const auto&) {
                   queue.capture();
               }));
-    ends_with("restore", "restore threw at entry 7: ", queue_does([](auto& queue, const auto& of) {
-                  queue.begin_restore(of);
-              }));
+    ends_with("restore", "restore threw at entry 7: ",
+              queue_action([](auto& queue, const auto& of) { queue.begin_restore(of); }));
     ends_with(
         "on_membership", "on_membership threw at entry 8 (",
-        queue_does([](auto& queue, const auto&) {
+        queue_action([](auto& queue, const auto&) {
             static block_pool pool;
             static run_builder builder(pool);
             std::vector<std::byte> body;

@@ -52,7 +52,7 @@ struct puppet {
             {term}, what.meta.id, bytes_view::of(first), bytes_view::of(second), {}});
     }
     recorder heard;
-    heard_transport wire;
+    recording_transport wire;
     memory_snapshots& shelf;
     bool votes = true;
     std::optional<install_status> told;

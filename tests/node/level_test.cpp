@@ -99,7 +99,7 @@ TEST_CASE("change_members() ignores the feature level in the caller's configurat
 TEST_CASE(
     "ra #490, #662: raising the feature level waits until every member, even a learner, supports "
     "it or is removed") {
-    cluster c(4, three_and_a_newcomer);
+    cluster c(4, three_voters_and_joiner);
     c.at(4).heard.announces_version_1 = true;
     c.start_all();
     REQUIRE(change(c, add_learner_4).code == errc::ok);
@@ -121,7 +121,7 @@ TEST_CASE(
 
 TEST_CASE(
     "nomad #11867: a node below the feature level receives only heartbeats until it is upgraded") {
-    cluster c(4, three_and_a_newcomer);
+    cluster c(4, three_voters_and_joiner);
     c.at(4).heard.announces_version_1 = true;
     c.start_all();
     REQUIRE(raise(c).code == errc::ok);

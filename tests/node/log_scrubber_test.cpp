@@ -108,7 +108,7 @@ TEST_CASE("a leader that cannot read entries for a learner checks its log and se
     recorder heard;
     test_policies rules;
     rules.observer.to = &heard;
-    test_node learner(options, plain_storage(disk), heard_transport(leader.hub, heard),
+    test_node learner(options, plain_storage(disk), recording_transport(leader.hub, heard),
                       testing::register_map{}, memory_snapshots{}, std::move(rules));
     REQUIRE(learner.open().why().code == errc::ok);
     asked<membership_change> added;

@@ -8,7 +8,7 @@
 #include <raftkit/open.hpp>
 
 #include <node/support/loop_cluster.hpp>
-#include <support/ended_process.hpp>
+#include <support/child_process.hpp>
 
 using namespace node_tests;
 
@@ -46,7 +46,7 @@ open_options single_node_options(const directory& files) {
 TEST_CASE("a command that crashes the node at every start is applied by a fixed state machine") {
     directory files;
     for (const bool first : {true, false}) {
-        const ended_process::ended seen = ended_process::in_a_process([&] {
+        const child_process::exit_report seen = child_process::run_in_child_process([&] {
             auto node = open<word_list>(single_node_options(files));
             if (!node) return;
             if (first) {
@@ -55,7 +55,7 @@ TEST_CASE("a command that crashes the node at every start is applied by a fixed 
                 (void)node->read([](const word_list& here) { return here.all; }, seconds(20));
             }
         });
-        CAPTURE(seen.said);
+        CAPTURE(seen.error_output);
         CHECK(seen.aborted);
         CHECK(seen.last_line().find("apply threw at entry 3 (3 bytes): boom. ") !=
               std::string::npos);

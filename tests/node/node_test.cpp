@@ -208,7 +208,7 @@ TEST_CASE("leadership is handed to the member that is named, with the term as fe
 }
 
 TEST_CASE("a member is added as a learner, promoted and removed") {
-    cluster c(4, three_and_a_newcomer);
+    cluster c(4, three_voters_and_joiner);
     c.start_all();
     u64 leader = c.elect();
     asked<membership_change> add, promote, remove;
@@ -242,7 +242,7 @@ TEST_CASE("a member is added as a learner, promoted and removed") {
 }
 
 TEST_CASE("a removed member comes back with a new directory that nobody named") {
-    cluster c(4, three_and_a_newcomer);
+    cluster c(4, three_voters_and_joiner);
     c.start_all();
     const u64 leader = c.elect();
     const auto change = [&](const configuration& next) {

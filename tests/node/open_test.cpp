@@ -15,7 +15,7 @@
 #include <raftkit/testing/conform/snapshot_store.hpp>
 
 #include <node/support/loop_cluster.hpp>
-#include <support/errors_read.hpp>
+#include <support/stderr_capture.hpp>
 
 using namespace node_tests;
 
@@ -101,7 +101,7 @@ TEST_CASE("a log of the program's own is told of the first start, and knows its 
     directory files;
     open_options asked = alone(files.path);
     asked.member(2, free_address());
-    const testing_support::errors_read errors;
+    const testing_support::stderr_capture errors;
     const auto node = open<words>(asked.with(presets::log_lines{}));
     REQUIRE(node);
     std::string log;

@@ -147,8 +147,8 @@ TEST_CASE("changed numbers count from the next question on; bad ones open no nod
     set_policies rules;
     rules.trigger.entries.count = 0;
     tuned::node_type refused(other.at(1).options, plain_storage(other.at(1).disk),
-                             heard_transport(other.hub, other.at(1).heard), testing::register_map{},
-                             other.at(1).shelf, std::move(rules));
+                             recording_transport(other.hub, other.at(1).heard),
+                             testing::register_map{}, other.at(1).shelf, std::move(rules));
     CHECK(refused.open().why().where == std::string_view("entries.count: at least 1"));
 }
 

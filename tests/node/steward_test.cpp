@@ -26,8 +26,8 @@ struct autopilot_cluster : cluster {
             each.first_start = start_rule::returns;
             if (!first.votes({id}))
                 each.who.cluster = cluster_id_of("", *std::exchange(each.bootstrap, {}));
-            at(id).heard.at_address_of = [this](node_id peer) {
-                seat& other = at(peer.value);
+            at(id).heard.recorder_of_peer = [this](node_id peer) {
+                simulated_node& other = at(peer.value);
                 return other.up != nullptr && peer != elsewhere ? &other.heard : nullptr;
             };
         }
@@ -76,7 +76,7 @@ struct autopilot_cluster : cluster {
     std::vector<care_step> steps(u64 count = 3) {
         std::vector<care_step> all;
         for (u64 id = 1; id <= count; ++id) {
-            for (const core::member_cared& each : at(id).heard.cared) {
+            for (const core::member_cared& each : at(id).heard.autopilot_steps) {
                 if (each.step != care_step::asks_to_return) all.push_back(each.step);
             }
         }
@@ -360,7 +360,7 @@ TEST_CASE("leadership settles on a voter that a long-offline member accepts") {
     const term_t before = c.status(1).term;
     u64 transfers = 0;
     SUBCASE("an offline 0.2 member never accepts a replaced directory") {
-        c.at(5).heard.never_admits_others = true;
+        c.at(5).heard.enforces_known_directory = true;
         transfers = 2;
     }
     SUBCASE("a later version follows the replacement") {}
@@ -390,7 +390,7 @@ TEST_CASE(
     c.node(c.leader()).transfer(request);
     REQUIRE(c.run_until([&] { return request.done() && c.leader() == 1; }));
     REQUIRE(c.set(2, 2).code == errc::ok);
-    c.at(5).heard.never_admits_others = true;
+    c.at(5).heard.enforces_known_directory = true;
     REQUIRE(c.start(5));
     CHECK(c.run_until([&] { return c.values(5).size() == 2; }, seconds(30)));
 }

@@ -10,7 +10,7 @@ namespace {
 
 // Members 1 and 2, a newcomer 3 that a test may start and add, and the witness: number 4.
 struct pair_and_witness : cluster {
-    using witness_node = raftkit::node<plain_storage, heard_transport, witness_machine,
+    using witness_node = raftkit::node<plain_storage, recording_transport, witness_machine,
                                        metadata_snapshots<memory_snapshots>, test_policies>;
 
     pair_and_witness()
@@ -38,7 +38,7 @@ struct pair_and_witness : cluster {
         test_policies rules;
         rules.observer.to = &heard;
         up = std::make_unique<witness_node>(options, plain_storage(disk),
-                                            heard_transport(hub, heard), witness_machine{},
+                                            recording_transport(hub, heard), witness_machine{},
                                             metadata_snapshots(shelf), std::move(rules));
         if (begin) begin(*up);
         REQUIRE(up->open().why().code == errc::ok);
@@ -240,7 +240,7 @@ TEST_CASE("a member refuses to start from what a witness keeps") {
     c.up.reset();
     test_policies rules;
     rules.observer.to = &c.heard;
-    test_node member(c.options, plain_storage(c.disk), heard_transport(c.hub, c.heard), {}, c.shelf,
-                     std::move(rules));
+    test_node member(c.options, plain_storage(c.disk), recording_transport(c.hub, c.heard), {},
+                     c.shelf, std::move(rules));
     CHECK(member.open().why().code == errc::incompatible);
 }

@@ -174,15 +174,15 @@ TEST_CASE("a host that guesses passwords waits behind other hosts but is not loc
     login_fixture here(line_of("app", "right", "write") + line_of("ops", "other", "admin"));
     for (std::size_t each = 1; each < unauthenticated_slots::count_max; ++each)
         here.connect("app", "wrong");
-    const client_auth& among_them = here.connect("ops", "other");
+    const client_auth& is_listed = here.connect("ops", "other");
     while (here.passwords.failures < failed_logins::failures_max) here.turn();
     here.host = "10.0.0.2";
     const client_auth& first = here.connect("app", "right");
     while (first.is_checking_password()) here.turn();
     CHECK(first.current_role() == role::write);
-    CHECK(among_them.is_checking_password());
+    CHECK(is_listed.is_checking_password());
     here.settle();
-    CHECK(among_them.current_role() == role::admin);
+    CHECK(is_listed.current_role() == role::admin);
 }
 
 TEST_CASE("a deprioritized login can be evicted to admit a new connection") {

@@ -10,7 +10,7 @@
 #include <serving/overview_page.hpp>
 #include <serving/recent_warnings.hpp>
 #include <serving/server_log.hpp>
-#include <support/errors_read.hpp>
+#include <support/stderr_capture.hpp>
 
 using namespace serving;
 
@@ -193,7 +193,7 @@ TEST_CASE("the content security policy allows only the page's own script") {
 }
 
 TEST_CASE("a long snapshot transfer is logged every ten seconds and when it completes") {
-    const testing_support::errors_read errors;
+    const testing_support::stderr_capture errors;
     server_log log;
     raftkit::snapshot_progress now{raftkit::bulk_use::send, {{{9}, {1}}, 1}, {3}, 0, 100, {}};
     for (int second = 1; second <= 31; ++second) {
@@ -205,7 +205,7 @@ TEST_CASE("a long snapshot transfer is logged every ten seconds and when it comp
         }
     }
     std::string seconds;
-    const std::string said = testing_support::said(errors);
+    const std::string said = testing_support::new_log_lines(errors);
     for (std::size_t at = 0; (at = said.find("seconds=", at)) != said.npos; ++at)
         seconds += said.substr(at + 8, 2) + " ";
     CHECK(seconds == "10 10 20 20 30 30 31 31 ");

@@ -31,7 +31,7 @@ struct certificate {
     std::shared_ptr<EVP_PKEY> key;
 
     template <class Write>
-    static std::string text_by(Write write) {
+    static std::string capture_bio_output(Write write) {
         const held<BIO, BIO_free> to(BIO_new(BIO_s_mem()));
         REQUIRE(write(to.get()) == 1);
         std::string text(1 << 14, '\0');
@@ -39,10 +39,10 @@ struct certificate {
         return text;
     }
     std::string pem() const {
-        return text_by([&](BIO* to) { return PEM_write_bio_X509(to, made.get()); });
+        return capture_bio_output([&](BIO* to) { return PEM_write_bio_X509(to, made.get()); });
     }
     std::string key_pem(const char* passphrase = nullptr) const {
-        return text_by([&](BIO* to) {
+        return capture_bio_output([&](BIO* to) {
             return PEM_write_bio_PrivateKey(to, key.get(),
                                             passphrase != nullptr ? EVP_aes_128_cbc() : nullptr,
                                             nullptr, 0, nullptr, const_cast<char*>(passphrase));

@@ -5,7 +5,7 @@
 #include <doctest/doctest.h>
 
 #include <raftkit/base/detail/time_share.hpp>
-#include <support/odd_stream.hpp>
+#include <support/irregular_stream.hpp>
 
 #include "transport/stream_support.hpp"
 
@@ -13,10 +13,11 @@ using namespace stream_support;
 
 namespace {
 
-using odd_transport = tcp_streams::basic_tcp_transport<odd_stream>;
+using irregular_transport = tcp_streams::basic_tcp_transport<irregular_stream>;
 
-struct odd_pair : basic_network<odd_transport> {
-    explicit odd_pair(const odd_setup& how) : a(add(who(1), {}, how)), b(add(who(2), {}, how)) {
+struct irregular_pair : basic_network<irregular_transport> {
+    explicit irregular_pair(const irregular_setup& how)
+        : a(add(who(1), {}, how)), b(add(who(2), {}, how)) {
         connect(a, 2, b);
     }
     tcp_node& a;
@@ -26,15 +27,16 @@ struct odd_pair : basic_network<odd_transport> {
 }  // namespace
 
 TEST_CASE("the transport conforms over a custom stream") {
-    check_conforms<odd_transport>(
-        [](u64 id) { return odd_setup{.seed = id, .record_max = 16384}; });
+    check_conforms<irregular_transport>(
+        [](u64 id) { return irregular_setup{.seed = id, .record_max = 16384}; });
 }
 
 TEST_CASE("frames of any size arrive through records of any size without waiting for later ones") {
     for (u64 seed = 1; seed <= 24; ++seed) {
         CAPTURE(seed);
         prng dice(seed);
-        odd_pair net({.seed = seed, .steps = 1 + seed % 4, .record_max = u64{1} << seed % 15});
+        irregular_pair net(
+            {.seed = seed, .steps = 1 + seed % 4, .record_max = u64{1} << seed % 15});
         REQUIRE(net.until([&] { return net.a.states == "2+" && net.b.states == "1+"; }));
         for (int round = 0; round < 6; ++round) {
             std::vector<u64> sizes(1 + dice.below(4));
@@ -48,13 +50,13 @@ TEST_CASE("frames of any size arrive through records of any size without waiting
 }
 
 TEST_CASE("reading continues after a frame boundary while the stream has buffered data") {
-    odd_pair net({.record_max = 16384, .trickles = true});
+    irregular_pair net({.record_max = 16384, .trickles = true});
     REQUIRE(net.until([&] { return net.a.states == "2+" && net.b.states == "1+"; }));
     check_arrives(net, net.a, 2, net.b, std::vector<u64>(20, 10));
 }
 
 TEST_CASE("a stream that ends at any byte drops the connection but corrupts no frame") {
-    odd_pair net({.ends_within = 1500});
+    irregular_pair net({.disconnects_within = 1500});
     const std::string text = text_of_size(200, 1);
     REQUIRE(net.until([&] {
         send_entry(net.a, 2, text);
@@ -65,10 +67,10 @@ TEST_CASE("a stream that ends at any byte drops the connection but corrupts no f
 }
 
 TEST_CASE("unfinished handshakes are limited to 64 connections and time out") {
-    basic_network<odd_transport> net;
+    basic_network<irregular_transport> net;
     tcp_options quick;
     quick.greeting_max = milliseconds(300);
-    auto& node = net.add(who(1), quick, odd_setup{});
+    auto& node = net.add(who(1), quick, irregular_setup{});
     std::vector<raw_peer> callers;
     for (int each = 0; each < 70; ++each) callers.emplace_back(node);
     const auto open = [&] {
@@ -81,11 +83,11 @@ TEST_CASE("unfinished handshakes are limited to 64 connections and time out") {
 }
 
 TEST_CASE("unauthenticated handshakes use a bounded share of time, and all of them make progress") {
-    basic_network<odd_transport> net;
+    basic_network<irregular_transport> net;
     tcp_options patient;
     patient.greeting_max = minutes(1);
     constexpr duration step = milliseconds(2);
-    auto& node = net.add(who(1), patient, odd_setup{.step_takes = step});
+    auto& node = net.add(who(1), patient, irregular_setup{.step_cpu_time = step});
     constexpr int count = 20;
     const instant begun = monotonic_now();
     std::vector<raw_peer> callers;
@@ -103,12 +105,13 @@ TEST_CASE("unauthenticated handshakes use a bounded share of time, and all of th
 }
 
 TEST_CASE("the steps of a single unauthenticated handshake are limited to a share of time") {
-    basic_network<odd_transport> net;
+    basic_network<irregular_transport> net;
     tcp_options patient;
     patient.greeting_max = minutes(1);
     constexpr duration step = milliseconds(5);
     constexpr std::size_t steps = 6;
-    auto& node = net.add(who(1), patient, odd_setup{.steps = 1'000'000, .step_takes = step});
+    auto& node =
+        net.add(who(1), patient, irregular_setup{.steps = 1'000'000, .step_cpu_time = step});
     const instant begun = monotonic_now();
     raw_peer caller(node);
     for (std::size_t sent = 1; sent <= steps; ++sent) {
@@ -120,11 +123,11 @@ TEST_CASE("the steps of a single unauthenticated handshake are limited to a shar
 }
 
 TEST_CASE("new connections wait in the listen queue while the handshake budget is used up") {
-    basic_network<odd_transport> net;
+    basic_network<irregular_transport> net;
     tcp_options patient;
     patient.greeting_max = minutes(1);
     constexpr duration step = milliseconds(20);
-    auto& node = net.add(who(1), patient, odd_setup{.step_takes = step});
+    auto& node = net.add(who(1), patient, irregular_setup{.step_cpu_time = step});
     const instant begun = monotonic_now();
     raw_peer first(node);
     first.put(as_bytes(std::string_view("?")));
@@ -135,11 +138,11 @@ TEST_CASE("new connections wait in the listen queue while the handshake budget i
 }
 
 TEST_CASE("unauthenticated peers that keep sending do not starve other handshakes") {
-    basic_network<odd_transport> net;
+    basic_network<irregular_transport> net;
     tcp_options patient;
     patient.greeting_max = minutes(10);
-    auto& node =
-        net.add(who(1), patient, odd_setup{.steps = 1'000'000, .step_takes = milliseconds(1)});
+    auto& node = net.add(who(1), patient,
+                         irregular_setup{.steps = 1'000'000, .step_cpu_time = milliseconds(1)});
     std::vector<raw_peer> callers;
     const byte_span word = as_bytes(std::string_view("?"));
     for (int each = 0; each < 4; ++each) {

@@ -20,7 +20,7 @@ struct ticket {
 };
 
 // A state machine whose replies have padding and whose errors contain a pointer.
-struct ticket_office {
+struct ticket_dispenser {
     u64 last = 0;
     result<ticket> apply(std::string_view text) {
         ++last;

@@ -6,7 +6,7 @@
 #include "member.hpp"
 
 int main() {
-    compat::replica<compat::ticket_office> one;
+    compat::replica<compat::ticket_dispenser> one;
     one.agree_on(raftkit::core::trait_keyed);
     std::ofstream("outcomes") << one.fill_table();
     const auto sections = one.save();

@@ -21,7 +21,7 @@ TEST_CASE("without epoll, a node does not open with a descriptor that would neve
     node_options options;
     options.who.self = {1};
     options.bootstrap = voters({1});
-    test_node alone(options, plain_storage(disk), heard_transport(hub, heard),
+    test_node alone(options, plain_storage(disk), recording_transport(hub, heard),
                     testing::register_map{}, memory_snapshots(), std::move(rules));
     drive::manual<test_node> drive(alone);
     const error why = drive.open_with_descriptor().why();
@@ -41,7 +41,7 @@ TEST_CASE("the descriptor becomes readable when another thread submits") {
     options.bootstrap = voters({1});
     options.election_timeout_min = milliseconds(500);
     options.election_timeout_max = milliseconds(501);
-    test_node alone(options, plain_storage(disk), heard_transport(hub, heard),
+    test_node alone(options, plain_storage(disk), recording_transport(hub, heard),
                     testing::register_map{}, memory_snapshots(), std::move(rules));
     drive::manual<test_node> drive(alone);
     REQUIRE(drive.open_with_descriptor());
@@ -84,7 +84,7 @@ TEST_CASE("a call between two polls makes the descriptor readable") {
     node_options options;
     options.who.self = {1};
     options.bootstrap = voters({1});
-    test_node alone(options, plain_storage(disk), heard_transport(hub, heard),
+    test_node alone(options, plain_storage(disk), recording_transport(hub, heard),
                     testing::register_map{}, memory_snapshots(), std::move(rules));
     drive::manual<test_node> drive(alone);
     REQUIRE(drive.open_with_descriptor());

@@ -5,8 +5,8 @@
 // basic_cluster<Host> takes the components from `Host`, which holds the state that survives a
 // restart of the node and has four functions that are called at every start: make_log(now),
 // make_machine(), make_store() and make_policies(). To replace a component, derive from memory_host
-// and hide its function. Prefer `cluster` with run-time settings (`prepare`, the fields of `seat`),
-// because each new combination of component types compiles the whole node again.
+// and hide its function. Prefer `cluster` with run-time settings (`prepare`, the fields of
+// `simulated_node`), because each new combination of component types compiles the whole node again.
 
 #include <doctest/doctest.h>
 
@@ -58,11 +58,12 @@ template <class Host>
 class basic_cluster {
 public:
     using store_type = decltype(std::declval<Host&>().make_store());
-    using node_type = raftkit::node<decltype(std::declval<Host&>().make_log(instant{})),
-                                    heard_transport, decltype(std::declval<Host&>().make_machine()),
-                                    store_type, decltype(std::declval<Host&>().make_policies())>;
+    using node_type =
+        raftkit::node<decltype(std::declval<Host&>().make_log(instant{})), recording_transport,
+                      decltype(std::declval<Host&>().make_machine()), store_type,
+                      decltype(std::declval<Host&>().make_policies())>;
     // One simulated node.
-    struct seat : Host {
+    struct simulated_node : Host {
         using Host::Host;
         node_options options;  // Used at the next start.
         recorder heard;
@@ -80,7 +81,7 @@ public:
         configuration all;
         for (u64 id = 1; id <= count; ++id) all.members.push_back(voters({id}).members[0]);
         for (u64 id = 1; id <= count; ++id) {
-            node_options& options = add_seat().options;
+            node_options& options = add_node().options;
             options.bootstrap = all;
             if (adjust != nullptr) adjust(options);
         }
@@ -89,14 +90,14 @@ public:
 
     // Adds a simulated node with the next id. The arguments go to the host's constructor.
     template <class... Arguments>
-    seat& add_seat(Arguments&&... arguments) {
-        seat& added =
-            *seats_.emplace_back(std::make_unique<seat>(std::forward<Arguments>(arguments)...));
+    simulated_node& add_node(Arguments&&... arguments) {
+        simulated_node& added = *nodes_.emplace_back(
+            std::make_unique<simulated_node>(std::forward<Arguments>(arguments)...));
         added.options.who.self = {++size_};
         added.options.seed = size_;
         return added;
     }
-    seat& at(u64 id) { return *seats_[id - 1]; }
+    simulated_node& at(u64 id) { return *nodes_[id - 1]; }
     node_type& node(u64 id) { return *at(id).up; }
     node_status status(u64 id) { return node(id).status(); }
     const std::map<u32, u64>& values(u64 id) {
@@ -106,7 +107,7 @@ public:
     // Starts a node and returns the result of open(). A node that is still running crashes first.
     result<void> start(u64 id) {
         crash(id);
-        seat& one = at(id);
+        simulated_node& one = at(id);
         auto rules = one.make_policies();
         rules.observer.to = &one.heard;
         if (tracing)
@@ -115,9 +116,9 @@ public:
         rules.work_on.gate = &one.work;
         if constexpr (requires { rules.apply_on.gate; }) rules.apply_on.gate = &one.gate;
         if constexpr (requires { rules.throttle.wait; }) rules.throttle.wait = &one.wait;
-        one.up = std::make_unique<node_type>(one.options, one.make_log(now),
-                                             heard_transport(hub, one.heard), one.make_machine(),
-                                             one.make_store(), std::move(rules));
+        one.up = std::make_unique<node_type>(
+            one.options, one.make_log(now), recording_transport(hub, one.heard), one.make_machine(),
+            one.make_store(), std::move(rules));
         one.drive = std::make_unique<drive::manual<node_type>>(*one.up);
         if (prepare) prepare(*one.up);
         const result<void> opened = opens_through_drive ? one.drive->open() : one.up->open();
@@ -129,7 +130,7 @@ public:
     }
     // Destroys a node without closing it, and discards the jobs that were held back.
     void crash(u64 id) {
-        seat& one = at(id);
+        simulated_node& one = at(id);
         one.drive.reset();
         one.up.reset();
         one.gate.waiting.clear();
@@ -181,7 +182,7 @@ public:
     // Returns the leader that serves reads, or 0 if there is none.
     u64 leader() {
         for (u64 id = 1; id <= size_; ++id) {
-            const seat& one = at(id);
+            const simulated_node& one = at(id);
             if (one.heard.leads && one.up != nullptr && status(id).serving_reads) return id;
         }
         return 0;
@@ -250,7 +251,7 @@ protected:
         }
     }
     virtual void poll_if_due(u64 id) {
-        seat& one = at(id);
+        simulated_node& one = at(id);
         if (!hub.take_wake({id}) && now < one.due && is_empty(one.up->inbox())) return;
         one.due = one.drive->poll(now);
         one.up->wake_on_calls();
@@ -269,7 +270,7 @@ private:
         static_cast<basic_cluster*>(self)->traced += line;
     }
 
-    std::vector<std::unique_ptr<seat>> seats_;
+    std::vector<std::unique_ptr<simulated_node>> nodes_;
     u64 size_ = 0;
 };
 

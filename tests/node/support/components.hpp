@@ -43,22 +43,23 @@ struct recorder {
     bool was_stopped = false;
     bool drops_timeout_now = false;    // Drop outgoing TimeoutNow messages.
     bool announces_version_1 = false;  // Announce protocol version 1, as 0.1 does.
-    bool drops_notes = false;  // Record outgoing extension messages in `notes`, but drop them.
+    bool drops_extension_messages =
+        false;  // Record outgoing extension messages in `notes`, but drop them.
     core::about program;
     std::vector<core::level_changed> levels;
     std::vector<error> rejections;  // The errors of the `rejected` events that name a peer.
     std::vector<core::note_envelope> notes;
     std::vector<std::pair<node_id, u64>> ended;  // Peer process exits to report in the next poll.
-    std::vector<core::member_cared> cared;
+    std::vector<core::member_cared> autopilot_steps;
     identity self;
     // Returns the recorder of the node at a peer's address, or null. If this function is set, a
     // connection fails when that node's incarnation (the id of its data directory) is not the
     // expected one, and both nodes are notified.
-    std::function<recorder*(node_id)> at_address_of;
+    std::function<recorder*(node_id)> recorder_of_peer;
     std::vector<peer_refused> refusals;  // Rejected connections to report in the next poll.
     // If true, the transport behaves as in release 0.2: it accepts only the data directory that it
     // knows for a peer, until the configuration records another one.
-    bool never_admits_others = false;
+    bool enforces_known_directory = false;
 };
 struct listener {
     recorder* to = nullptr;
@@ -96,7 +97,7 @@ struct listener {
     void on(const damage_found&) noexcept { ++to->damaged; }
     void on(const divergence_found& what) noexcept { to->diverged.push_back(what); }
     void on(const core::level_changed& what) noexcept { to->levels.push_back(what); }
-    void on(const core::member_cared& what) noexcept { to->cared.push_back(what); }
+    void on(const core::member_cared& what) noexcept { to->autopilot_steps.push_back(what); }
     void on(const rejected& what) noexcept {
         if (what.peer) to->rejections.push_back(what.why);
     }
@@ -153,8 +154,8 @@ struct directory_filter {
 // An in-process transport that records outgoing messages. Like the TCP transport, it rejects a peer
 // whose incarnation (the id of its data directory) is not the expected one, as happens after the
 // peer's disk was wiped.
-struct heard_transport : inproc_transport {
-    heard_transport(test_hub& network, recorder& by)
+struct recording_transport : inproc_transport {
+    recording_transport(test_hub& network, recorder& by)
         : inproc_transport(network), hub(&network), to(&by) {}
     result<void> open(const identity& who, completion_port port) {
         to->self = who;
@@ -167,7 +168,7 @@ struct heard_transport : inproc_transport {
     }
     void begin_again(u64 incarnation) noexcept { to->self.incarnation = incarnation; }
     bool try_connect(node_id peer) {
-        recorder* other = to->at_address_of ? to->at_address_of(peer) : nullptr;
+        recorder* other = to->recorder_of_peer ? to->recorder_of_peer(peer) : nullptr;
         const auto bound = known.find(peer.value);
         if (other == nullptr || bound == known.end()) return true;
         const u64 answered_as = other->self.incarnation;
@@ -202,11 +203,11 @@ struct heard_transport : inproc_transport {
     void send_note(const core::note_envelope& mail) noexcept {
         to->notes.push_back(mail);
         hub->wake(mail.peer);
-        if (!to->drops_notes) inproc_transport::send_note(mail);
+        if (!to->drops_extension_messages) inproc_transport::send_note(mail);
     }
     void know(node_id peer, u64 incarnation) noexcept {
         if (incarnation == 0) {
-            if (!to->never_admits_others) known.erase(peer.value);
+            if (!to->enforces_known_directory) known.erase(peer.value);
         } else {
             known[peer.value] = incarnation;
         }
@@ -218,7 +219,7 @@ struct heard_transport : inproc_transport {
     }
     template <class Sink>
     void drain(Sink& sink) noexcept {
-        directory_filter<heard_transport, Sink> filter{this, &sink};
+        directory_filter<recording_transport, Sink> filter{this, &sink};
         inproc_transport::drain(filter);
         for (const auto& [peer, process] : std::exchange(to->ended, {}))
             sink.process_ended(peer, process);
@@ -311,7 +312,7 @@ inline configuration voters(std::initializer_list<u64> ids) {
 }
 
 // Makes nodes 1 to 3 the initial voters. Node 4 gets the same cluster id, and waits to be added.
-inline void three_and_a_newcomer(node_options& each) {
+inline void three_voters_and_joiner(node_options& each) {
     each.bootstrap = voters({1, 2, 3});
     if (each.who.self.value != 4) return;
     each.who.cluster = cluster_id_of("", *each.bootstrap);

@@ -6,7 +6,7 @@
 #include <deque>
 
 #include <node/support/crash_bench.hpp>
-#include <node/support/filed_registers.hpp>
+#include <node/support/file_backed_registers.hpp>
 
 namespace durable_tests {
 
@@ -22,7 +22,7 @@ struct durable_host {
         return crash_tests::sim_wal(crash_tests::small_segments(directory, log_seed), disk.files(),
                                     crash_tests::prompt_runner(&now));
     }
-    filed_registers make_machine() { return {disk, sync_every, *chains}; }
+    file_backed_registers make_machine() { return {disk, sync_every, *chains}; }
     basic_file_snapshots<sim_files> make_store() {
         return basic_file_snapshots<sim_files>(directory + "/snap", disk.files());
     }
@@ -45,10 +45,10 @@ struct durable_cluster : basic_cluster<durable_host> {
         timeout = seconds(3);
         checks_order = false;  // The log may begin after the newest snapshot.
         for (u64 id = 1; id <= 4; ++id) {
-            seat& one = add_seat(random.next(), chains);
+            simulated_node& one = add_node(random.next(), chains);
             one.work.closed = true;
             node_options& options = one.options;
-            three_and_a_newcomer(options);
+            three_voters_and_joiner(options);
             options.heartbeat_interval = options.apply_slice = milliseconds(5);
             options.election_timeout_min = milliseconds(30);
             options.election_timeout_max = milliseconds(60);
@@ -80,7 +80,7 @@ struct durable_cluster : basic_cluster<durable_host> {
         return elect();
     }
     void crash(u64 id, bool power_cut = true) {
-        seat& one = at(id);
+        simulated_node& one = at(id);
         if (!one.disk.crashed()) one.disk.crash_at(1);
         basic_cluster::crash(id);
         power_cut ? one.disk.power_cut() : one.disk.process_crash();
@@ -89,7 +89,7 @@ struct durable_cluster : basic_cluster<durable_host> {
     // Runs a snapshot job every `ticks_per_job` ticks. A node whose disk has reached its planned
     // crash loses power.
     void poll_if_due(u64 id) override {
-        seat& one = at(id);
+        simulated_node& one = at(id);
         const auto ticks = static_cast<u64>((now.ns - seconds(1).ns) / tick_length.ns);
         if (ticks % one.ticks_per_job == 0) one.work.step();
         basic_cluster::poll_if_due(id);

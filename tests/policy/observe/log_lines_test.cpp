@@ -4,14 +4,14 @@
 
 #include <raftkit/policy/observe/log_lines.hpp>
 
-#include <support/errors_read.hpp>
 #include <support/manual_clock.hpp>
+#include <support/stderr_capture.hpp>
 
 using namespace raftkit;
 using presets::log_lines;
-using testing_support::said;
-using testing_support::errors_read;
 using testing_support::manual_clock;
+using testing_support::new_log_lines;
+using testing_support::stderr_capture;
 
 namespace {
 
@@ -26,7 +26,7 @@ log_lines of_node(u64 id, log_lines::level shows = log_lines::level::all) {
 }  // namespace
 
 TEST_CASE("each line has a time, the application and the node id, and names cause and remedy") {
-    const errors_read errors;
+    const stderr_capture errors;
     log_lines log = of_node(7);
     tell(log, role_changed{role_kind::leader, {3}, {7}, {}});
     tell(log, snapshot_failed{.at = {{9}, {1}},
@@ -34,7 +34,7 @@ TEST_CASE("each line has a time, the application and the node id, and names caus
     tell(log, apply_batch{{17}, {17}, milliseconds(4000)});
     tell(log, apply_batch{{18}, {40}, milliseconds(999)});
     tell(log, stopped{});
-    CHECK(said(errors) ==
+    CHECK(new_log_lines(errors) ==
           "words[7] role=leader term=3 leader=7\nwords[7] snapshot failed index=9 why=no_space: "
           "the disk has only 12 bytes free, which is too little for a snapshot. Free some space, "
           "or lower snapshot_free_min. No data is lost\nwords[7] apply took 4.0 s (index 17), "
@@ -44,7 +44,7 @@ TEST_CASE("each line has a time, the application and the node id, and names caus
 
 TEST_CASE(
     "level::problems is silent on a healthy node, and its first line says how to disable it") {
-    const errors_read errors;
+    const stderr_capture errors;
     log_lines log = of_node(1, log_lines::level::problems);
     log.turned_off = "log = false turns these lines off";
     tell(log, phase_changed{});
@@ -52,20 +52,20 @@ TEST_CASE(
     tell(log, peer_changed{{2}, true});
     tell(log, snapshot_failed{.why = {errc::cancelled}});
     tell(log, stopped{});
-    CHECK(said(errors) == "");
+    CHECK(new_log_lines(errors) == "");
     tell(log, prepare_failed{5});
     log.line("%s", "all members\nhave joined");
-    CHECK(said(errors) ==
+    CHECK(new_log_lines(errors) ==
           "words[1] cannot create the next log file, failed_attempts=5: free some space on the "
           "log's disk. log = false turns these lines off\nwords[1] all members?have joined\n");
     log.shows = log_lines::level::nothing;
     tell(log, prepare_failed{});
     log.line("never");
-    CHECK(said(errors) == "");
+    CHECK(new_log_lines(errors) == "");
 }
 
 TEST_CASE("a slow or failed snapshot transfer is logged by both the sender and the receiver") {
-    const errors_read errors;
+    const stderr_capture errors;
     log_lines log = of_node(1);
     const snapshot_id id{{{51}, {2}}, 7};
     tell(log, snapshot_progress{bulk_use::receive, id, {2}, 10, 50, seconds(9)});
@@ -80,7 +80,7 @@ TEST_CASE("a slow or failed snapshot transfer is logged by both the sender and t
     tell(log, snapshot_shipped{{4}, id, 50, seconds(20), install_status::cancelled});
     tell(log, snapshot_shipped{{4}, id, 50, seconds(20), install_status::already_have});
     tell(log, snapshot_shipped{{4}, id, 50, seconds(20)});
-    CHECK(said(errors) ==
+    CHECK(new_log_lines(errors) ==
           "words[1] snapshot in progress use=receive index=51 from=2 bytes=30 of=50 "
           "seconds=20\nwords[1] snapshot in progress use=send index=51 to=4 bytes=30 of=50 "
           "seconds=20\nwords[1] snapshot failed index=51 from=2 bytes=30 of=50 why=no_space: there "
@@ -91,7 +91,7 @@ TEST_CASE("a slow or failed snapshot transfer is logged by both the sender and t
 }
 
 TEST_CASE("a corruption line shows an offset only if one is known") {
-    const errors_read errors;
+    const stderr_capture errors;
     log_lines log = of_node(1);
     const damage missing{.first = {}, .last = {}, .where = "wal: the log is missing", .file = "a"};
     damage torn = missing;
@@ -99,36 +99,36 @@ TEST_CASE("a corruption line shows an offset only if one is known") {
     torn.offset = 4096;
     tell(log, damage_found{missing, damage_verdict::refuse});
     tell(log, damage_found{torn, damage_verdict::refuse});
-    CHECK(said(errors) ==
+    CHECK(new_log_lines(errors) ==
           "words[1] corruption found file=a: the log is missing\nwords[1] corruption found file=a "
           "offset=4096: a damaged frame\n");
 }
 
 TEST_CASE("a repeated line is written once and later summarized with its count") {
     const manual_clock clock;
-    const errors_read errors;
+    const stderr_capture errors;
     log_lines log = of_node(1);
     for (u64 k = 1; k <= 50; ++k) tell(log, peer_changed{{2}, k % 2 == 0});
     tell(log, peer_changed{{3}, true});
-    CHECK(said(errors) == "words[1] peer=2 lost\nwords[1] peer=3 connected\n");
+    CHECK(new_log_lines(errors) == "words[1] peer=2 lost\nwords[1] peer=3 connected\n");
     clock.advance(milliseconds(1050));
     tell(log, disk_measured{});
-    CHECK(said(errors) == "words[1] peer=2 connected (repeated 49 times)\n");
+    CHECK(new_log_lines(errors) == "words[1] peer=2 connected (repeated 49 times)\n");
     tell(log, disk_measured{});
-    CHECK(said(errors) == "");
+    CHECK(new_log_lines(errors) == "");
 }
 
 TEST_CASE("a line that repeats after more than a second is also rate-limited") {
     const manual_clock clock;
-    const errors_read errors;
+    const stderr_capture errors;
     log_lines log = of_node(1);
     tell(log, peer_changed{{2}, false});
     clock.advance(milliseconds(1050));
     tell(log, peer_changed{{2}, false});
-    CHECK(said(errors) == "words[1] peer=2 lost\nwords[1] peer=2 lost\n");
+    CHECK(new_log_lines(errors) == "words[1] peer=2 lost\nwords[1] peer=2 lost\n");
     clock.advance(milliseconds(1050));
     tell(log, peer_changed{{2}, false});
-    CHECK(said(errors) == "");
+    CHECK(new_log_lines(errors) == "");
 }
 
 TEST_CASE("the back-off doubles up to ten minutes and resets after ten quiet minutes") {
@@ -140,7 +140,7 @@ TEST_CASE("the back-off doubles up to ten minutes and resets after ten quiet min
 }
 
 TEST_CASE("the keep callback gets problem lines, without the hint, even if logging is off") {
-    const errors_read errors;
+    const stderr_capture errors;
     log_lines log = of_node(1, log_lines::level::nothing);
     std::string kept;
     log.turned_off = "--log nothing turns these lines off";
@@ -154,12 +154,12 @@ TEST_CASE("the keep callback gets problem lines, without the hint, even if loggi
     CHECK(kept ==
           "words[1] cannot create the next log file, failed_attempts=1: free some space on the "
           "log's disk|words[1] advice|");
-    CHECK(said(errors) == "");
+    CHECK(new_log_lines(errors) == "");
 }
 
 TEST_CASE("the keep callback gets problem lines as they are written to the log") {
     const manual_clock clock;
-    const errors_read errors;
+    const stderr_capture errors;
     log_lines log = of_node(1);
     std::string kept;
     log.keep_with = &kept;
@@ -176,30 +176,30 @@ TEST_CASE("the keep callback gets problem lines as they are written to the log")
           "words[1] cannot create the next log file, failed_attempts=1: free some space on the "
           "log's disk|words[1] a?line|words[1] cannot create the next log file, failed_attempts=3: "
           "free some space on the log's disk (repeated 2 times)|");
-    CHECK(said(errors).find("phase=") != std::string::npos);
+    CHECK(new_log_lines(errors).find("phase=") != std::string::npos);
 }
 
 TEST_CASE("a full pipe does not block the node, and the log reports the dropped lines") {
-    const errors_read errors;
+    const stderr_capture errors;
     log_lines log = of_node(1);
     for (u64 k = 1; k <= 10'000; ++k) tell(log, compacted{{k}});
     const std::string full = errors.text();
     CHECK(full.size() > 10'000);
     tell(log, compacted{{1}});
-    const std::string next = said(errors);
+    const std::string next = new_log_lines(errors);
     CHECK(next.starts_with("words[1] log compacted first=1 (dropped log lines="));
     errors.close();
     tell(log, compacted{{2}});  // a closed pipe must be harmless too
 }
 
 TEST_CASE("a snapshot transfer that stays queued is logged as a problem with the reason") {
-    const errors_read errors;
+    const stderr_capture errors;
     log_lines log = of_node(1, log_lines::level::problems);
     const error why{errc::busy, 0, "sender: snapshot_sends_max", 4};
     for (const i64 waited : {9, 10})
         tell(log,
              snapshot_progress{bulk_use::send, {{{51}, {2}}, 7}, {6}, 0, 50, seconds(waited), why});
-    CHECK(said(errors) ==
+    CHECK(new_log_lines(errors) ==
           "words[1] snapshot transfer is queued index=51 to=6 seconds=10: this node is already "
           "sending the maximum number of snapshots (snapshot_sends_max is 4). This transfer will "
           "start when another one finishes\n");

@@ -238,15 +238,15 @@ TEST_CASE("what is wrong about a snapshot store is caught by name") {
 TEST_CASE("what is wrong about a store's leftovers is caught by name") {
     using defect = conform_support::leftover_defect;
     constexpr conform_support::defect_case<defect> cases[] = {
-        {defect::offers_a_stored_one, "offers a stored snapshot",
+        {defect::offers_published_snapshot, "offers a stored snapshot",
          "without a suspended install there is no leftover"},
-        {defect::takes_its_own, "takes the install that is wanted",
+        {defect::offers_same_snapshot, "takes the install that is wanted",
          "leftover() does not offer a suspended install to the same snapshot"},
-        {defect::tells_no_sections, "tells no sections",
+        {defect::reports_no_sections, "tells no sections",
          "a leftover's manifest has the sections of the suspended install"},
-        {defect::tells_other_digests, "tells other digests",
+        {defect::reports_wrong_digests, "tells other digests",
          "a leftover returns the digest of each received chunk"},
-        {defect::ends_at_create, "drops it for the new writer",
+        {defect::discards_at_create, "drops it for the new writer",
          "a leftover reads each received chunk while the new writer is open"},
         {defect::fills_holes, "reads holes as zeros",
          "reading a leftover fails for a chunk that was never received"},

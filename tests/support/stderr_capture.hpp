@@ -1,5 +1,5 @@
 #pragma once
-// Captures the standard error output for the lifetime of an errors_read object.
+// Captures the standard error output for the lifetime of a stderr_capture object.
 
 #include <doctest/doctest.h>
 
@@ -12,35 +12,35 @@
 
 namespace testing_support {
 
-class errors_read {
+class stderr_capture {
 public:
-    errors_read() : before_(::dup(STDERR_FILENO)) {
-        REQUIRE(::pipe2(ends_, O_NONBLOCK) == 0);
-        REQUIRE(::fcntl(ends_[1], F_SETFL, 0) == 0);  // Writes block, as in a shell's pipe.
-        ::dup2(ends_[1], STDERR_FILENO);
-        ::close(ends_[1]);
+    stderr_capture() : saved_stderr_(::dup(STDERR_FILENO)) {
+        REQUIRE(::pipe2(pipe_fds_, O_NONBLOCK) == 0);
+        REQUIRE(::fcntl(pipe_fds_[1], F_SETFL, 0) == 0);  // Writes block, as in a shell's pipe.
+        ::dup2(pipe_fds_[1], STDERR_FILENO);
+        ::close(pipe_fds_[1]);
     }
-    errors_read(errors_read&&) = delete;
-    ~errors_read() {
-        ::dup2(before_, STDERR_FILENO);
-        ::close(before_);
-        ::close(ends_[0]);
+    stderr_capture(stderr_capture&&) = delete;
+    ~stderr_capture() {
+        ::dup2(saved_stderr_, STDERR_FILENO);
+        ::close(saved_stderr_);
+        ::close(pipe_fds_[0]);
     }
     std::string text() const {
         std::string all(1 << 20, '\0');
-        const auto got = ::read(ends_[0], all.data(), all.size());
+        const auto got = ::read(pipe_fds_[0], all.data(), all.size());
         all.resize(got < 0 ? 0 : static_cast<std::size_t>(got));
         return all;
     }
-    void close() const { ::close(ends_[0]); }
+    void close() const { ::close(pipe_fds_[0]); }
 
 private:
-    int before_;
-    int ends_[2];
+    int saved_stderr_;
+    int pipe_fds_[2];
 };
 
 // Returns the new log lines without their timestamps, after checking the timestamps' format.
-inline std::string said(const errors_read& by) {
+inline std::string new_log_lines(const stderr_capture& by) {
     const std::string text = by.text();
     constexpr std::string_view time = "0000-00-00T00:00:00.000Z ";
     std::string rest;

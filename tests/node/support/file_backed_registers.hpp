@@ -18,13 +18,13 @@ using namespace raftkit;
 // restart.
 using history = std::map<u64, u64>;
 
-class filed_registers {
+class file_backed_registers {
 public:
     static constexpr bool cuts_log_at_durable_index = true;
     using bytes = std::vector<std::byte>;
 
-    filed_registers(testing::sim_disk& disk, u64 sync_every, history& all)
-        : files_(disk.files()), sync_every_(sync_every), all_(&all) {
+    file_backed_registers(testing::sim_disk& disk, u64 sync_every, history& all)
+        : files_(disk.files()), sync_every_(sync_every), history_(&all) {
         if (!disk.exists("machine/state")) return;
         state = *testing::decode_registers(disk.content("machine/state"));
         // The previous process may have crashed after it wrote the file but before it synced the
@@ -36,14 +36,14 @@ public:
     log_id durable_index() const noexcept { return synced_; }
     void apply(const command& next, reply_sink&) {
         testing::apply_register(state, next.at, next.body);
-        if (all_->emplace(next.at.index.value, state.chain).first->second != state.chain)
+        if (history_->emplace(next.at.index.value, state.chain).first->second != state.chain)
             FAIL_CHECK("another state at index " << next.at.index.value);
         changed();
     }
     result<copy_image<bytes>> capture() const { return copy_image(encode_registers(state)); }
 
     struct writer {
-        filed_registers* into;
+        file_backed_registers* into;
         log_id at;
         bytes read{};
 
@@ -76,7 +76,7 @@ private:
 
     testing::sim_files files_;
     u64 sync_every_, changes_ = 0;
-    history* all_;
+    history* history_;
     log_id synced_;
 };
 

@@ -16,10 +16,10 @@ namespace stream_support {
 
 using namespace raftkit;
 
-struct odd_setup {
+struct irregular_setup {
     u64 seed = 1, steps = 2, record_max = 100;
-    u64 ends_within = 0;    // A connection fails within this many bytes read; 0 means never.
-    duration step_takes{};  // The CPU time of one handshake step.
+    u64 disconnects_within = 0;  // A connection fails within this many bytes read; 0 means never.
+    duration step_cpu_time{};    // The CPU time of one handshake step.
     // If true, read() returns one byte at a time, so no read crosses the end of a network frame.
     bool trickles = false;
     mutable u64 begun = 0;
@@ -30,9 +30,9 @@ struct odd_setup {
     static bool changed() noexcept { return false; }
 };
 
-class odd_stream {
+class irregular_stream {
 public:
-    using setup = odd_setup;
+    using setup = irregular_setup;
     static constexpr bool secures = true;
 
     void begin(const setup& all, const identity&, node_id dialled) {
@@ -40,20 +40,21 @@ public:
         record_max_ = all.record_max;
         steps_ = all.steps;
         trickles_ = all.trickles;
-        step_takes_ = all.step_takes;
+        step_cpu_time_ = all.step_cpu_time;
         dialled_ = bool(dialled);
-        left_ = all.ends_within != 0 ? 1 + random_.below(all.ends_within) : ~u64{0};
+        bytes_until_failure_ =
+            all.disconnects_within != 0 ? 1 + random_.below(all.disconnects_within) : ~u64{0};
         if (dialled_) out_ = "?";
     }
     // As in TLS 1.3, the connecting side sends the last handshake message. The transport's hello
     // message may arrive together with that message.
     result<void> secure(const tcp_socket& over) noexcept {
-        const duration until = raftkit::detail::thread_time() + step_takes_;
+        const duration until = raftkit::detail::thread_time() + step_cpu_time_;
         while (raftkit::detail::thread_time() < until) continue;
         if (const result<void> got = fill(over); !got) return got;
         for (; steps_ != 0 && !raw_.empty(); raw_.erase(0, 1)) {
-            if (dialled_ || heard_) --steps_;
-            heard_ = true;
+            if (dialled_ || has_received_) --steps_;
+            has_received_ = true;
             if (dialled_ || steps_ != 0) out_ += '?';
         }
         if (steps_ == 0) return {};
@@ -108,12 +109,12 @@ private:
     // Reads all available bytes, so that the poller no longer reports the socket as readable.
     result<void> fill(const tcp_socket& from) {
         for (std::array<std::byte, 16384> piece{};;) {
-            if (left_ == 0) return error{errc::io, 0, "odd: the end"};
-            const result<u64> got =
-                receive_some(from, {piece.data(), std::min<u64>(left_, piece.size())});
+            if (bytes_until_failure_ == 0) return error{errc::io, 0, "odd: the end"};
+            const result<u64> got = receive_some(
+                from, {piece.data(), std::min<u64>(bytes_until_failure_, piece.size())});
             if (!got) return got.why().code == errc::busy ? result<void>() : got.why();
             raw_ += as_text({piece.data(), *got});
-            left_ -= *got;
+            bytes_until_failure_ -= *got;
         }
     }
     result<void> send(const tcp_socket& to) {
@@ -128,9 +129,9 @@ private:
     }
 
     prng random_{1};
-    duration step_takes_{};
-    u64 record_max_ = 100, steps_ = 0, left_ = ~u64{0};
-    bool dialled_ = false, heard_ = false, trickles_ = false;
+    duration step_cpu_time_{};
+    u64 record_max_ = 100, steps_ = 0, bytes_until_failure_ = ~u64{0};
+    bool dialled_ = false, has_received_ = false, trickles_ = false;
     std::string raw_, plain_, out_;
 };
 

@@ -11,38 +11,39 @@
 #include <string>
 #include <string_view>
 
-namespace ended_process {
+namespace child_process {
 
 // The standard error output of the child process, and whether SIGABRT terminated it.
-struct ended {
-    std::string said;
+struct exit_report {
+    std::string error_output;
     bool aborted = false;
     // Returns the last line of the output, without its newline.
     std::string last_line() const {
-        const std::string_view all = std::string_view(said).substr(0, said.size() - 1);
+        const std::string_view all =
+            std::string_view(error_output).substr(0, error_output.size() - 1);
         return std::string(all.substr(all.rfind('\n') + 1));
     }
 };
-inline ended in_a_process(const std::function<void()>& work) {
-    int ends[2];
-    REQUIRE(::pipe(ends) == 0);
+inline exit_report run_in_child_process(const std::function<void()>& work) {
+    int pipe_fds[2];
+    REQUIRE(::pipe(pipe_fds) == 0);
     const pid_t child = ::fork();
     if (child == 0) {
-        ::dup2(ends[1], 2);
+        ::dup2(pipe_fds[1], 2);
         for (const int signal : {SIGABRT, SIGSEGV}) std::signal(signal, SIG_DFL);
         work();
         ::_exit(0);
     }
-    ::close(ends[1]);
-    ended seen;
+    ::close(pipe_fds[1]);
+    exit_report seen;
     char part[1000];
-    for (ssize_t got = 0; (got = ::read(ends[0], part, sizeof part)) > 0;)
-        seen.said.append(part, static_cast<std::size_t>(got));
-    ::close(ends[0]);
+    for (ssize_t got = 0; (got = ::read(pipe_fds[0], part, sizeof part)) > 0;)
+        seen.error_output.append(part, static_cast<std::size_t>(got));
+    ::close(pipe_fds[0]);
     int status = 0;
     REQUIRE(::waitpid(child, &status, 0) == child);
     seen.aborted = WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT;
     return seen;
 }
 
-}  // namespace ended_process
+}  // namespace child_process
