@@ -10,6 +10,7 @@
 #include <raftkit/concepts/policies.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/concepts/state_machine.hpp>
+#include <raftkit/port/detail/clock_entry.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -78,6 +79,39 @@ constexpr bool takes_keys(const Machine& machine) noexcept {
         return machine.takes_keys();
     } else {
         return keyed_machine<Machine>;
+    }
+}
+// A state machine that declares timers. The node runs it inside a timer_adapter (timers.hpp).
+template <class Machine>
+concept has_timers = requires(Machine& machine, const command& entry) { machine.on_due(entry); };
+// A state machine that keeps the replicated clock: a timer_adapter, or a wrapper around one.
+template <class Machine>
+concept clocked_machine = requires(Machine& machine, const entry_view& entry) {
+    { machine.on_clock(entry) } -> std::same_as<error>;
+    { machine.timer_state() } -> std::same_as<timer_state>;
+};
+template <class Machine>
+constexpr bool keeps_clock(const Machine& machine) noexcept {
+    if constexpr (is_proxy<Machine>) {
+        return machine.keeps_clock();
+    } else {
+        return clocked_machine<Machine>;
+    }
+}
+// A function with which the leader validates each command before it enters the log, given the
+// command version that the cluster has agreed on. Typed state machines have one.
+using command_check = error (*)(byte_span command, u32 agreed_version) noexcept;
+template <class Machine>
+inline constexpr command_check command_check_of = nullptr;
+template <class Machine>
+    requires std::is_same_v<decltype(&Machine::check_command), const command_check*>
+inline constexpr command_check command_check_of<Machine> = Machine::check_command;
+template <class Machine>
+constexpr command_check command_check_in(const Machine& machine) noexcept {
+    if constexpr (is_proxy<Machine>) {
+        return machine.command_check();
+    } else {
+        return command_check_of<Machine>;
     }
 }
 struct reply_codec;

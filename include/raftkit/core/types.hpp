@@ -105,6 +105,9 @@ inline constexpr u16 trait_keyed = 1;
 /// portable form (session/detail/portable_reply.hpp). A cluster agrees on this trait together with
 /// `trait_keyed` or after it.
 inline constexpr u16 trait_portable_replies = 2;
+/// From the first configuration that has this trait, the log may contain the entries that advance
+/// the replicated clock (port/detail/clock_entry.hpp).
+inline constexpr u16 trait_timers = 4;
 /// The traits that a state machine wrapped in `exactly_once` supports.
 inline constexpr u16 traits_of_exactly_once = trait_keyed | trait_portable_replies;
 }  // namespace core

@@ -22,6 +22,7 @@
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/node/clocks.hpp>
 #include <raftkit/node/delta_states.hpp>
+#include <raftkit/node/detail/driver/listener_list.hpp>
 #include <raftkit/node/state_digest.hpp>
 #include <raftkit/node/waiting_reads.hpp>
 #include <raftkit/snapshot/log_feed.hpp>
@@ -58,11 +59,13 @@ public:
         // Of a durable machine: the last command or snapshot that it was given. Of one that cuts
         // the log: what it has synced.
         index_t last_command, synced;
+        detail::timer_state timer;  // As of the last range or restore.
     };
 
     // `keeps_states`: an incremental machine gives what later deltas are made from.
-    explicit applier(Machine& machine, bool keeps_states = false) noexcept
-        : machine_(&machine), keeps_states_(keeps_states) {}
+    explicit applier(Machine& machine, bool keeps_states = false,
+                     detail::listener_list* listeners = nullptr) noexcept
+        : machine_(&machine), keeps_states_(keeps_states), listeners_(listeners) {}
     applier(applier&&) = delete;
 
     // Raft context: fills the queue.
@@ -119,6 +122,11 @@ public:
     bool step(clock_fn clock, duration slice) noexcept {
         take_staged();
         return run_step(clock, slice);
+    }
+    /// Tells the watches that have missed entries, such as a new one, about the current state. Call
+    /// it on the apply thread.
+    void update_watches() noexcept {
+        if (is_watched() && !half_restored_ && !failed_) listeners_->report_state(applied_);
     }
     // When nothing more will be applied: reads whose index was not reached.
     void fail_waiting_reads(error how) noexcept { reads_.end_all(how); }
@@ -188,7 +196,10 @@ private:
 
     void run(const item& next, clock_fn clock) noexcept;
     void apply(const item& next) noexcept;
+    bool is_watched() const noexcept { return listeners_ != nullptr && listeners_->has_watches(); }
+    error apply_watched(const item& next) noexcept;
     error apply_entries(const item& next) noexcept;
+    void update_timer() noexcept;
     void capture_now(const item& next) noexcept;
     void begin_restore_now(const snapshot_meta& of) noexcept;
     void note_durable(const run_view& entries) noexcept;
@@ -197,6 +208,7 @@ private:
 
     Machine* machine_;
     const bool keeps_states_;
+    detail::listener_list* listeners_;
     queue staged_, taken_;
     waiting_reads reads_;
     reply_sink replies_;
@@ -277,6 +289,8 @@ void applier<Machine>::run(const item& next, clock_fn clock) noexcept {
             progress_.committed = true;
             progress_.digests.clear();
             if (keeps_states_) progress_.state = state_of(*machine_, applied_);
+            update_timer();
+            update_watches();
             return;
         }
         case item::what_t::lose: lost_ = {errc::restore_failed, 0, "read: the restore failed"};
@@ -290,7 +304,7 @@ void applier<Machine>::apply(const item& next) noexcept {
         RAFTKIT_ASSERT(!half_restored_);
         RAFTKIT_ASSERT(entries.first == applied_.next());  // known bug 32: gapless, once each
         replies_.clear();
-        failed_ = apply_entries(next);
+        failed_ = is_watched() ? apply_watched(next) : apply_entries(next);
         RAFTKIT_ASSERT(replies_.ordered());
         if (failed_) {
             progress_.failed = failed_;
@@ -299,6 +313,7 @@ void applier<Machine>::apply(const item& next) noexcept {
             progress_.bytes += entries.bytes;
             if (!progress_.first) progress_.first = entries.first;
             if (detail::is_durable(*machine_)) note_durable(entries);
+            update_timer();
         }
     }
     if (!next.with_operations) return;
@@ -320,6 +335,34 @@ void applier<Machine>::apply(const item& next) noexcept {
         } else {
             who->finish(*who, replies_.refusal_of(at), replies_.reply_of(at));
         }
+    }
+}
+
+// Applies one entry at a time, so that a watch sees the state exactly as of the entry it is given.
+template <class Machine>
+error applier<Machine>::apply_watched(const item& next) noexcept {
+    update_watches();
+    item single = next;
+    for (run_view rest = next.entries; !rest.empty();
+         rest = rest.slice(rest.first.next(), rest.last())) {
+        single.entries = rest.slice(rest.first, rest.first);
+        if (const error why = apply_entries(single)) return why;
+        if (log_.incoming().at() == rest.first) {
+            listeners_->report_state(rest.first);  // The entry has completed a replace_state().
+        } else {
+            listeners_->report_entry(*rest.begin(), replies_.given_for(rest.first));
+        }
+    }
+    listeners_->remove_cancelled();
+    return {};
+}
+
+template <class Machine>
+void applier<Machine>::update_timer() noexcept {
+    if constexpr (detail::clocked_machine<Machine>) {
+        progress_.timer = detail::call_machine(
+            [this] { return machine_->timer_state(); },
+            [this] { return detail::call_at(applied_, "next_due", detail::advice::timers); });
     }
 }
 

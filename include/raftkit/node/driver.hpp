@@ -362,6 +362,7 @@ private:
             if (parts_.core) parts_.core->applied(progress.applied);
             notify_(apply_batch{progress.first, progress.applied, progress.took});
         }
+        parts_.timer = progress.timer;
         const bool installed = progress.committed;
         if (installed) {
             const index_t at = parts_.queue.applied();

@@ -12,10 +12,11 @@
 #include <type_traits>
 #include <utility>
 
+#include <raftkit/node/detail/machines/leading_section.hpp>
 #include <raftkit/node/detail/requests/reply.hpp>
 #include <raftkit/node/simple_machine.hpp>
-#include <raftkit/session/detail/image.hpp>
 #include <raftkit/session/detail/portable_reply.hpp>
+#include <raftkit/session/table.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -33,6 +34,21 @@ public:
 
 private:
     std::atomic<i64> ns_;
+};
+
+// The snapshot section that holds the deduplication table (leading_section.hpp).
+template <any_member::once::bounds Bounds>
+struct table_section {
+    static constexpr std::string_view name = any_member::once::section_name,
+                                      magic = any_member::once::table_magic;
+    using frozen = any_member::once::table::frozen;
+    using decoded = any_member::once::table;
+
+    static error check_size(std::size_t size) noexcept {
+        if (size <= Bounds.table_bytes) return {};
+        return {errc::incompatible, 0, request_errors.table_too_large, Bounds.table_bytes};
+    }
+    static result<decoded> decode(byte_span section) { return decoded::decode(section, Bounds); }
 };
 
 }  // namespace detail
@@ -65,12 +81,13 @@ class exactly_once : public detail::schema_of<Machine> {
 
 public:
     using machine_type = Machine;
-    using image = detail::once_image<image_of<inner>>;
+    using image = detail::image_with_section<detail::table_section<Bounds>, image_of<inner>>;
     class restore_writer;
     static constexpr bool takes_request_keys = true;
     static constexpr bool needs_time = detail::timed_machine<inner>;
     static constexpr bool restores_in_place = in_place_machine<inner>;
     static constexpr u32 commands = detail::commands_of<inner>;
+    static constexpr detail::command_check check_command = detail::command_check_of<inner>;
 
     exactly_once() = default;
     /// Wraps `machine`. The conversion is implicit, so that open() accepts the plain state machine.
@@ -86,13 +103,7 @@ public:
     }
 
     /// Returns the wrapped state machine.
-    const Machine& machine() const noexcept {
-        if constexpr (state_machine<Machine>) {
-            return inner_;
-        } else {
-            return inner_.machine();
-        }
-    }
+    const Machine& machine() const noexcept { return detail::unwrap_machine<Machine>(inner_); }
     /// Converts to the wrapped state machine, so that a read callback can take `const Machine&`.
     operator const Machine&() const noexcept { return machine(); }
     /// Gives access to the members of the wrapped state machine.
@@ -102,6 +113,10 @@ public:
     bool takes_keys_now() const noexcept { return framed_; }
     /// Returns the deduplication table.
     const once::table& requests() const noexcept { return table_; }
+
+    /// Returns the index of the last command that was not executed, because it was a duplicate or
+    /// had expired. Watches use it to omit such commands.
+    index_t last_skipped() const noexcept { return last_skipped_; }
 
     /// Applies one command unless it is a duplicate or has expired. This function is part of the
     /// state_machine concept, so only the node calls it.
@@ -128,12 +143,23 @@ public:
         if constexpr (membership_machine<inner>) inner_.on_membership(at, now);
     }
 
+    error on_clock(const entry_view& entry)
+        requires detail::clocked_machine<inner>
+    {
+        return inner_.on_clock(entry);
+    }
+    detail::timer_state timer_state() const
+        requires detail::clocked_machine<inner>
+    {
+        return inner_.timer_state();
+    }
+
     result<image> capture() { return with_table(inner_.capture()); }
     result<image> capture_delta(const image& since)
         requires incremental_machine<inner>
     {
-        return since.keyed() == framed_ ? with_table(inner_.capture_delta(since.inner()))
-                                        : capture();
+        return since.has_section() == framed_ ? with_table(inner_.capture_delta(since.inner()))
+                                              : capture();
     }
     result<restore_writer> restore(const snapshot_meta& of);
 
@@ -194,6 +220,7 @@ private:
     bool portable_ = false;
     // A scratch buffer that is reused for the conversion of each reply.
     std::string converted_;
+    index_t last_skipped_;
     detail::shared_instant until_{table_.latest_until()};
 };
 
@@ -209,7 +236,7 @@ public:
           foreign_(of.through_log),
           framed_((of.members.traits & core::trait_keyed) != 0),
           portable_((of.members.traits & core::trait_portable_replies) != 0),
-          split_(Bounds, of.sections != 1) {}
+          split_(of) {}
 
     result<void> write(const chunk& part) {
         if (result<void> done =
@@ -217,8 +244,8 @@ public:
             !done)
             return done;
         if (!part.end || foreign_) return {};
-        if (!framed_) split_.table().emplace(Bounds);
-        if (split_.table()) return {};
+        if (!framed_) split_.found().emplace(Bounds);
+        if (split_.found()) return {};
         return error{errc::corrupt, 0, detail::request_errors.table_missing};
     }
     // Installs the restored state. The old deduplication table is swapped into this writer, and is
@@ -226,7 +253,7 @@ public:
     void commit() noexcept {
         own_.commit();
         if (foreign_) return;
-        std::swap(into_->table_, *split_.table());
+        std::swap(into_->table_, *split_.found());
         into_->framed_ = framed_;
         into_->portable_ = portable_;
         into_->until_.set(into_->table_.latest_until());
@@ -236,7 +263,7 @@ private:
     exactly_once* into_;
     restore_writer_of<inner> own_;
     bool foreign_, framed_, portable_;
-    detail::once_splitter split_;
+    detail::section_splitter<detail::table_section<Bounds>> split_;
 };
 
 template <class Machine, once::bounds Bounds>
@@ -265,7 +292,10 @@ error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink&
     if (decision.what == once::verdict::execute) {
         if (const error why = execute(plain)) return why;
         record_result(key, entry.at.index, replies);
-    } else if (decision.what == once::verdict::same_reply) {
+        return {};
+    }
+    last_skipped_ = entry.at.index;
+    if (decision.what == once::verdict::same_reply) {
         repeat_reply(entry.at.index, decision.reply, replies);
     } else {
         replies.refuse(entry.at.index, once::error_of(decision.what));

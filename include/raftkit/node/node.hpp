@@ -20,6 +20,14 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+namespace detail {
+// True for a simple_adapter around a state machine with timers, whose timers would never fire.
+template <class Machine>
+inline constexpr bool wraps_timers = false;
+template <class Machine>
+inline constexpr bool wraps_timers<simple_adapter<Machine>> = has_timers<Machine>;
+}  // namespace detail
+
 /// One member of a Raft group, assembled from the components that the application chooses.
 ///
 /// A node has no thread of its own. poll() does all the work, and a drive such as drive::loop calls
@@ -35,6 +43,9 @@ class node {
     static_assert(detail::diagnose_state_machine<StateMachine>::checked);
     static_assert(detail::diagnose_policies<Policies>::checked);
     static_assert(detail::diagnose_together<StateMachine, SnapshotStore, Policies>::checked);
+    static_assert(!detail::has_timers<StateMachine> && !detail::wraps_timers<StateMachine>,
+                  "raftkit: for a state machine with `on_due`, pass timers::adapter<Machine> from "
+                  "<raftkit/timers.hpp> to node<>");
     using impl_type = detail::node_impl<Storage, Transport, StateMachine, SnapshotStore, Policies>;
 
 public:

@@ -31,6 +31,9 @@ struct node_parts : detail::node_state {
         options = initial;
         is_witness = detail::keeps_no_state(machine);
         machine_needs_time = detail::needs_time(machine);
+        machine_has_timers = detail::keeps_clock(machine);
+        check_command = detail::command_check_in(machine);
+        awaits_agreement = machine_has_timers || check_command != nullptr;
         reply_converter = detail::reply_codec_of(machine);
         queue_completion = [](node_state& state, operation& request, error status,
                               buffer&& reply) noexcept {
@@ -61,7 +64,7 @@ struct node_parts : detail::node_state {
     StateMachine machine;
     SnapshotStore snapshots;
     Policies& policies;
-    applier<StateMachine> queue{machine, chaining_store<SnapshotStore>};
+    applier<StateMachine> queue{machine, chaining_store<SnapshotStore>, &listeners};
 };
 
 RAFTKIT_NAMESPACE_END

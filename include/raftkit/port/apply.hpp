@@ -5,6 +5,7 @@
 
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/error.hpp>
+#include <raftkit/base/instant.hpp>
 #include <raftkit/core/run.hpp>
 #include <raftkit/port/request_key.hpp>
 
@@ -14,6 +15,8 @@ struct command {
     log_id at;
     byte_span body;
     i64 unix_ns = 0;  // 0: not stamped; never part of body
+    /// The replicated clock, if the state machine has timers (timers.hpp). Otherwise it is 0.
+    instant now{};
 };
 
 // A view of one run; iterating yields its commands, and skips membership entries and barriers. Lent
@@ -22,11 +25,14 @@ struct command {
 class command_range {
 public:
     explicit command_range(const run_view& of) noexcept : of_(of) {}
+    /// Creates a range whose commands all have `now` as their replicated clock.
+    command_range(const run_view& of, instant now) noexcept : of_(of), now_(now) {}
 
     class iterator {
     public:
-        iterator(run_view::iterator at, run_view::iterator end, bool framed = false) noexcept
-            : at_(at), end_(end), framed_(framed) {
+        iterator(run_view::iterator at, run_view::iterator end, bool framed = false,
+                 instant now = {}) noexcept
+            : at_(at), end_(end), now_(now), framed_(framed) {
             skip();
         }
         // Not by an entry_view: g++ builds that in memory, and its copy waits for the stores.
@@ -41,7 +47,7 @@ public:
                 body += record_stamp_bytes;
             }
             if (framed_) body += detail::frame_bytes_for(load_le<u8>(body + 6));
-            return {header.at, {body, end}, stamp};
+            return {header.at, {body, end}, stamp, now_};
         }
         iterator& operator++() noexcept {
             ++at_;
@@ -57,9 +63,10 @@ public:
             while (at_ != end_ && (*at_).kind != entry_kind::command) ++at_;
         }
         run_view::iterator at_, end_;
+        instant now_;
         bool framed_;
     };
-    iterator begin() const noexcept { return {of_.begin(), of_.end(), of_.framed}; }
+    iterator begin() const noexcept { return {of_.begin(), of_.end(), of_.framed, now_}; }
     iterator end() const noexcept { return {of_.end(), of_.end()}; }
 
     index_t first() const noexcept { return of_.first; }
@@ -69,6 +76,7 @@ public:
 
 private:
     run_view of_;
+    instant now_;
 };
 
 // Replies of one batch, copied once into an arena whose capacity is kept. Replies come in index

@@ -29,7 +29,8 @@ struct operation {
         raise_level,
         propose_once,
         propose_keyed,
-        replace_member
+        replace_member,
+        listen
     };
 
     finish_fn finish = nullptr;

@@ -4,6 +4,7 @@
 // this (a node's machine queue, merge_log, restore_to), so that all of them come to the same state.
 
 #include <raftkit/base/detail/errors/node.hpp>
+#include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/snapshot/replacement.hpp>
 
@@ -35,7 +36,8 @@ private:
     static constexpr bool heeds(entry_kind kind) noexcept {
         constexpr bool compares = !std::is_same_v<Compare, nobody_compares>;
         return kind == entry_kind::replacement || (compares && kind == entry_kind::digest) ||
-               (membership_machine<Machine> && kind == entry_kind::membership);
+               (membership_machine<Machine> && kind == entry_kind::membership) ||
+               (detail::clocked_machine<Machine> && kind == entry_kind::barrier);
     }
     template <class Compare>
     error heed(Machine& machine, const entry_view& entry, block* owner, const Compare& compare);
@@ -49,7 +51,11 @@ namespace detail {
 // For who replays a log outside of a node: a machine that skips commands ends in another state.
 template <class Machine>
 error check_commands(const configuration& agreed) noexcept {
-    if ((agreed.traits & ~u32{keyed_machine<Machine> ? core::traits_of_exactly_once : u16{0}}) != 0)
+    if (!clocked_machine<Machine> && (agreed.traits & core::trait_timers) != 0)
+        return {errc::incompatible, 0, service_errors.log_timers};
+    const u32 supported =
+        core::trait_timers | (keyed_machine<Machine> ? core::traits_of_exactly_once : 0);
+    if ((agreed.traits & ~supported) != 0)
         return {errc::incompatible, 0, membership_errors.log_idempotent};
     if (agreed.commands <= commands_of<Machine>) return {};
     return {errc::incompatible, 0, membership_errors.log_command_version, agreed.commands};
@@ -96,6 +102,12 @@ error log_feed<Machine>::heed(Machine& machine, const entry_view& entry, block* 
     if (entry.kind == entry_kind::replacement) {
         failed_ = {"restore", detail::advice::replacement, at, at, entry.body.size(), {}};
         return incoming_.take(machine, entry, owner);
+    }
+    if constexpr (detail::clocked_machine<Machine>) {
+        if (detail::clock_entry::matches(entry)) {
+            failed_ = detail::call_at(at, "on_due", detail::advice::timers);
+            return machine.on_clock(entry);
+        }
     }
     if constexpr (membership_machine<Machine>) {
         if (entry.kind != entry_kind::membership) return {};

@@ -86,6 +86,7 @@ void driver<Parts>::start_core() noexcept {
     if (parts_.clocks.monotonic != nullptr) parts_.now = parts_.clocks.monotonic();
     const index_t applied = parts_.core->status().applied;
     parts_.queue.starts_at(applied);
+    parts_.listeners.set_recovered({parts_.core->status().last, parts_.core->status().last_term});
     snapshots_->scheduler.set_initial_applied(applied);
     requests_.waiting.applied(applied, parts_.completer());
     recovery_.start(to_restore, [this](node_phase next) { enter(next); });

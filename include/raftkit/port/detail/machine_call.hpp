@@ -44,6 +44,9 @@ inline constexpr const char* apply =
 inline constexpr const char* members =
     "The entry is committed, so every node will stop at this entry, and again after each restart. "
     "Deploy a version on all members whose on_membership accepts every configuration.";
+inline constexpr const char* timers =
+    "The entry is committed, so every node will stop at this entry, and again after each restart. "
+    "Deploy a version on all members whose next_due and on_due do not throw.";
 inline constexpr const char* replacement =
     "The entry is part of a state that replace_state() is replicating. Deploy a version on all "
     "members that can restore that state.";

@@ -26,7 +26,7 @@ inline constexpr struct request_error_group : error_group {
         "the snapshot's deduplication table exceeds this node's limit of # bytes",
         "Start the node with the same once::bounds as the other members"};
     cause table_without_state{"once: a table without a state",
-        "the snapshot contains a deduplication table but no state"};
+        "the snapshot contains a deduplication table or a clock, but no state"};
     message forgotten{"once: forgotten",
         "the outcome of the request is unknown, because it is too old or its client has moved past "
         "it", "Read the state to find out whether the command was executed"};

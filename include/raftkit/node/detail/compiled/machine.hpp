@@ -72,6 +72,9 @@ struct machine_calls {
     void (*on_membership)(void*, log_id, const configuration&) = nullptr;
     instant (*latest_until)(const void*) noexcept = nullptr;
     const reply_codec* (*reply_encoding)(const void*) noexcept = nullptr;
+    error (*on_clock)(void*, const entry_view&) = nullptr;
+    detail::timer_state (*timer_state)(const void*) = nullptr;
+    command_check check_command = nullptr;
 };
 
 // A non-owning, type-erased reference to a state machine. Its optional features are known only at
@@ -108,6 +111,14 @@ public:
     const reply_codec* reply_encoding() const noexcept {
         return takes_keys() ? calls_->reply_encoding(machine_) : nullptr;
     }
+    bool keeps_clock() const noexcept { return calls_->on_clock != nullptr; }
+    error on_clock(const entry_view& entry) {
+        return keeps_clock() ? calls_->on_clock(machine_, entry) : error{};
+    }
+    detail::timer_state timer_state() const {
+        return keeps_clock() ? calls_->timer_state(machine_) : detail::timer_state{};
+    }
+    detail::command_check command_check() const noexcept { return calls_->check_command; }
     bool cuts_log() const noexcept { return calls_->cuts_log; }
     u32 schema_written() const noexcept { return calls_->schema; }
     bool reads_schema(u32 schema) const noexcept { return calls_->reads_schema(schema); }
@@ -186,6 +197,13 @@ struct machine_table {
             calls.reply_encoding = [](const void* self) noexcept {
                 return reply_codec_of(of(self));
             };
+        }
+        calls.check_command = command_check_of<Machine>;
+        if constexpr (clocked_machine<Machine>) {
+            calls.on_clock = [](void* self, const entry_view& entry) {
+                return of(self).on_clock(entry);
+            };
+            calls.timer_state = [](const void* self) { return of(self).timer_state(); };
         }
         if constexpr (versioned_machine<Machine>) calls.schema = Machine::schema;
         if constexpr (digesting_machine<Machine>)

@@ -12,18 +12,27 @@
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/core/consensus.hpp>
 #include <raftkit/node/clocks.hpp>
+#include <raftkit/node/detail/driver/listener_list.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/port/mailbox.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
+/// The last clock entry that this node has appended as a leader.
+struct appended_clock {
+    log_id at;
+    instant reading;  // This node's monotonic clock at that entry.
+};
+
 struct node_state {
     node_id leader() const noexcept { return core ? core->leader() : node_id{}; }
     bool leads() const noexcept { return core && core->leads(); }
     /// Returns true if a leader is known. If this node leads but is a witness, the result is false,
-    /// because the node is about to transfer leadership.
-    bool knows_leader() const noexcept { return leads() ? !is_witness : bool(leader()); }
+    /// because the node is about to transfer leadership. It is also false while `awaits_agreement`.
+    bool knows_leader() const noexcept {
+        return leads() ? !is_witness && !awaits_agreement : bool(leader());
+    }
     /// Returns true if `request` should be held until a leader is known, instead of failing now.
     bool should_wait_for_leader(const operation& request) const noexcept {
         return request.waits_for_leader && !knows_leader() && !closing && !failure &&
@@ -66,10 +75,19 @@ struct node_state {
     identity self;                        // The identity that is stored in the data directory.
 
     // Constant properties of the state machine.
-    bool is_witness = false, machine_needs_time = false;
+    bool is_witness = false, machine_needs_time = false, machine_has_timers = false;
+    command_check check_command = nullptr;  // Null unless the state machine is typed.
     // Converts replies to and from the encoding in which they are sent to other nodes. Null if
     // replies need no conversion.
     const reply_codec* reply_converter = nullptr;
+
+    u32 agreed_commands = 0;  // The command version of the last committed configuration.
+    // True while a new leader may be about to enable its typed commands or its timers. Requests
+    // wait for that, instead of failing or seeing a stopped clock. level_keeper sets it.
+    bool awaits_agreement = false;
+    timer_state timer;  // As of the applier's last completed step.
+    appended_clock last_clock;
+    listener_list listeners;
 
     digest128 imported_state{};  // The digest of the snapshot given to bootstrap_from(), or 0.
     // True if this process wrote the bootstrap configuration to an empty data directory.

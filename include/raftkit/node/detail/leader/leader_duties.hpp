@@ -3,11 +3,13 @@
 
 #include <raftkit/node/detail/leader/autopilot.hpp>
 #include <raftkit/node/detail/leader/leader_health.hpp>
+#include <raftkit/node/detail/leader/leadership_notifier.hpp>
 #include <raftkit/node/detail/leader/level_keeper.hpp>
 #include <raftkit/node/detail/leader/member_replacement.hpp>
 #include <raftkit/node/detail/leader/overwritten_level.hpp>
 #include <raftkit/node/detail/leader/priority_transfer.hpp>
 #include <raftkit/node/detail/leader/replace_state_watchdog.hpp>
+#include <raftkit/node/detail/leader/timer_keeper.hpp>
 #include <raftkit/node/detail/leader/witness_transfer.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -46,7 +48,8 @@ using leader_duties =
               replace_state_watchdog<typename Types::snapshots, typename Types::replacer>,
               leader_health<typename Types::admission>, level_keeper<typename Types::notify>,
               autopilot<typename Types::notify>, member_replacement,
-              overwritten_level<typename Types::storage, typename Types::store>, priority_transfer>;
+              overwritten_level<typename Types::storage, typename Types::store>, priority_transfer,
+              timer_keeper<typename Types::admission, typename Types::notify>, leadership_notifier>;
 
 }  // namespace detail
 RAFTKIT_NAMESPACE_END

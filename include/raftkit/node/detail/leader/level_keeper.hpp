@@ -8,9 +8,11 @@
 //   Newer commands, traits, or `care.takes_back`          After `level_after` without interruption.
 //   Commands or `care.takes_back` in a new cluster        At once, as no downgrade can be wanted.
 //   Traits, if no member has ever lacked them             With the first request that needs them.
+//   Timers, if no member has ever lacked them             At once.
 //
 // Invariant: the leader raises nothing unless it is connected to every member.
 
+#include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/node/detail/leader/leader_duty.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -28,7 +30,10 @@ public:
     core::level_changed agreed() const noexcept { return agreed_; }
 
     void on_announcement(const core::about& announced) noexcept {
-        met_older_version_ |= (own_.traits & ~announced.traits & core::trait_keyed) != 0;
+        const u32 missing = own_.traits & ~u32{announced.traits};
+        const u32 required =
+            state_.machine_has_timers ? core::trait_keyed | core::trait_timers : core::trait_keyed;
+        met_older_version_ |= (missing & required) != 0;
         peer_wants_traits_ |= announced.wants_traits;
     }
     /// Asks the cluster to enable request ids. Returns true if it will do so without delay.
@@ -42,13 +47,16 @@ public:
     /// or state machine features that the configuration `members` requires.
     error check_supported(const configuration& members) const noexcept {
         if (core::can_follow(own_, members)) return {};
-        if ((members.traits & ~u32{own_.traits}) != 0)
-            return {errc::incompatible, 0, membership_errors.cluster_idempotent};
+        const u32 missing = members.traits & ~u32{own_.traits};
+        if (missing == core::trait_timers)
+            return {errc::incompatible, 0, service_errors.cluster_timers};
+        if (missing != 0) return {errc::incompatible, 0, membership_errors.cluster_idempotent};
         return {errc::incompatible, 0, membership_errors.cluster_command_version, members.commands};
     }
 
     void advance() noexcept {
         if (state_.core->members().index != agreed_at_) update_agreed();
+        state_.awaits_agreement = agreement_is_imminent();
         if (state_.now < next_check_) return;
         started_at_ = earliest(started_at_, state_.now);
         if (!state_.leader()) return;
@@ -59,6 +67,10 @@ public:
         next_check_ = state_.now + state_.options.heartbeat_interval;
         step_down_if_stuck();
         if (state_.leads() && !state_.closing) raise_if_due();
+    }
+
+    void on_role_change(const role_change&) noexcept {
+        imminent_until_ = state_.now + state_.options.election_timeout_max;
     }
 
     /// Implements raise_level(). Returns index 0 if there is nothing to raise.
@@ -116,6 +128,20 @@ private:
     }
     bool raises_on_demand() const noexcept { return is_new_cluster() && !met_older_version_; }
 
+    // Returns true if the state machine's typed commands or timers are not enabled, but may be
+    // within moments: the cluster is new, or the latest configuration is not known to be committed.
+    // The result is also true on a follower, so that it already holds when that node is elected.
+    bool agreement_is_imminent() const noexcept {
+        const bool lacks_commands =
+            state_.check_command != nullptr && own_.commands_max > agreed_.commands;
+        const bool lacks_timers =
+            state_.machine_has_timers && (agreed_.traits & core::trait_timers) == 0;
+        if (!lacks_commands && !lacks_timers) return false;
+        if (!state_.leads()) return true;
+        return state_.now < imminent_until_ &&
+               (is_new_cluster() || state_.core->members().index != agreed_at_);
+    }
+
     // Returns the traits (optional state machine features) that this node asks the cluster to
     // enable. A witness supports all traits and asks for none. The process-independent encoding of
     // replies is requested only if it differs from their raw bytes, so that clusters which do not
@@ -136,6 +162,7 @@ private:
             now->traits == agreed_.traits)
             return;
         agreed_ = {now->level, now->commands, now->traits};
+        state_.agreed_commands = now->commands;
         notify_(agreed_);
     }
 
@@ -184,7 +211,7 @@ private:
             all.common.commands > now.commands || (for_autopilot && all.common.level > 1);
         const bool new_traits = (all.common.traits & ~now.traits) != 0;
         if (all.unknown || (!needed && !new_traits)) return;
-        const bool traits_wanted = wants_traits_ || peer_wants_traits_;
+        const bool traits_wanted = wants_traits_ || peer_wants_traits_ || state_.machine_has_timers;
         const bool at_once = (needed && is_new_cluster() && state_.now < new_until_) ||
                              (new_traits && traits_wanted && raises_on_demand());
         // The call fails harmlessly if another change is in progress.
@@ -219,6 +246,7 @@ private:
     Notify notify_;
     bool met_older_version_ = false, wants_traits_ = false, peer_wants_traits_ = false;
     instant started_at_ = never, new_until_ = never, next_check_{}, stuck_since_ = never;
+    instant imminent_until_;  // A new leader holds requests for an agreement until this time.
     index_t agreed_at_;
     core::level_changed agreed_;
 };

@@ -31,6 +31,7 @@ public:
         own_.level_max = core::level_newest;
         own_.commands_max = state_.is_witness ? ~u32{0} : detail::command_version_of(machine);
         own_.traits = detail::takes_keys(machine) ? core::traits_of_exactly_once : u16{0};
+        if (state_.machine_has_timers) own_.traits |= core::trait_timers;
         if (state_.is_witness) own_.traits = 0xffff;
         if constexpr (has_extensions) {
             own_.priority = 0;

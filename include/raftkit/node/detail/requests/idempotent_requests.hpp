@@ -109,6 +109,7 @@ public:
         if (from != leader_) return;
         const bool permanent = status.code == errc::too_large || status.code == errc::not_member ||
                                status.code == errc::invalid_option ||
+                               (status.code == errc::incompatible && from == state_.self.self) ||
                                (status.code == errc::busy && !has_own_id(request));
         if (permanent) {
             fail(request, status);
@@ -250,7 +251,8 @@ private:
                         {errc::too_large, 0, core_errors.command_too_large, command.size()});
         }
         pop_completed();  // id_of() reads the oldest open request.
-        const command_frame frame(id_of(request));
+        const any_member::request_key id = id_of(request);
+        const command_frame frame(id);
         if (leader_ == state_.self.self) {
             ++request.local_attempts;
             request.retry_at = never;
@@ -259,6 +261,12 @@ private:
             if (bytes > core::passed_bytes_max) {
                 return fail(request, {errc::not_leader, 0, request_errors.too_large_to_forward,
                                       leader_.value});
+            }
+            // The leader validates typed commands too, but its rejection of a forwarded attempt
+            // could be reported only as `outcome_unknown`.
+            if (state_.check_command != nullptr && !id.settles) {
+                const error why = state_.check_command(command, state_.core->members().commands);
+                if (why) return fail(request, why);
             }
             forwarded_bytes_ -= std::exchange(request.forwarded_bytes, 0);
             if (forwarded_bytes_ + bytes > forwarded_bytes_max) return;

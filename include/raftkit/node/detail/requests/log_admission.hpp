@@ -107,6 +107,7 @@ private:
     bool may_use_reserve(const append_request& request) const noexcept {
         if (request.previous.index > state_.core->status().last) return false;
         const entry_view first = *request.entries.begin();
+        if (clock_entry::matches(first)) return false;
         return first.kind == entry_kind::barrier ||
                (snapshots_->saves().replacing() && first.kind == entry_kind::replacement &&
                 first.body.size() <= replacement_header_bytes);

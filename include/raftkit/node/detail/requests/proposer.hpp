@@ -5,7 +5,9 @@
 // Invariant: a request that the proposer rejects was not executed and never will be, so a proposal
 // is never rejected with `timed_out` or `cancelled`. Event loop only.
 
+#include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
+#include <raftkit/node/detail/requests/clock_writer.hpp>
 #include <raftkit/node/pending.hpp>
 #include <raftkit/node/requests.hpp>
 #include <raftkit/snapshot/replacement.hpp>
@@ -66,7 +68,7 @@ public:
 
     /// Proposes `command`, which is copied before the call returns.
     void propose_bytes(byte_span command, operation& request) noexcept {
-        if (!admit(request, command.size())) return;
+        if (!admit(request, command.size()) || !prepare(request, command)) return;
         admission_.add_to_batch(record_bytes(static_cast<u32>(command.size())));
         track(request, append_command(command));
     }
@@ -75,8 +77,9 @@ public:
     /// therefore be held until a leader is known.
     void submit(proposal& request) noexcept {
         if (state_.should_wait_for_leader(request)) return waiting_.hold(request);
-        const u64 bytes = request.large.valid() ? request.large.size() : request.command.size();
-        if (!admit(request, bytes)) return;
+        const byte_span command = request.large.valid() ? request.large.bytes() : request.command;
+        const u64 bytes = command.size();
+        if (!admit(request, bytes) || !prepare(request, command)) return;
         if (bytes != 0) admission_.add_to_batch(record_bytes(static_cast<u32>(bytes)));
         if (!request.large.valid()) return track(request, append_command(request.command));
         buffer large = std::move(request.large);
@@ -94,6 +97,8 @@ public:
                             bool local) noexcept {
         const u64 bytes = frame.size() + command.size();
         if (!admit(attempt, bytes, local)) return {};
+        // An attempt that only settles its request has no command to validate.
+        if (!decode_request_key(frame).settles && !prepare(attempt, command)) return {};
         admission_.add_to_batch(record_bytes(static_cast<u32>(bytes + record_stamp_bytes)));
         const result<log_id> at = state_.core->propose_framed(frame, command, session_timestamp());
         track(attempt, at);
@@ -157,6 +162,22 @@ private:
     [[gnu::noinline]] bool admit_slowly(operation& request, u64 bytes, bool over_limit) noexcept {
         const error why = validate(request, bytes, over_limit);
         why ? reject(request, why, bytes) : admission_.reserve_ahead(bytes);
+        return !why;
+    }
+
+    // Validates a typed command, and brings the replicated clock up to date if the state machine
+    // has timers. Returns false if it has rejected `request`.
+    bool prepare(operation& request, byte_span command) noexcept {
+        if (state_.check_command == nullptr && !state_.machine_has_timers) return true;
+        if (!state_.leads()) return true;  // The core rejects the command with `not_leader`.
+        error why;
+        if (state_.check_command != nullptr)
+            why = state_.check_command(command, state_.agreed_commands);
+        if (why && state_.awaits_agreement)
+            why = {errc::not_started, 0, service_errors.agreement_pending};
+        if (!why && timers_enabled(state_))
+            why = append_clock_entry(state_, admission_, clock_resolution);
+        if (why) state_.reject(request, why);
         return !why;
     }
 

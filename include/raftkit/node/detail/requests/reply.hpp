@@ -1,20 +1,13 @@
 #pragma once
-// Type traits of the application's state machine: the type that the node actually runs, which may
-// be an adapter around it, and the type of its replies.
+// The type of the replies of the application's state machine.
 
 #include <string>
 
-#include <raftkit/node/simple_machine.hpp>
+#include <raftkit/node/detail/machines/adapted.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
-
-// The state machine that the node runs. It is `Machine` itself if that satisfies the full
-// state_machine concept, and otherwise an adapter around `Machine`.
-template <class Machine>
-using adapted_machine =
-    std::conditional_t<state_machine<Machine>, Machine, simple_adapter<Machine>>;
 
 // The type that execute() returns. Text becomes a std::string, because a view would point into the
 // state machine. The bytes that a full state machine writes to its reply_sink also become a
@@ -24,7 +17,7 @@ struct reply_type {
     using type = std::string;
 };
 template <simple_machine Machine>
-    requires(!state_machine<Machine>)
+    requires(!state_machine<Machine> && !typed_machine<Machine>)
 struct reply_type<Machine> {
     using returned =
         decltype(detail::apply_simple(std::declval<Machine&>(), std::declval<command>()));
@@ -43,6 +36,8 @@ struct reply_object {
 };
 template <class Machine>
 struct reply_object<simple_adapter<Machine>> : reply_object<Machine> {};
+template <class Machine>
+struct reply_object<timer_adapter<Machine>> : reply_object<Machine> {};
 template <keyed_machine Machine>
 struct reply_object<Machine> : reply_object<typename Machine::machine_type> {};
 /// The C++ type whose bytes make up a reply of `Machine`. It is `char` for text replies. It is also

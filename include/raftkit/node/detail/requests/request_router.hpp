@@ -70,6 +70,10 @@ public:
         });
         unlink_each(*oldest_first, [this](operation& request) {
             if (request.what == operation::kind::job) return request.finish(request, {}, {});
+            if (request.what == operation::kind::listen) {
+                state_.listeners.add(static_cast<listener&>(request));
+                return applier_.update_watches();
+            }
             ++state_.operations;
             route(request);
         });
@@ -155,6 +159,7 @@ private:
             return proposals.reject(request, why, 0);
         switch (request.what) {
             case job:
+            case listen:
             case propose: return;
             case propose_once:
             case propose_keyed: return idempotent.begin(static_cast<proposal&>(request));

@@ -1,0 +1,54 @@
+#pragma once
+// The errors of typed commands, replicated timers and watches.
+
+#include <raftkit/base/detail/errors/definition.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+// clang-format off
+inline constexpr struct service_error_group : error_group {
+    message unknown_command{"typed: unknown command",
+        "this version of the application cannot decode the command, and nothing was executed",
+        "Send a type from the state machine's command_set"};
+    message undeclared_version{"typed: undeclared command version",
+        "the command needs command version #, which is above the state machine's `commands`, and "
+        "nothing was executed",
+        "Increase `commands` in the state machine, and upgrade all members"};
+    message version_not_agreed{"typed: command version not agreed",
+        "the command needs command version #, which the cluster has not agreed on, and nothing was "
+        "executed", "When every member runs this version of the application, call raise_level()"};
+    message agreement_pending{"typed: agreement pending",
+        "the cluster is still agreeing on its command version, and nothing was executed",
+        "Try again"};
+    message undecodable_entry{"typed: a committed command cannot be decoded",
+        "log entry # holds a command that this version of the application cannot decode",
+        "Start this node with the application version that wrote the entry, or a later one"};
+    message undecodable_reply{"typed: the reply cannot be decoded",
+        "the command was executed, but this version of the application cannot decode its reply",
+        "Do not send the command again. Check that all members use the same reply type"};
+    message clock_entry{"timers: unknown clock entry",
+        "log entry # advances the replicated clock in a format that this node does not support",
+        "Start this node with the same software version as the other members"};
+    cause clock_section{"timers: unknown clock section",
+        "the snapshot stores the replicated clock in a format that this node does not support"};
+    message timers_not_agreed{"timers: not agreed",
+        "a timer is pending, but the replicated clock is stopped, because the cluster has not "
+        "enabled timers",
+        "When every member is running this version of the application, call raise_level()"};
+    message cluster_timers{"level: the cluster has timers",
+        "the cluster has enabled timers, which this application's state machine does not have",
+        "Start this node with the same application version as the other members"};
+    message log_timers{"level: the log has timers",
+        "the log may contain timer entries, and this state machine has no timers",
+        "Use the state machine of the cluster that wrote the log, inside timers::adapter"};
+    message watcher_type{"watch: another state machine type",
+        "open_options::watch() was called for a different state machine type than open()",
+        "Give both the same template argument, including exactly_once"};
+} service_errors;
+// clang-format on
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

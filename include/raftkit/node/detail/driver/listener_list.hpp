@@ -1,0 +1,92 @@
+#pragma once
+// The watches and leadership callbacks that the application has registered through the handle of
+// open(). watch.hpp builds the public interface on these types.
+//
+// Invariants: a watch receives increasing indexes, and every index is either reported as an entry
+// or covered by a call of `on_skipped`. Each leadership listener receives gains and losses
+// alternately, starting with a gain. Event loop only, which is also where open() applies entries.
+
+#include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/core/record.hpp>
+#include <raftkit/port/operation.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// An operation that stays in progress until it is cancelled or the node is destroyed. A watch sets
+/// `on_entry` and `on_skipped`, and a leadership listener sets `on_leadership`.
+struct listener : operation {
+    void (*on_entry)(listener&, const entry_view&, byte_span reply, bool replay) noexcept = nullptr;
+    void (*on_skipped)(listener&, index_t first, index_t last, bool replay) noexcept = nullptr;
+    void (*on_leadership)(listener&, bool gained, term_t) noexcept = nullptr;
+    index_t seen;  // The last index that a watch has been told about.
+};
+
+class listener_list {
+public:
+    listener_list() = default;
+    listener_list(listener_list&&) = delete;
+    ~listener_list() {
+        for (listener* each : all_) each->finish(*each, {errc::stopped}, {});
+    }
+
+    void add(listener& added) noexcept {
+        remove_cancelled();
+        all_.push_back(&added);
+        has_watches_ |= added.on_entry != nullptr;
+        if (term_led_ && added.on_leadership != nullptr)
+            added.on_leadership(added, true, term_led_);
+    }
+    void remove_cancelled() noexcept {
+        has_watches_ = false;
+        all_.erase_if([this](listener* each) {
+            const bool cancelled = each->cancel_asked.load(std::memory_order_relaxed);
+            has_watches_ |= !cancelled && each->on_entry != nullptr;
+            if (cancelled) each->finish(*each, {errc::cancelled}, {});
+            return cancelled;
+        });
+    }
+
+    bool has_watches() const noexcept { return has_watches_; }
+    /// Sets the last entry that the log held when the node started. An earlier process may have
+    /// applied the entries up to there, so watches receive them as a replay.
+    void set_recovered(log_id last) noexcept { recovered_ = last; }
+    void report_entry(const entry_view& entry, byte_span reply) noexcept {
+        const bool replay = entry.at.index <= recovered_.index && entry.at.term <= recovered_.term;
+        for (listener* each : all_) {
+            each->seen = entry.at.index;
+            if (each->on_entry != nullptr) each->on_entry(*each, entry, reply, replay);
+        }
+    }
+    /// Notifies each watch that has missed entries that the state now includes all up to `applied`.
+    void report_state(index_t applied) noexcept {
+        for (listener* each : all_) {
+            if (each->on_skipped == nullptr || each->seen >= applied) continue;
+            each->on_skipped(*each, each->seen.next(), applied, applied <= recovered_.index);
+            each->seen = applied;
+        }
+    }
+
+    /// Returns the term of the leadership that was last reported as gained, or 0 if it was lost.
+    term_t term_led() const noexcept { return term_led_; }
+    void gain(term_t term) noexcept { report_leadership(true, term_led_ = term); }
+    void lose() noexcept {
+        if (term_led_) report_leadership(false, term_led_);
+        term_led_ = {};
+    }
+
+private:
+    void report_leadership(bool gained, term_t term) noexcept {
+        for (listener* each : all_) {
+            if (each->on_leadership != nullptr) each->on_leadership(*each, gained, term);
+        }
+    }
+
+    lean_vector<listener*> all_;
+    bool has_watches_ = false;
+    log_id recovered_;
+    term_t term_led_;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

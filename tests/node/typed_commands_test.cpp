@@ -1,0 +1,226 @@
+// Tests the adapters for typed commands and timers without a node.
+#include <raftkit/typed_commands.hpp>
+
+#include <doctest/doctest.h>
+
+#include <raftkit/exactly_once.hpp>
+#include <raftkit/snapshot/capture/map_image.hpp>
+#include <raftkit/snapshot/log_feed.hpp>
+
+#include <node/support/leases.hpp>
+
+using namespace raftkit;
+using lease_tests::grant;
+using lease_tests::leases;
+
+namespace {
+
+// Applies entries to a state machine as a node does.
+template <class Machine>
+struct applied_log {
+    error append(entry_kind kind, byte_span body) {
+        last = last.next();
+        replies.clear();
+        run_view entries = builder.append({last, {1}}, kind, body, 0);
+        entries.commands_only = kind == entry_kind::command;
+        return feed.apply(machine, entries, replies);
+    }
+    error execute(const std::string& bytes) { return append(entry_kind::command, as_bytes(bytes)); }
+    void pass(duration time) {
+        std::byte body[detail::clock_entry::bytes];
+        detail::clock_entry{time, {}}.encode(body);
+        REQUIRE_FALSE(append(entry_kind::barrier, body));
+    }
+
+    typed::adapter<Machine> machine;
+    log_feed<typed::adapter<Machine>> feed;
+    block_pool pool;
+    run_builder builder{pool};
+    reply_sink replies;
+    index_t last;
+};
+
+template <class Image>
+std::vector<std::string> sections_of(Image& image) {
+    std::vector<std::string> sections(1);
+    for (std::byte bytes[5];;) {
+        const image_step step = *image.next(bytes);
+        sections.back() += as_text(byte_span(bytes, step.bytes));
+        if (step.end) return sections;
+        if (step.end_of_section) sections.emplace_back();
+    }
+}
+template <class Machine>
+error restore_from(Machine& machine, const std::vector<std::string>& sections) {
+    snapshot_meta meta;
+    meta.sections = static_cast<u32>(sections.size());
+    auto writer = machine.restore(meta);
+    for (u32 i = 0; i < meta.sections; ++i) {
+        const chunk whole{i, 0, buffer::copy_of(as_bytes(sections[i])), true,
+                          i + 1 == meta.sections};
+        if (const error why = writer->write(whole).why()) return why;
+    }
+    writer->commit();
+    return {};
+}
+
+// An earlier version of `leases`, without the field `note`, the other commands and the timers.
+struct old_grant {
+    std::string name;
+    duration length;
+};
+struct old_leases {
+    using command_set = typed::commands<typed::id<1, old_grant>>;
+    void apply(const old_grant& lease) { table.deadlines[lease.name] = {lease.length.ns}; }
+    lease_tests::lease_table snapshot() const { return table; }
+    void restore(lease_tests::lease_table&& saved) { table = std::move(saved); }
+    lease_tests::lease_table table;
+};
+
+// A typed state machine with timers and incremental snapshots.
+struct stamps {
+    using command_set = typed::commands<typed::id<1, std::vector<char>>>;
+    void apply(const std::vector<char>& key, const command& entry) {
+        map.insert({key.data(), key.size()}, as_bytes(std::to_string(entry.now.ns)));
+    }
+    static instant next_due() { return never; }
+    static void on_due(const command&) {}
+    result<persistent_map_image> capture() const { return map.capture(); }
+    result<persistent_map_image> capture_delta(const persistent_map_image& since) const {
+        return map.capture_delta(since);
+    }
+    result<persistent_map_restore> restore(const snapshot_meta&) {
+        return persistent_map_restore(map);
+    }
+    persistent_map map;
+};
+
+// State machines of the other two kinds, which record the clock that they are given.
+struct text_alarm {
+    void apply(std::string_view, const command& entry) { due = entry.now + seconds(2); }
+    instant next_due() const { return due; }
+    void on_due(const command& entry) { due = never, rang = entry.now; }
+    static std::string snapshot() { return {}; }
+    static void restore(std::string&&) {}
+    instant due = never, rang;
+};
+struct batch_alarm : stamps {
+    void apply(const command_range& batch, reply_sink&) { due = (*batch.begin()).now + seconds(2); }
+    instant next_due() const { return due; }
+    void on_due(const command& entry) { due = never, rang = entry.now; }
+    instant due = never, rang;
+};
+
+}  // namespace
+
+TEST_CASE("a typed command is its little-endian id followed by its fields") {
+    CHECK(typed::encode<leases>(lease_tests::count{}) == std::string("\x2c\x01\x00", 3));
+    CHECK(typed::encode<leases>(lease_tests::revoke{"ab"}) == std::string("\x07\x00\x01\x02"
+                                                                          "ab",
+                                                                          6));
+    CHECK(typed::encode<leases>(grant{"a", seconds(1)}) ==
+          typed::encode<old_leases>(old_grant{"a", seconds(1)}));
+}
+
+TEST_CASE("each overload of apply has its own reply type") {
+    applied_log<leases> log;
+    log.pass(seconds(3));
+    const std::string long_name(1000, 'x');
+    REQUIRE_FALSE(log.execute(typed::encode<leases>(grant{long_name, seconds(1)})));
+    CHECK(*typed::decode_reply<leases, grant>({}, log.replies.given_for(log.last)) ==
+          instant{} + seconds(3));
+    CHECK(log.machine.machine().table.deadlines.contains(long_name));
+    REQUIRE_FALSE(log.execute(typed::encode<leases>(lease_tests::count{})));
+    CHECK(*typed::decode_reply<leases, lease_tests::count>({}, log.replies.given_for(log.last)) ==
+          1);
+    CHECK(typed::decode_reply<leases, lease_tests::count>({}, {}).why().code == errc::reply_lost);
+    CHECK(typed::decode_reply<leases, lease_tests::revoke>({errc::reply_lost}, {}));
+}
+
+TEST_CASE("a replica stops at a committed entry that it cannot decode") {
+    for (const std::string& bytes : {typed::encode<leases>(grant{"a", seconds(1), "note"}),
+                                     typed::encode<leases>(lease_tests::revoke{"a"})}) {
+        applied_log<old_leases> log;
+        const error why = log.execute(bytes);
+        CHECK(why.code == errc::incompatible);
+        CHECK(why.detail == 1);
+        CHECK(log.machine.machine().table.deadlines.empty());
+    }
+    applied_log<leases> log;
+    CHECK(log.append(entry_kind::barrier, as_bytes("later format")).code == errc::incompatible);
+}
+
+TEST_CASE("the leader requires the version of a command and of each field that is set") {
+    constexpr detail::command_check check = exactly_once<leases>::check_command;
+    const auto accepts = [](const auto& typed, u32 agreed) {
+        return !check(as_bytes(typed::encode<leases>(typed)), agreed);
+    };
+    CHECK(accepts(grant{"a", {}}, 0));
+    CHECK_FALSE(accepts(lease_tests::count{}, 0));
+    CHECK(accepts(lease_tests::count{}, 1));
+    CHECK_FALSE(accepts(grant{"a", {}, "note"}, 1));
+    CHECK(accepts(grant{"a", {}, "note"}, 2));
+}
+
+TEST_CASE("a snapshot has a clock section only once the clock has started") {
+    applied_log<leases> log;
+    REQUIRE_FALSE(log.execute(typed::encode<leases>(grant{"a", seconds(9)})));
+    auto before = log.machine.capture();
+    const std::vector<std::string> without_clock = sections_of(*before);
+    typed::adapter<old_leases> old;
+    REQUIRE_FALSE(restore_from(old, without_clock));
+    CHECK(old.machine().table == log.machine.machine().table);
+
+    log.pass(nanoseconds(258));
+    auto after = log.machine.capture();
+    std::vector<std::string> with_clock = sections_of(*after);
+    REQUIRE(with_clock.size() == 2);
+    CHECK(with_clock[0] == std::string("\x89raftkit clock\r\n\x1a\x02\x01\0\0\0\0\0\0", 25));
+    typed::adapter<leases> restored;
+    REQUIRE_FALSE(restore_from(restored, with_clock));
+    CHECK(restored.timer_state().now == instant{258});
+    REQUIRE_FALSE(restore_from(restored, without_clock));
+    CHECK(restored.timer_state().now == instant{});
+    with_clock[0] += 'x';
+    CHECK(restore_from(restored, with_clock).code == errc::incompatible);
+}
+
+TEST_CASE("a chain of incremental snapshots restores the newest clock") {
+    static_assert(incremental_machine<exactly_once<stamps>>);
+    applied_log<stamps> log;
+    log.pass(seconds(1));
+    for (char key = 'a'; key < 'z'; ++key)
+        REQUIRE_FALSE(log.execute(typed::encode<stamps>(std::vector{key})));
+    auto full = log.machine.capture();
+    const auto base = log.machine.capture();
+    std::vector<std::string> chain = sections_of(*full);
+    log.pass(seconds(1));
+    REQUIRE_FALSE(log.execute(typed::encode<stamps>(std::vector{'z'})));
+    auto delta = log.machine.capture_delta(*base);
+    CHECK(delta->section().origin == section_origin::delta);
+    for (const std::string& section : sections_of(*delta)) chain.push_back(section);
+
+    typed::adapter<stamps> restored;
+    REQUIRE_FALSE(restore_from(restored, chain));
+    CHECK(restored.timer_state().now == instant{} + seconds(2));
+    CHECK(restored.machine().map.size() == 26);
+}
+
+TEST_CASE_TEMPLATE("simple and full state machines can have timers", Machine, text_alarm,
+                   batch_alarm) {
+    applied_log<Machine> log;
+    log.pass(seconds(1));
+    REQUIRE_FALSE(log.execute("set"));
+    log.pass(seconds(2) - nanoseconds(1));
+    CHECK(log.machine.machine().rang == instant{});
+    log.pass(nanoseconds(1));
+    CHECK(log.machine.machine().rang == instant{} + seconds(3));
+}
+
+TEST_CASE("a state machine without timers cannot replay a log that has them") {
+    configuration with_timers;
+    with_timers.traits = core::trait_timers;
+    CHECK(detail::check_commands<typed::adapter<old_leases>>(with_timers).code ==
+          errc::incompatible);
+    CHECK_FALSE(detail::check_commands<typed::adapter<leases>>(with_timers));
+}
