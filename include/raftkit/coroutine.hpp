@@ -1,12 +1,13 @@
 #pragma once
 // `co_await node.async_execute(command, 5s)` yields the result of execute(), in any coroutine type
-// that accepts plain awaiters. The call copies the command, and `co_await` submits it.
+// that accepts plain awaiters. The handle's other async_ functions work in the same way. The call
+// copies its arguments, and `co_await` submits the request.
 //
 // The coroutine resumes on the node's event loop, or continues on its current thread if the result
 // arrived before it suspended. It therefore must not block, call a blocking function or destroy the
-// node's handle. To resume the coroutine elsewhere, pass `&scheduler` as the third argument. The
+// node's handle. To resume the coroutine elsewhere, pass `&scheduler` as the last argument. The
 // event loop then calls `scheduler(std::coroutine_handle<>)`. A suspended coroutine must not be
-// destroyed. stop() completes all commands, and so resumes all coroutines.
+// destroyed. stop() completes all requests, and so resumes all coroutines.
 //
 // g++ 12 destroys a temporary aggregate or capturing lambda twice if it appears in a `co_await`
 // expression. That is why the awaiter has constructors, and the scheduler is passed by address.
@@ -14,6 +15,7 @@
 #include <atomic>
 #include <coroutine>
 #include <optional>
+#include <tuple>
 
 #include <raftkit/open.hpp>
 
@@ -21,54 +23,65 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-template <class Reply, class Scheduler>
+template <class Call, class Scheduler, class... Arguments>
 class [[nodiscard(
-    "raftkit: the command is not submitted until you co_await this object")]] awaited_command
-    : async_command {
+    "raftkit: the request is not submitted until you co_await this object")]] awaited_call {
 public:
-    awaited_command(host_base& host, std::string_view text, duration timeout, Scheduler* scheduler)
-        : async_command(&awaited_command::complete, host, text),
+    awaited_call(host_base& host, duration timeout, Scheduler* scheduler, Arguments&&... arguments)
+        : host_(&host),
           timeout_(timeout),
-          scheduler_(scheduler) {}
+          scheduler_(scheduler),
+          arguments_(std::move(arguments)...) {}
     // Coroutine libraries move awaiters into their own wrappers. Requires: `other` has not been
     // awaited.
-    awaited_command(awaited_command&& other) noexcept
-        : async_command(static_cast<async_command&&>(other)),
+    awaited_call(awaited_call&& other) noexcept
+        : host_(other.host_),
           timeout_(other.timeout_),
-          scheduler_(other.scheduler_) {}
+          scheduler_(other.scheduler_),
+          arguments_(std::move(other.arguments_)) {}
 
     bool await_ready() const noexcept { return false; }
     // Requires: this object has not been awaited before.
     bool await_suspend(std::coroutine_handle<> waiter) noexcept {
         RAFTKIT_ASSERT(!waiter_);
         waiter_ = waiter;
-        waits_for_leader = true;
-        submit(timeout_);
+        std::apply([this](Arguments&... each) { call_.emplace(resumer{this}, std::move(each)...); },
+                   arguments_);
+        call_->start(*host_, timeout_);
         return arrives_first();
     }
-    result<Reply> await_resume() { return std::move(*reply_); }
+    call_result<Call> await_resume() { return std::move(*result_); }
 
 private:
-    // Returns true for the first of its two callers, await_suspend() and complete(). The second
-    // caller continues the coroutine. This matters because a stopped node completes the command
-    // inside submit(), and resuming the coroutine there would deepen the stack with every command.
+    struct resumer {
+        void operator()(call_result<Call>&& outcome) const noexcept {
+            owner->result_.emplace(std::move(outcome));
+            owner->resume_if_suspended();
+        }
+        awaited_call* owner;
+    };
+
+    // Returns true for the first of its two callers, await_suspend() and resume_if_suspended(). The
+    // second caller continues the coroutine. This matters because a stopped node completes the call
+    // inside start(), and resuming the coroutine there would deepen the stack with every call.
     bool arrives_first() noexcept { return !arrived_.exchange(true, std::memory_order_acq_rel); }
 
-    static void complete(operation& self, error failure, byte_span bytes) noexcept {
-        auto& awaiter = static_cast<awaited_command&>(self);
-        awaiter.reply_.emplace(decode_reply<Reply>(awaiter.explain(failure), bytes));
-        if (awaiter.arrives_first()) return;
-        const std::coroutine_handle<> waiter = awaiter.waiter_;
+    void resume_if_suspended() noexcept {
+        if (arrives_first()) return;
+        const std::coroutine_handle<> waiter = waiter_;
         if constexpr (!std::is_void_v<Scheduler>) {
-            if (awaiter.scheduler_ != nullptr) return void((*awaiter.scheduler_)(waiter));
+            if (scheduler_ != nullptr) return void((*scheduler_)(waiter));
         }
         waiter.resume();
     }
 
+    host_base* host_;
     duration timeout_;
     Scheduler* scheduler_;
+    std::tuple<Arguments...> arguments_;
     std::coroutine_handle<> waiter_;
-    std::optional<result<Reply>> reply_;
+    lean_optional<running_call<Call, resumer>> call_;
+    lean_optional<call_result<Call>> result_;
     std::atomic<bool> arrived_{false};
 };
 

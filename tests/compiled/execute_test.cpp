@@ -8,7 +8,7 @@
 
 #include <raftkit/coroutine.hpp>
 
-#include <node/support/loop_cluster.hpp>
+#include <compiled/support/group.hpp>
 #include <support/stderr_capture.hpp>
 
 using namespace node_tests;
@@ -40,38 +40,6 @@ struct returns_receipt : text_state {
         all += std::to_string(entry.unix_ns);
         return receipt(entry);
     }
-};
-
-class group {
-public:
-    explicit group(u64 count) {
-        small_.segment_bytes = 1u << 20;
-        shared_.storage = &small_;
-        shared_.log = false;
-        shared_.node.heartbeat_interval = 50ms;
-        for (u64 id = 1; id <= count; ++id) shared_.member(id, free_address());
-    }
-    open_options options(u64 id) const {
-        open_options made = shared_;
-        made.self(id).data_in(files_.path + "/" + std::to_string(id));
-        prefer_node_1(made.node);
-        return made;
-    }
-
-private:
-    directory files_;
-    wal_options small_;
-    open_options shared_;
-};
-
-struct detached {
-    struct promise_type {
-        detached get_return_object() { return {}; }
-        std::suspend_never initial_suspend() { return {}; }
-        std::suspend_never final_suspend() noexcept { return {}; }
-        void return_void() {}
-        void unhandled_exception() { std::abort(); }
-    };
 };
 
 using sized = result<std::size_t>;

@@ -16,7 +16,8 @@ from declarations import (Declaration, Tokens, declarations_in, end_of, is_funct
 from pages import MANUAL, blocks_of
 
 PAGES = ("open.md", "node.md")
-COMPLETE = ("open.hpp", "open_over.hpp", "node/open_options.hpp", "node/replicated.hpp", "base/result.hpp",
+COMPLETE = ("open.hpp", "open_over.hpp", "node/open_options.hpp", "node/replicated.hpp",
+            "node/detail/handle/node_handle.hpp", "base/result.hpp",
             "node/node.hpp", "node/drive/impl/loop.hpp", "node/drive/impl/manual.hpp", "port/operation.hpp",
             "node/waited.hpp", "node/clocks.hpp", "snapshot/opened_snapshot.hpp", "node/recover_offline.hpp",
             "node/restore_to.hpp")

@@ -1,7 +1,7 @@
 #pragma once
 // The host is the object behind the handle that open() returns. It owns a node and the event loop
 // that drives it. Requests do not pass through this file, because the handle puts them directly
-// into the node's mailbox (node/impl/replicated.hpp).
+// into the node's mailbox (node/detail/handle/call_forms.hpp).
 
 #include <memory>
 #include <utility>

@@ -56,6 +56,10 @@ struct open_options {
     /// Appends a member to `addresses`. `address` is the "host:port" at which other nodes reach
     /// that member. Call it once for each member, including this node.
     open_options& member(u64 id, std::string_view address);
+    /// Makes a new node join the existing cluster with the id `cluster`, instead of bootstrapping
+    /// one. status().cluster returns that id on any member. The node listens on the "host:port"
+    /// `address`, and waits until the leader adds it with replicated::add_learner().
+    open_options& join(u64 cluster, std::string_view address);
     /// Sets `directory`.
     open_options& data_in(std::string_view path);
     /// Returns a value for open() that combines a copy of these options with the given policies.

@@ -17,6 +17,12 @@ RAFTKIT_INLINE open_options& open_options::member(u64 id, std::string_view addre
     addresses.emplace_back(node_id{id}, address);
     return *this;
 }
+RAFTKIT_INLINE open_options& open_options::join(u64 cluster, std::string_view address) {
+    node.who.cluster = cluster;
+    node.bootstrap.reset();
+    listen = address;
+    return *this;
+}
 RAFTKIT_INLINE open_options& open_options::data_in(std::string_view path) {
     directory = path;
     return *this;

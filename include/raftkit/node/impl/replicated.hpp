@@ -1,8 +1,10 @@
 #pragma once
-// The functions of replicated<Machine> that do not depend on the type of the state machine. A
-// blocking function puts a request into the node's mailbox, and waits until the event loop
-// completes it.
+// The functions of replicated<Machine> and of its calls that do not depend on the type of the state
+// machine. They are declared in node/detail/handle/.
 
+#include <raftkit/base/detail/error_subject.hpp>
+#include <raftkit/core/configuration_change.hpp>
+#include <raftkit/io/address.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/replicated.hpp>
 #include <raftkit/port/mailbox.hpp>
@@ -19,190 +21,200 @@ RAFTKIT_INLINE void host_base::submit(operation& request, operation::kind kind) 
     calls->reject_if_stopped(*this);
 }
 
-RAFTKIT_INLINE async_command::async_command(finish_fn callback, host_base& host,
-                                            std::string_view text)
-    : proposal(callback), host_(&host), text_(text) {}
-RAFTKIT_INLINE async_command::async_command(async_command&& other) noexcept
-    : proposal(other.finish), host_(other.host_), text_(std::move(other.text_)) {}
-
-RAFTKIT_INLINE void async_command::submit(duration timeout) noexcept {
-    command = as_bytes(text_);
-    deadline = monotonic_now() + timeout;
-    host_->submit(*this, kind::propose);
+// Returns whether `why` says only that the request's deadline has passed.
+RAFTKIT_INLINE bool is_expiry(error why) noexcept {
+    return why.code == errc::timed_out ||
+           (why.code == errc::busy && std::string_view(why.where) == node_errors.timed_out.where);
 }
 
-RAFTKIT_INLINE error async_command::explain(error why) const noexcept {
+RAFTKIT_INLINE void call_attempts::start(host_base& host, operation& request,
+                                         duration timeout) noexcept {
+    host_ = &host;
+    request_ = &request;
+    request.deadline = monotonic_now() + timeout;
+    host.submit(request, first_);
+}
+
+RAFTKIT_INLINE bool call_attempts::retry_if(bool temporary, error& why) noexcept {
+    if (previous_ && is_expiry(why)) {
+        why = previous_;
+        return false;
+    }
+    if (!temporary || gave_up_) return false;
+    previous_ = why;
+    finish = &on_pause_end;
+    at = {~u64{0}};
+    // `busy` can last as long as a learner needs to catch up, and each attempt sends heartbeats.
+    const duration pause = milliseconds(why.code == errc::busy ? 50 : 10);
+    deadline = earliest(monotonic_now() + pause, request_->deadline);
+    host_->submit(*this, why.code == errc::not_started ? kind::serving : kind::wait_applied);
+    return true;
+}
+
+RAFTKIT_INLINE void call_attempts::on_pause_end(operation& self, error why, byte_span) noexcept {
+    auto& attempts = static_cast<call_attempts&>(self);
+    operation& request = *attempts.request_;
+    const bool paused = !why || why.code == errc::timed_out;
+    attempts.gave_up_ = !paused || monotonic_now() >= request.deadline;
+    if (attempts.gave_up_) return request.finish(request, paused ? attempts.previous_ : why, {});
+    if (!why) attempts.previous_ = {};  // The node has recovered, so that error no longer applies.
+    attempts.host_->submit(request, attempts.first_);
+}
+
+RAFTKIT_INLINE error call_attempts::explain(error why) const noexcept {
     return why.code == errc::not_leader ? explain_first_start(why, host_->status()) : why;
 }
 
-template <class Request>
-error node_handle::submit_and_wait(waited<Request>& request, operation::kind kind) noexcept {
-    if (host_->calls->on_loop(*host_))
-        return {errc::invalid_option, 0, node_errors.blocking_on_loop};
-    host_->submit(request, kind);
-    return request.wait();
+RAFTKIT_INLINE members_call::members_call() noexcept : basic_call(kind::job) {}
+
+RAFTKIT_INLINE bool members_call::continues(error& why) noexcept {
+    if (!why && attempts.host().members() == nullptr)
+        why = {errc::not_started, 0, node_errors.no_configuration};
+    return attempts.retry_if(is_not_ready(why), why);
 }
 
-template <class Request, class Callback>
-error node_handle::submit_and_wait(waited<Request>& request, operation::kind kind,
-                                   Callback on_finish) noexcept {
-    request.with = &on_finish;
-    request.at_end = [](waited<Request>& self, byte_span reply) noexcept {
-        (*static_cast<Callback*>(self.with))(reply);
-    };
-    return submit_and_wait(request, kind);
+RAFTKIT_INLINE result<configuration> members_call::outcome(error why, byte_span) {
+    if (why) return why;
+    return *attempts.host().members();
 }
 
-// Repeats `attempt` until `deadline` while it fails because the node is still recovering or knows
-// no leader. The node itself delays most requests until it can serve them, but not all. For
-// example, it rejects a read if the leader steps down while the read is in progress.
-template <class Attempt>
-error node_handle::retry_until(instant deadline, Attempt attempt) {
-    for (error previous;;) {
-        const error why = attempt();
-        const bool retryable =
-            why.code == errc::not_started || (why.code == errc::not_leader && why.detail == 0);
-        if (!retryable) return previous && why.code == errc::timed_out ? previous : why;
-        previous = why;
-        sleep_until(monotonic_now() + milliseconds(10));
-        if (monotonic_now() >= deadline) return why;
+RAFTKIT_INLINE change_members_call::change_members_call(configuration wanted, bool forced) noexcept
+    : basic_call(kind::change) {
+    next = std::move(wanted);
+    force = forced;
+}
+
+RAFTKIT_INLINE replace_member_call::replace_member_call(node_id old_id, node_id new_id,
+                                                        std::string_view new_address)
+    : basic_call(kind::replace_member) {
+    gone = old_id;
+    fresh = new_id;
+    address = new_address;
+}
+
+RAFTKIT_INLINE transfer_call::transfer_call(node_id target) noexcept : basic_call(kind::transfer) {
+    to = target;
+}
+
+RAFTKIT_INLINE edit_member_call::edit_member_call(member_edit edit, node_id id,
+                                                  std::string_view address)
+    : basic_call(kind::read), edit_(edit), id_(id), address_(address) {
+    waits_for_leader = true;
+}
+
+RAFTKIT_INLINE bool edit_member_call::continues(error& why) noexcept {
+    if (!why && what == kind::read) {
+        host_base& host = attempts.host();
+        const configuration& latest = *host.members();
+        next = latest;
+        // A configuration that is not committed may yet be discarded, even if it shows the edit.
+        const bool settled = !latest.joint && latest.index <= host.status().commit;
+        why = settled ? edit_configuration()
+                      : error{errc::change_in_progress, 0, "core.change_members"};
+        if (!why && next != latest) {
+            host.submit(*this, kind::change);
+            return true;
+        }
     }
+    const bool outdated = std::string_view(why.where) == core_errors.stale_configuration.where;
+    const bool temporary = is_not_ready(why) || outdated || why.code == errc::busy ||
+                           why.code == errc::change_in_progress || why.code == errc::leader_changed;
+    return attempts.retry_if(temporary, why);
 }
 
-template <class Request, class Prepare>
-result<std::string> node_handle::call_as(operation::kind kind, std::string_view command,
-                                         duration timeout, Prepare prepare) {
-    const instant deadline = monotonic_now() + timeout;
-    std::string reply;
-    const error why = retry_until(deadline, [&] {
-        waited<Request> request;
-        prepare(request);
-        request.command = as_bytes(command);
-        request.deadline = deadline;
-        request.waits_for_leader = true;
-        return submit_and_wait(request, kind, [&](byte_span bytes) { reply = as_text(bytes); });
-    });
-    if (why) return explain_first_start(why, status());
-    return reply;
+RAFTKIT_INLINE error edit_member_call::edit_configuration() {
+    const member* const known = next.find(id_);
+    if (edit_ == member_edit::remove) {
+        core::remove_member(next, id_);
+    } else if (edit_ == member_edit::promote) {
+        if (known == nullptr)
+            return {errc::invalid_change, 0, membership_errors.no_such_learner, id_.value};
+        core::set_role(next, id_, member_role::voter);
+    } else if (!may_be_address(address_) || address_.ends_with(":0")) {
+        return about({errc::invalid_change, 0, membership_errors.bad_address}, address_);
+    } else if (known == nullptr) {
+        next.members.push_back({id_, member_role::learner, member_role::none, 0, address_});
+    } else if (known->role == member_role::learner && known->incarnation == 0) {
+        // The learner has never responded, so its address may have been mistyped.
+        next.members[static_cast<std::size_t>(known - next.members.data())].address = address_;
+    } else if (known->address != address_) {
+        return about({errc::invalid_change, 0, membership_errors.id_in_use}, known->address);
+    }
+    return {};
 }
+
+struct wait_for_leader_call : basic_call<operation> {
+    wait_for_leader_call() noexcept : basic_call(kind::serving) { waits_for_leader = true; }
+    bool continues(error& why) noexcept {
+        if (!why && !attempts.host().status().leader)
+            why = {errc::not_leader, 0, request_errors.request};
+        return attempts.retry_if(is_not_ready(why), why);
+    }
+    // With a very short timeout, the node rejects the request as expired even if it knows a leader.
+    // After a timeout, the result is therefore also taken from the node's status.
+    result<node_id> outcome(error why, byte_span) const noexcept {
+        if (why && why.code != errc::timed_out) return why;
+        const node_status now = attempts.host().status();
+        if (now.leader && (!why || now.phase == node_phase::serving)) return now.leader;
+        const errc code = now.leader ? errc::not_started : errc::not_leader;
+        return explain_first_start({code, 0, request_errors.request}, now);
+    }
+};
+
+struct snapshot_call : basic_call<snapshot_ticket> {
+    snapshot_call() noexcept : basic_call(kind::snapshot) {}
+    result<snapshot_id> outcome(error why, byte_span) const noexcept {
+        if (why) return why;
+        return id;
+    }
+};
 
 RAFTKIT_INLINE result<std::string> node_handle::call(std::string_view command, duration timeout) {
-    return call_as<proposal>(operation::kind::propose, command, timeout, [](proposal&) {});
-}
-
-RAFTKIT_INLINE result<std::string> node_handle::call_with_key(const any_member::request_key& key,
-                                                              std::string_view command,
-                                                              duration timeout) {
-    return call_as<any_member::write>(operation::kind::propose_keyed, command, timeout,
-                                      [&key](any_member::write& request) { request.key = key; });
-}
-
-RAFTKIT_INLINE error node_handle::wait_until_serving(instant deadline, node_id& leader) noexcept {
-    waited<operation> request;
-    request.deadline = deadline;
-    request.waits_for_leader = true;
-    return submit_and_wait(request, operation::kind::serving, [&](byte_span) {
-        leader = this->leader();
-        if (!request.how && !leader) request.how = {errc::not_leader, 0, request_errors.request};
-    });
+    return run_blocking<command_call<text_codec<std::string>>>(*host_, timeout, command);
 }
 
 RAFTKIT_INLINE result<node_id> node_handle::wait_for_leader(any_duration timeout) {
-    const instant deadline = monotonic_now() + timeout;
-    node_id found;
-    error why = retry_until(deadline, [&] { return wait_until_serving(deadline, found); });
-    if (!why) return found;
-    const node_status now = status();
-    // With a very short timeout, the node rejects the request as expired even if it knows a leader.
-    // After a timeout, the result is therefore taken from the node's status.
-    if (why.code == errc::timed_out) {
-        if (now.leader && now.phase == node_phase::serving) return now.leader;
-        why = {now.leader ? errc::not_started : errc::not_leader, 0, request_errors.request};
-    }
-    return explain_first_start(why, now);
-}
-
-RAFTKIT_INLINE error node_handle::wait_for_read(duration staleness_max, duration timeout,
-                                                void (*at_end)(waited_read&, byte_span) noexcept,
-                                                void* context) {
-    const instant deadline = monotonic_now() + timeout;
-    const auto read = [&] {
-        waited_read request;
-        request.staleness_max = staleness_max;
-        request.deadline = deadline;
-        request.waits_for_leader = true;
-        request.with = context;
-        request.at_end = at_end;
-        return submit_and_wait(request, operation::kind::read_anywhere);
-    };
-    const error why = retry_until(deadline, [&] {
-        const error first = read();
-        node_id unused;
-        return first.code != errc::not_started || wait_until_serving(deadline, unused) ? first
-                                                                                       : read();
-    });
-    return why ? explain_first_start(why, status()) : why;
+    return run_blocking<wait_for_leader_call>(*host_, timeout);
 }
 
 RAFTKIT_INLINE result<configuration> node_handle::members(duration timeout) {
-    configuration copy;
-    const error why = retry_until(monotonic_now() + timeout, [&] {
-        waited<operation> request;
-        return submit_and_wait(request, operation::kind::job, [&](byte_span) {
-            if (request.how) return;
-            if (const configuration* current = host_->calls->members(*host_)) {
-                copy = *current;
-            } else {
-                request.how = {errc::not_started, 0, node_errors.no_configuration};
-            }
-        });
-    });
-    if (why) return why;
-    return copy;
+    return run_blocking<members_call>(*host_, timeout);
 }
 
 RAFTKIT_INLINE result<void> node_handle::change_members(configuration next, duration timeout,
                                                         bool force) {
-    waited<membership_change> request;
-    request.force = force;
-    request.deadline = monotonic_now() + timeout;
-    request.next = std::move(next);
-    const error why = submit_and_wait(request, operation::kind::change);
-    return explain_first_start(why, status());
+    return run_blocking<change_members_call>(*host_, timeout, std::move(next), force);
+}
+
+RAFTKIT_INLINE result<void> node_handle::add_learner(node_id id, std::string_view address,
+                                                     any_duration timeout) {
+    return run_blocking<edit_member_call>(*host_, timeout, member_edit::add, id, address);
+}
+
+RAFTKIT_INLINE result<void> node_handle::promote_learner(node_id id, any_duration timeout) {
+    return run_blocking<edit_member_call>(*host_, timeout, member_edit::promote, id);
+}
+
+RAFTKIT_INLINE result<void> node_handle::remove_member(node_id id, any_duration timeout) {
+    return run_blocking<edit_member_call>(*host_, timeout, member_edit::remove, id);
 }
 
 RAFTKIT_INLINE result<void> node_handle::replace_member(node_id old_id, node_id new_id,
                                                         std::string_view address,
                                                         any_duration timeout) {
-    waited<member_care::replacement> request;
-    request.deadline = monotonic_now() + timeout;
-    request.gone = old_id;
-    request.fresh = new_id;
-    request.address = address;
-    const error why = submit_and_wait(request, operation::kind::replace_member);
-    return explain_first_start(why, status());
+    return run_blocking<replace_member_call>(*host_, timeout, old_id, new_id, address);
 }
 
 RAFTKIT_INLINE result<void> node_handle::raise_level(any_duration timeout) {
-    waited<operation> request;
-    request.deadline = monotonic_now() + timeout;
-    const error why = submit_and_wait(request, operation::kind::raise_level);
-    return explain_first_start(why, status());
+    return run_blocking<basic_call<operation>>(*host_, timeout, operation::kind::raise_level);
 }
 
 RAFTKIT_INLINE result<void> node_handle::transfer(node_id to, duration timeout) {
-    waited<leadership_transfer> request;
-    request.deadline = monotonic_now() + timeout;
-    request.to = to;
-    const error why = submit_and_wait(request, operation::kind::transfer);
-    return explain_first_start(why, status());
+    return run_blocking<transfer_call>(*host_, timeout, to);
 }
 
 RAFTKIT_INLINE result<snapshot_id> node_handle::snapshot(duration timeout) {
-    waited<snapshot_ticket> request;
-    request.deadline = monotonic_now() + timeout;
-    if (const error why = submit_and_wait(request, operation::kind::snapshot)) return why;
-    return request.id;
+    return run_blocking<snapshot_call>(*host_, timeout);
 }
 
 }  // namespace detail

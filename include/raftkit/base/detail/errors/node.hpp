@@ -133,6 +133,13 @@ inline constexpr struct membership_error_group : error_group {
         "the log may contain idempotent requests, which this application's state machine does not "
         "support", "Wrap the state machine in exactly_once, as in the cluster that wrote the log"};
     cause raise_level{"raise_level"};
+    message bad_address{"add_learner: not an address",
+        "the new member's address[ @] is not of the form host:port"};
+    message id_in_use{"add_learner: the id is in use",
+        "a member with this id already exists at [@|a different address]",
+        "Give the new node another id, or remove that member first"};
+    message no_such_learner{"promote_learner: not a member", "node # is not a member",
+        "Add it as a learner first"};
     message already_voter{"replace_member: a voter already", "node # is already a voter",
         "Choose a learner or a new id as the replacement, or simply remove the old member"};
     message replacement_begun{"replace_member: begun",

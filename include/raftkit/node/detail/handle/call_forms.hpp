@@ -1,0 +1,156 @@
+#pragma once
+// Runs a call of the handle in its blocking, callback or awaitable form. A call (calls.hpp) is an
+// operation that knows when to retry and how to build its result. All of that happens on the event
+// loop, so the three forms have the same results, and differ only in who receives them.
+//
+//   start ─▶ mailbox ─▶ finish ─▶ Call::continues? ─▶ Call::outcome ─▶ waiter, callback, coroutine
+//               ▲                       │ yes
+//               └──────── pause ◀───────┘
+
+#include <atomic>
+#include <concepts>
+#include <utility>
+
+#include <raftkit/base/detail/errors/node.hpp>
+#include <raftkit/base/detail/lean_optional.hpp>
+#include <raftkit/node/detail/handle/host_base.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+// Submits the attempts of one call. To pause between two attempts, it submits itself as a wait that
+// expires, so a retry needs neither a thread nor a timer.
+class call_attempts : applied_wait {
+public:
+    explicit call_attempts(kind first) noexcept : first_(first) {}
+
+    void start(host_base& host, operation& request, duration timeout) noexcept;
+    // If `temporary` is true, schedules another attempt and returns true. Otherwise, if `why` says
+    // only that the timeout expired, replaces it with the error of the previous attempt.
+    bool retry_if(bool temporary, error& why) noexcept;
+    // Returns `why`. If there is no leader because this node is still waiting in its first start,
+    // the returned error also says what the node is waiting for.
+    error explain(error why) const noexcept;
+    host_base& host() const noexcept { return *host_; }
+
+private:
+    static void on_pause_end(operation& self, error why, byte_span) noexcept;
+
+    host_base* host_ = nullptr;
+    operation* request_ = nullptr;
+    error previous_;
+    kind first_;
+    bool gave_up_ = false;
+};
+
+// Returns whether `why` means that the node is still recovering or knows no leader. The node itself
+// delays most requests until it can serve them, but not all. For example, it rejects a read if the
+// leader steps down while the read is in progress.
+constexpr bool is_not_ready(error why) noexcept {
+    return why.code == errc::not_started || (why.code == errc::not_leader && why.detail == 0);
+}
+
+// The base of all calls. A call hides continues() if it retries, and outcome() if it has a value.
+template <class Request>
+struct basic_call : Request {
+    explicit basic_call(operation::kind first) noexcept : attempts(first) {}
+
+    // Runs after each attempt, and may change its error. Returns true if the call goes on.
+    static bool continues(error&) noexcept { return false; }
+    static result<void> outcome(error why, byte_span) noexcept { return why; }
+
+    call_attempts attempts;
+};
+
+template <class Call>
+using call_result = decltype(std::declval<Call&>().outcome(error{}, byte_span{}));
+
+// A call that passes its result to `Done`.
+template <class Call, class Done, bool DeletesItself = false>
+class running_call : Call {
+public:
+    template <class... Arguments>
+    explicit running_call(Done&& done, Arguments&&... arguments)
+        : Call(std::forward<Arguments>(arguments)...), done_(std::forward<Done>(done)) {}
+
+    void start(host_base& host, duration timeout) noexcept {
+        this->finish = &complete;
+        this->attempts.start(host, *this, timeout);
+    }
+
+private:
+    static void complete(operation& self, error why, byte_span bytes) noexcept {
+        auto& call = static_cast<running_call&>(self);
+        if (call.continues(why)) return;
+        call.done_(call.outcome(why ? call.attempts.explain(why) : why, bytes));
+        if constexpr (DeletesItself) delete &call;
+    }
+
+    Done done_;
+};
+
+template <class Result>
+struct result_waiter {
+    void operator()(Result&& arrived) noexcept {
+        value.emplace(std::move(arrived));
+        ready.store(true, std::memory_order_release);
+        ready.notify_one();
+    }
+    lean_optional<Result> value;
+    std::atomic<bool> ready{false};
+};
+
+template <class Call, class... Arguments>
+call_result<Call> run_blocking(host_base& host, duration timeout, Arguments&&... arguments) {
+    if (host.calls->on_loop(host))
+        return error{errc::invalid_option, 0, node_errors.blocking_on_loop};
+    result_waiter<call_result<Call>> waiter;
+    running_call<Call, decltype(waiter)&> call(waiter, std::forward<Arguments>(arguments)...);
+    call.start(host, timeout);
+    waiter.ready.wait(false, std::memory_order_acquire);
+    return std::move(*waiter.value);
+}
+
+template <class Call, class Done, class... Arguments>
+void run_with_callback(host_base& host, duration timeout, Done& done, Arguments&&... arguments) {
+    constexpr bool accepts_result = std::invocable<Done&, call_result<Call>>;
+    static_assert(accepts_result,
+                  "raftkit: the callback must accept the result<T> that the same function returns "
+                  "when it is called without a callback");
+    if constexpr (accepts_result) {
+        (new running_call<Call, Done, true>(std::move(done), std::forward<Arguments>(arguments)...))
+            ->start(host, timeout);
+    }
+}
+
+// The awaitable form. It is defined in coroutine.hpp.
+template <class Call, class Scheduler, class... Arguments>
+class awaited_call;
+
+// The awaitable keeps `arguments` until it is awaited, so they must own their data.
+template <class Call, class Scheduler, class... Arguments>
+auto make_awaitable(host_base& host, duration timeout, Scheduler* scheduler,
+                    Arguments... arguments) {
+    using awaited = awaited_call<Call, Scheduler, Arguments...>;
+    static_assert(
+        requires { sizeof(awaited); },
+        "raftkit: async_execute() and the other async_ functions need #include "
+        "<raftkit/coroutine.hpp>");
+    return awaited(host, timeout, scheduler, std::move(arguments)...);
+}
+
+// `Argument` is the type that a forwarding reference has deduced.
+template <class Argument>
+constexpr void check_awaited_temporary() noexcept {
+#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
+    static_assert(
+        std::is_reference_v<Argument> || std::is_trivially_destructible_v<Argument>,
+        "raftkit: g++ 12 destroys a temporary struct or capturing lambda twice in a "
+        "co_await expression, so store this argument in a variable and pass the variable");
+#endif
+}
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,44 @@
+#pragma once
+// The interface through which the handle that open() returns reaches its node.
+
+#include <raftkit/node/options.hpp>
+#include <raftkit/node/status.hpp>
+#include <raftkit/port/completion_port.hpp>
+#include <raftkit/port/operation.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+struct host_base;
+// The functions that depend on the concrete node type. They operate on the `host`, the object that
+// owns a node and its event loop. impl/host.hpp defines them.
+struct host_calls {
+    void (*stop)(host_base&) noexcept;
+    void (*destroy)(host_base&) noexcept;
+    // If the event loop has exited, fails the requests that are still in the mailbox.
+    void (*reject_if_stopped)(host_base&) noexcept;
+    node_status (*status)(host_base&) noexcept;
+    const configuration* (*members)(host_base&) noexcept;  // Call this only on the event loop.
+    bool (*on_loop)(host_base&) noexcept;
+    result<void> (*reconfigure)(host_base&, const node_options& next) noexcept;
+};
+
+// The type-independent base of `host` (impl/host.hpp), the object that owns a node and its event
+// loop. replicated<Machine> points to it. Its members do not change after open().
+struct host_base {
+    // Queues `request` for the event loop, which passes it to the request_router. Thread-safe.
+    void submit(operation& request, operation::kind kind) noexcept;
+    node_status status() noexcept { return calls->status(*this); }
+    const configuration* members() noexcept { return calls->members(*this); }
+
+    const host_calls* calls;
+    mailbox* inbox = nullptr;
+    const void* machine = nullptr;  // Points to an adapted_machine<Machine>.
+    bool deduplicates = false;      // The state machine is wrapped in exactly_once.
+    bool begin_with_ignored = false;
+};
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,242 @@
+#pragma once
+// The base class of the handle that open() returns. The functions that are not templates are
+// defined in node/impl/replicated.hpp.
+
+#include <raftkit/base/detail/exchange.hpp>
+#include <raftkit/node/detail/handle/calls.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+// Distinguishes the callback of change_members() from its `force` flag. A lambda without captures
+// converts to `true`, so even one with a wrong parameter must count as a callback.
+template <class T>
+concept is_callback = std::invocable<T&, result<void>> || !std::is_constructible_v<bool, T&> ||
+                      requires { &T::operator(); };
+
+// The members of replicated<Machine> that do not depend on the type of the state machine.
+class node_handle {
+public:
+    explicit node_handle(host_base& host) noexcept : host_(&host) {}
+    node_handle(node_handle&& other) noexcept : host_(lean_exchange(other.host_, nullptr)) {}
+    node_handle& operator=(node_handle&& other) noexcept {
+        lean_swap(host_, other.host_);
+        return *this;
+    }
+    /// Calls stop() and destroys the node. Must not be called on the event loop.
+    ~node_handle() {
+        if (host_ != nullptr) host_->calls->destroy(*host_);
+    }
+
+    /// Replicates `command` as execute() does, but returns the reply as raw bytes.
+    ///
+    /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop.
+    result<std::string> call(std::string_view command, duration timeout);
+
+    /// Returns the id of the leader that this node knows, or 0 if it knows none. Thread-safe.
+    node_id leader() const { return status().leader; }
+    /// Waits until this node has recovered its state and knows a leader, and returns the leader's
+    /// id.
+    ///
+    /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop. Fails
+    /// with `not_leader` if no leader was found in time, or with `not_started` if a leader is known
+    /// but this node is still recovering.
+    result<node_id> wait_for_leader(any_duration timeout);
+
+    /// Returns the newest configuration in this node's log, which might not be committed yet. Works
+    /// on any node.
+    ///
+    /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop.
+    result<configuration> members(duration timeout);
+    /// Changes the membership by joint consensus, and waits until this node has applied the final
+    /// configuration. `next` is an edited copy of the configuration that members() returned.
+    ///
+    /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop. Fails
+    /// with `not_leader` on a follower, and with `invalid_change` if the membership has changed
+    /// since `next` was read, or if the reachable voters are not a quorum of `next`. `force` skips
+    /// the quorum check. After `outcome_unknown`, the change may still take effect. See
+    /// docs/guides/membership.md.
+    result<void> change_members(configuration next, duration timeout, bool force = false);
+    /// Adds the node `id`, which other nodes reach at the "host:port" `address`, as a learner. The
+    /// call is idempotent: it also succeeds if the node is already a learner or a voter at that
+    /// address. It waits for earlier membership changes to finish.
+    ///
+    /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop. Fails
+    /// with `not_leader` on a follower, and with `invalid_change` if the address is malformed or the
+    /// member has another address. After `outcome_unknown`, repeat the call on the leader.
+    result<void> add_learner(node_id id, std::string_view address, any_duration timeout);
+    /// Waits until the learner `id` has caught up, and makes it a voter. The call is idempotent: it
+    /// also succeeds if the node is already a voter.
+    ///
+    /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop. Fails
+    /// with `not_leader` on a follower, with `invalid_change` if the node is not a member, and with
+    /// `busy` if it has not caught up in time. After `outcome_unknown`, repeat the call.
+    result<void> promote_learner(node_id id, any_duration timeout);
+    /// Removes the voter or learner `id`, which may be this node. The call is idempotent: it also
+    /// succeeds if the node is not a member.
+    ///
+    /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop. Fails
+    /// with `not_leader` on a follower, and with `invalid_change` if the remaining reachable voters
+    /// would not be a quorum. After `outcome_unknown`, repeat the call on the leader.
+    result<void> remove_member(node_id id, any_duration timeout);
+    /// Adds `new_id` at `address` as a learner, waits until it has caught up, and then gives it the
+    /// role of `old_id`, which is removed. Repeating an interrupted call resumes the replacement.
+    ///
+    /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop. Fails
+    /// with `not_leader` on a follower, with `invalid_change` if the replacement is impossible, and
+    /// with `outcome_unknown` if it was interrupted after it had changed the configuration. See
+    /// docs/guides/membership.md.
+    result<void> replace_member(node_id old_id, node_id new_id, std::string_view address,
+                                any_duration timeout);
+    /// Raises the cluster's feature level (the library's version) and command version (the
+    /// application's version) to the highest values that all members support. The change is
+    /// irreversible.
+    ///
+    /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop. Fails
+    /// with `not_leader` on a follower, with `busy` if a member is not connected, and with
+    /// `invalid_change` if a member runs an older version. See docs/operations/upgrading.md.
+    result<void> raise_level(any_duration timeout);
+    /// Transfers leadership to the voter `to`, and waits until this node has stepped down. If `to`
+    /// is `{}`, the leader chooses the reachable voter with the most up-to-date log.
+    ///
+    /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop. Fails
+    /// with `not_leader` on a follower, with `not_member` if there is no such voter, and with
+    /// `timed_out` if the transfer does not finish in time.
+    result<void> transfer(node_id to, duration timeout);
+    /// Saves a snapshot of this node's state, waits until it is durable, and returns its id.
+    ///
+    /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop. Fails
+    /// with `busy` while the node installs a snapshot, with `timed_out`, or with the error that
+    /// prevented the snapshot from being written.
+    result<snapshot_id> snapshot(duration timeout);
+    /// Replaces all options of this node from its next event-loop iteration on. `next` is an edited
+    /// copy of open_options::node. The change is neither replicated nor stored.
+    ///
+    /// Thread-safe, and does not block. Fails with `invalid_option`, which names the option, if an
+    /// option is out of range or cannot be changed.
+    result<void> reconfigure(const node_options& next) noexcept {
+        return host_->calls->reconfigure(*host_, next);
+    }
+    /// Returns a copy of this node's status. Thread-safe.
+    node_status status() const { return host_->status(); }
+    /// Returns whether open() ignored open_options::begin_with because the data directory already
+    /// held a state. Thread-safe.
+    bool begin_with_ignored() const noexcept { return host_->begin_with_ignored; }
+    /// Stops the node. A leader first tries to transfer leadership, and the node saves a final
+    /// snapshot if its snapshot trigger policy asks for one. Both steps together take at most
+    /// `close_timeout` + `election_timeout_min`. Pending commands then fail with `outcome_unknown`,
+    /// and other pending requests with `stopped`.
+    ///
+    /// Thread-safe and idempotent. Waits until the node has stopped, except on the event loop.
+    void stop() noexcept { host_->calls->stop(*host_); }
+
+    /// Replicates `command` as execute() does, but returns the reply as raw bytes.
+    result<std::string> call(std::string_view command, chrono_duration auto timeout) {
+        return call(command, duration::from(timeout));
+    }
+    /// Calls members() with a std::chrono timeout.
+    auto members(chrono_duration auto timeout) { return members(duration::from(timeout)); }
+    /// Calls change_members() with a std::chrono timeout.
+    result<void> change_members(configuration next, chrono_duration auto timeout,
+                                bool force = false) {
+        return change_members(std::move(next), duration::from(timeout), force);
+    }
+    /// Calls transfer() with a std::chrono timeout.
+    result<void> transfer(node_id to, chrono_duration auto timeout) {
+        return transfer(to, duration::from(timeout));
+    }
+    /// Calls snapshot() with a std::chrono timeout.
+    auto snapshot(chrono_duration auto timeout) { return snapshot(duration::from(timeout)); }
+
+    // The callback and awaitable forms. The comment on `replicated` describes their rules.
+
+    /// Starts members(), and passes its result to `done`.
+    template <class Done>
+    void members(any_duration timeout, Done done) {
+        run_with_callback<members_call>(*host_, timeout, done);
+    }
+    /// Returns an awaitable that yields the result of members().
+    template <class Scheduler = void>
+    auto async_members(any_duration timeout, Scheduler* resume_on = nullptr) {
+        return make_awaitable<members_call>(*host_, timeout, resume_on);
+    }
+    /// Starts change_members(), and passes its result to `done`.
+    template <class Done>
+        requires is_callback<Done>
+    void change_members(configuration next, auto timeout, Done done, bool force = false) {
+        run_with_callback<change_members_call>(*host_, any_duration(timeout), done, std::move(next),
+                                               force);
+    }
+    /// Returns an awaitable that yields the result of change_members().
+    template <class Scheduler = void>
+    auto async_change_members(configuration next, any_duration timeout, bool force = false,
+                              Scheduler* resume_on = nullptr) {
+        return make_awaitable<change_members_call>(*host_, timeout, resume_on, std::move(next),
+                                                   force);
+    }
+    /// Starts add_learner(), and passes its result to `done`.
+    template <class Done>
+    void add_learner(node_id id, std::string_view address, any_duration timeout, Done done) {
+        run_with_callback<edit_member_call>(*host_, timeout, done, member_edit::add, id, address);
+    }
+    /// Returns an awaitable that yields the result of add_learner().
+    template <class Scheduler = void>
+    auto async_add_learner(node_id id, std::string_view address, any_duration timeout,
+                           Scheduler* resume_on = nullptr) {
+        return make_awaitable<edit_member_call>(*host_, timeout, resume_on, member_edit::add, id,
+                                                std::string(address));
+    }
+    /// Starts promote_learner(), and passes its result to `done`.
+    template <class Done>
+    void promote_learner(node_id id, any_duration timeout, Done done) {
+        run_with_callback<edit_member_call>(*host_, timeout, done, member_edit::promote, id);
+    }
+    /// Returns an awaitable that yields the result of promote_learner().
+    template <class Scheduler = void>
+    auto async_promote_learner(node_id id, any_duration timeout, Scheduler* resume_on = nullptr) {
+        return make_awaitable<edit_member_call>(*host_, timeout, resume_on, member_edit::promote,
+                                                id);
+    }
+    /// Starts remove_member(), and passes its result to `done`.
+    template <class Done>
+    void remove_member(node_id id, any_duration timeout, Done done) {
+        run_with_callback<edit_member_call>(*host_, timeout, done, member_edit::remove, id);
+    }
+    /// Returns an awaitable that yields the result of remove_member().
+    template <class Scheduler = void>
+    auto async_remove_member(node_id id, any_duration timeout, Scheduler* resume_on = nullptr) {
+        return make_awaitable<edit_member_call>(*host_, timeout, resume_on, member_edit::remove,
+                                                id);
+    }
+    /// Starts replace_member(), and passes its result to `done`.
+    template <class Done>
+    void replace_member(node_id old_id, node_id new_id, std::string_view address,
+                        any_duration timeout, Done done) {
+        run_with_callback<replace_member_call>(*host_, timeout, done, old_id, new_id, address);
+    }
+    /// Returns an awaitable that yields the result of replace_member().
+    template <class Scheduler = void>
+    auto async_replace_member(node_id old_id, node_id new_id, std::string_view address,
+                              any_duration timeout, Scheduler* resume_on = nullptr) {
+        return make_awaitable<replace_member_call>(*host_, timeout, resume_on, old_id, new_id,
+                                                   std::string(address));
+    }
+    /// Starts transfer(), and passes its result to `done`.
+    template <class Done>
+    void transfer(node_id to, any_duration timeout, Done done) {
+        run_with_callback<transfer_call>(*host_, timeout, done, to);
+    }
+    /// Returns an awaitable that yields the result of transfer().
+    template <class Scheduler = void>
+    auto async_transfer(node_id to, any_duration timeout, Scheduler* resume_on = nullptr) {
+        return make_awaitable<transfer_call>(*host_, timeout, resume_on, to);
+    }
+
+protected:
+    host_base* host_;
+};
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,217 @@
+// Tests that reads, idempotent requests and membership calls have the same results in their
+// blocking, callback and awaitable forms.
+
+#include <doctest/doctest.h>
+
+#include <raftkit/exactly_once.hpp>
+
+#include <compiled/support/group.hpp>
+
+using namespace node_tests;
+using namespace std::chrono_literals;
+
+namespace {
+
+struct counter {
+    long value = 0;
+    long apply(std::string_view text) { return value += static_cast<long>(text.size()); }
+    std::string snapshot() const { return std::to_string(value); }
+    void restore(std::string&& saved) { value = std::stol(saved); }
+};
+
+long value_of(const counter& state) { return state.value; }
+
+bool mentions(const error& why, std::string_view text) {
+    return to_string(why).find(text) != std::string::npos;
+}
+
+member_role role_in(replicated<counter>& node, u64 id) {
+    const configuration members = node.members(20s).value();
+    const member* found = members.find({id});
+    return found != nullptr ? found->role : member_role::none;
+}
+
+}  // namespace
+
+TEST_CASE("every kind of read has three forms, which wait for the node to start and elect") {
+    const group two(2);
+    auto leader = open<counter>(two.options(1)).value();
+    std::promise<result<long>> early;
+    leader.read(value_of, 20s, [&](result<long> value) { early.set_value(value); });
+    auto node = open<counter>(two.options(2)).value();
+    CHECK(early.get_future().get().value() == 0);
+    REQUIRE(leader.execute("abc", 20s));
+
+    CHECK(by_callback<long>([&](auto done) { node.read(value_of, 20s, done); }).value() == 3);
+    CHECK(by_coroutine(node.async_read(value_of, 20s)).value() == 3);
+    const auto recent = [&](auto done) { node.read_recent(value_of, 1h, 20s, done); };
+    CHECK(by_callback<long>(recent).value() == 3);
+    CHECK(by_coroutine(node.async_read_recent(value_of, 1h, 20s)).value() == 3);
+
+    leader.stop();  // Node 2 now has no quorum, so only reads that need no leader can succeed.
+    CHECK(!node.read(value_of, expiring_timeout));
+    CHECK(!by_coroutine(node.async_read(value_of, expiring_timeout)));
+    CHECK(node.read_local(value_of, 20s).value() == 3);
+    CHECK(by_callback<long>([&](auto done) { node.read_local(value_of, 20s, done); }).value() == 3);
+    CHECK(by_coroutine(node.async_read_local(value_of, 20s)).value() == 3);
+    node.stop();
+    CHECK(by_coroutine(node.async_read_local(value_of, 20s)).why().code == errc::stopped);
+
+    { const auto destroyed = std::move(node); }  // This unlocks the data directory.
+    auto restarted = open<counter>(two.options(2)).value();
+    CHECK(restarted.read_local(value_of, 20s).value() == 3);
+}
+
+TEST_CASE("a read function may be generic or mutable, and may return nothing or a move-only type") {
+    const group one(1);
+    auto node = open<counter>(one.options(1)).value();
+    REQUIRE(node.execute("ab", 20s));
+    CHECK(node.read([](auto& state) { return state.value; }, 20s).value() == 2);
+    CHECK(node.read([n = 1](counter copy) mutable { return copy.value + n++; }, 20s).value() == 3);
+    const auto boxed = [](const counter& state) { return std::make_unique<long>(state.value); };
+    CHECK(*node.read(boxed, seconds(20)).value() == 2);
+    CHECK(*by_coroutine(node.async_read(boxed, 20s)).value() == 2);
+    const auto failing = [](const counter&) { return result<int>(error{errc::not_found}); };
+    CHECK(node.read(failing, 20s).value().why().code == errc::not_found);
+    long seen = 0;
+    CHECK(by_callback<void>([&](auto done) {
+        node.read([&seen, owned = std::make_unique<long>(5)](
+                      const counter& state) { seen = state.value + *owned; },
+                  20s, done);
+    }));
+    CHECK(seen == 7);
+}
+
+TEST_CASE("a callback can start further calls, but cannot block") {
+    const group one(1);
+    auto node = open<counter>(one.options(1)).value();
+    error blocked;
+    const auto chain = [&](auto done) {
+        node.execute("abcd", 20s, [&, done](result<long>) {
+            blocked = node.read_local(value_of, 20s).why();
+            node.members(20s, [&, done](const result<configuration>& members) {
+                node.remove_member({members.value().members.size() + 1}, 20s,
+                                   [&, done](result<void>) { node.read(value_of, 20s, done); });
+            });
+        });
+    };
+    CHECK(by_callback<long>(chain).value() == 4);
+    CHECK(blocked.code == errc::invalid_option);
+}
+
+TEST_CASE("the three forms of execute_once() share one request id, and copy it") {
+    const group two(2);
+    auto node = open<exactly_once<counter>>(two.options(1)).value();
+    std::string session(any_member::key_bytes_max, 's'), command(40, 'c');
+    const once::request_key key{session, 1, 1, node.latest_until()};
+    std::promise<result<long>> first;
+    node.execute_once(key, command, 20s, [&](result<long> reply) { first.set_value(reply); });
+    auto awaitable = node.async_execute_once(key, command, 20s);
+    session.assign(session.size(), 'x');
+    command.assign(command.size(), 'x');
+    auto follower = open<exactly_once<counter>>(two.options(2)).value();
+    CHECK(first.get_future().get().value() == 40);
+    CHECK(by_coroutine(std::move(awaitable)).value() == 40);
+    session.assign(session.size(), 's');
+    CHECK(follower.execute_once(key, "", 20s).value() == 40);
+    CHECK(node.read(value_of, 20s).value() == 40);
+
+    session += "too long";
+    const once::request_key overlong{session, 1, 1, key.until};
+    CHECK(node.execute_once(overlong, "", 20s).why().code == errc::invalid_option);
+}
+
+TEST_CASE("a node joins, is promoted and is removed, and each call can be repeated") {
+    const group one(1);
+    auto leader = open<counter>(one.options(1)).value();
+    REQUIRE(leader.execute("abc", 20s));
+    const std::string address = free_address();
+
+    CHECK(mentions(leader.promote_learner({2}, 20s).why(), "node 2 is not a member"));
+    CHECK(mentions(leader.add_learner({2}, "db2", 20s).why(), "db2 is not of the form host:port"));
+    CHECK(leader.add_learner({2}, free_address(), 20s));
+    CHECK(leader.add_learner({2}, address, 20s));  // This corrects the address.
+    CHECK(role_in(leader, 2) == member_role::learner);
+    const error absent = leader.promote_learner({2}, 1s).why();
+    CHECK(absent.code == errc::busy);
+    CHECK(mentions(absent, "node 2 cannot be promoted yet"));
+
+    std::promise<result<void>> promoted;
+    leader.promote_learner({2}, 30s, [&](result<void> done) { promoted.set_value(done); });
+    auto joiner = open<counter>(one.joining(2, leader.status().cluster, address)).value();
+    CHECK(promoted.get_future().get());
+    CHECK(joiner.read(value_of, 20s).value() == 3);
+
+    const index_t unchanged = leader.members(20s).value().index;
+    CHECK(by_coroutine(leader.async_promote_learner({2}, 20s)));
+    CHECK(by_coroutine(leader.async_add_learner({2}, address, 20s)));
+    CHECK(mentions(leader.add_learner({2}, free_address(), 20s).why(), address));
+    CHECK(leader.members(20s).value().index == unchanged);
+    CHECK(role_in(leader, 2) == member_role::voter);
+    const error redirected = joiner.promote_learner({2}, 20s).why();
+    CHECK((redirected.code == errc::not_leader && redirected.detail == 1));
+
+    CHECK(by_coroutine(leader.async_remove_member({2}, 20s)));
+    CHECK(role_in(leader, 2) == member_role::none);
+    CHECK(leader.remove_member({2}, 20s));
+    CHECK(mentions(leader.remove_member({1}, 20s).why(), "at least one voter"));
+}
+
+TEST_CASE("concurrent membership calls wait for each other") {
+    const group one(1);
+    auto leader = open<counter>(one.options(1)).value();
+    std::promise<result<void>> added[4];
+    for (u64 i = 0; i < 4; ++i) {
+        leader.add_learner({i + 2}, free_address(), 30s,
+                           [&added, i](result<void> done) { added[i].set_value(done); });
+    }
+    for (auto& each : added) CHECK(each.get_future().get());
+    CHECK(by_coroutine(leader.async_members(20s)).value().members.size() == 5);
+
+    std::promise<result<void>> waiting;
+    leader.promote_learner({2}, 1h, [&](result<void> done) { waiting.set_value(done); });
+    CHECK(leader.promote_learner({3}, expiring_timeout).has_value() == false);
+    leader.stop();
+    CHECK(waiting.get_future().get().why().code == errc::stopped);
+}
+
+TEST_CASE("a leader without a quorum does not report that a member is already removed") {
+    const group two(2);
+    auto leader = open<counter>(two.options(1)).value();
+    auto follower = open<counter>(two.options(2)).value();
+    CHECK(leader.remove_member({3}, 20s));
+    follower.stop();
+    CHECK(leader.remove_member({3}, expiring_timeout).why().code == errc::timed_out);
+}
+
+TEST_CASE("change_members(), replace_member() and transfer() have callback and awaitable forms") {
+    const group one(1);
+    auto leader = open<counter>(one.options(1)).value();
+    REQUIRE(leader.execute("a", 20s));
+    const std::string address = free_address();
+    configuration next = leader.members(20s).value();
+    next.members.push_back({{3}, member_role::learner, {}, 0, free_address()});
+    CHECK(by_callback<void>([&](auto done) { leader.change_members(next, 20s, done); }));
+    CHECK(by_coroutine(leader.async_change_members(next, 20s)).why().code == errc::invalid_change);
+    const auto ignore = [](result<void>) {};  // It converts to bool, but must not mean `force`.
+    static_assert(std::is_void_v<decltype(leader.change_members(next, seconds(1), ignore))>);
+    static_assert(!std::is_void_v<decltype(leader.change_members(next, 1s, 1))>);
+
+    auto joiner = open<counter>(one.joining(2, leader.status().cluster, address)).value();
+    CHECK(by_coroutine(leader.async_replace_member({3}, {2}, address, 20s)));
+    const auto same_id = [&](auto done) { leader.replace_member({2}, {2}, address, 20s, done); };
+    CHECK(by_callback<void>(same_id).why().code == errc::invalid_change);
+    CHECK(by_coroutine(leader.async_transfer({2}, 20s)).why().code == errc::not_member);
+    REQUIRE(leader.promote_learner({2}, 20s));
+    CHECK(loop_cluster::eventually([&] {
+        (void)by_callback<void>([&](auto done) { leader.transfer({2}, 20s, done); });
+        return leader.leader() == node_id{2};
+    }));
+}
+
+TEST_CASE("join() without a cluster id is rejected") {
+    const group one(1);
+    const auto node = open<counter>(one.joining(2, 0, free_address()));
+    CHECK(node.why().code == errc::invalid_option);
+    CHECK(mentions(node.why(), "neither a list of members nor a cluster id"));
+}

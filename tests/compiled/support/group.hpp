@@ -1,0 +1,74 @@
+#pragma once
+// Helpers for the tests of the handle that open() returns.
+
+#include <future>
+
+#include <raftkit/coroutine.hpp>
+
+#include <node/support/loop_cluster.hpp>
+
+namespace node_tests {
+
+/// The options of `count` nodes. Node 1 wins the election and remains the leader.
+class group {
+public:
+    explicit group(u64 count) {
+        small_.segment_bytes = 1u << 20;
+        shared_.storage = &small_;
+        shared_.log = false;
+        shared_.node.heartbeat_interval = milliseconds(50);
+        for (u64 id = 1; id <= count; ++id) shared_.member(id, free_address());
+    }
+    open_options options(u64 id) const {
+        open_options made = shared_;
+        made.self(id).data_in(files_.path + "/" + std::to_string(id));
+        prefer_node_1(made.node);
+        return made;
+    }
+    /// Returns the options of a further node, which joins `cluster` and listens on `address`.
+    open_options joining(u64 id, u64 cluster, std::string_view address) const {
+        open_options made = options(id);
+        made.addresses.clear();
+        return made.join(cluster, address);
+    }
+
+private:
+    directory files_;
+    wal_options small_;
+    open_options shared_;
+};
+
+/// A coroutine that starts at once and that nothing waits for.
+struct detached {
+    struct promise_type {
+        detached get_return_object() { return {}; }
+        std::suspend_never initial_suspend() { return {}; }
+        std::suspend_never final_suspend() noexcept { return {}; }
+        void return_void() {}
+        void unhandled_exception() { std::abort(); }
+    };
+};
+
+/// Calls `start(done)`, and returns the result that the callback `done` receives.
+template <class T, class Start>
+result<T> by_callback(Start start) {
+    auto promise = std::make_shared<std::promise<result<T>>>();
+    start([promise](result<T> outcome) { promise->set_value(std::move(outcome)); });
+    return promise->get_future().get();
+}
+
+template <class Awaitable, class Result>
+detached await_into(Awaitable awaitable, std::promise<Result> promise) {
+    promise.set_value(co_await awaitable);
+}
+
+/// Awaits `awaitable` in a coroutine, and returns its result.
+template <class Awaitable>
+auto by_coroutine(Awaitable awaitable) {
+    std::promise<decltype(awaitable.await_resume())> promise;
+    auto future = promise.get_future();
+    await_into(std::move(awaitable), std::move(promise));
+    return future.get();
+}
+
+}  // namespace node_tests
