@@ -38,6 +38,23 @@ if(CURL_FOUND)
     set_property(TEST adapters/s3_client APPEND PROPERTY LABELS extended)  # It needs Node.js.
 endif()
 
+find_package(Protobuf QUIET)
+if(Protobuf_FOUND AND Protobuf_PROTOC_EXECUTABLE)
+    set(generated "${CMAKE_CURRENT_BINARY_DIR}/protobuf")
+    file(MAKE_DIRECTORY "${generated}")
+    add_custom_command(OUTPUT "${generated}/protobuf_test.pb.cc" "${generated}/protobuf_test.pb.h"
+        COMMAND "${Protobuf_PROTOC_EXECUTABLE}" "--cpp_out=${generated}" protobuf_test.proto
+        WORKING_DIRECTORY "${CMAKE_CURRENT_LIST_DIR}"
+        DEPENDS "${CMAKE_CURRENT_LIST_DIR}/protobuf_test.proto")
+    set_source_files_properties("${generated}/protobuf_test.pb.cc" PROPERTIES COMPILE_OPTIONS -w)
+    raftkit_test_program(protobuf adapters "${CMAKE_CURRENT_LIST_DIR}/protobuf_test.cpp")
+    target_sources(raftkit_protobuf_tests PRIVATE "${generated}/protobuf_test.pb.cc")
+    target_include_directories(raftkit_protobuf_tests SYSTEM PRIVATE "${generated}")
+    target_link_libraries(raftkit_protobuf_tests PRIVATE protobuf::libprotobuf)
+else()
+    raftkit_adapter_not_tested(protobuf "libprotobuf-dev protobuf-compiler")
+endif()
+
 # The remaining tests run whole nodes, in precompiled mode.
 if(OPENSSL_FOUND)
     raftkit_test_program(tls_open "adapters;threads" "${CMAKE_CURRENT_LIST_DIR}/tls_open_test.cpp")

@@ -154,6 +154,10 @@ def run(unit: Unit, reported_headers: list[str], thorough: bool) -> str:
     with tempfile.TemporaryDirectory() as directory:
         source = Path(directory, "unit.cpp")
         source.write_text("".join(line.text + "\n" for line in lines))
+        for path in unit.paths:
+            if (schema := Path(path).with_suffix(".proto")).exists():  # The source includes the generated header.
+                subprocess.run(["protoc", f"-I{schema.parent}", f"--cpp_out={directory}", schema], check=True)
+                flags += ["-isystem", directory]
         done = subprocess.run([PROGRAM, *options, str(source), "--", *flags], capture_output=True, text=True)
     if done.returncode == 0:
         return ""

@@ -26,6 +26,13 @@ inline constexpr struct serialization_error_group : error_group {
         "the struct before byte # has more fields than this version knows"};
     cause wrong_length{"typed/binary: wrong length",
         "the array before byte # has a different length than in this version"};
+    message huge_message{"typed/protobuf: too large",
+        "a protobuf message has # bytes, but must be smaller than 2 GiB",
+        "Write the snapshot in several sections, or use typed::binary"};
+    cause invalid_message{"typed/protobuf: invalid message",
+        "a protobuf message is malformed or lacks a required field"};
+    cause unknown_message_field{"typed/protobuf: unknown field",
+        "a protobuf message has a field or an enum value that this version does not know"};
 } serialization_errors;
 // clang-format on
 
