@@ -1,8 +1,8 @@
 # One executable per layer, built from tests/<layer>/**/*_test.cpp, and one CTest test per file, so that a
 # failure names its header. tests/*_test.cpp check the project as a whole. To add a test, add a file.
 
-set(layers base core io port concepts policy storage snapshot transport session node testing paper
-    compat)
+set(layers base core io port concepts policy storage snapshot transport session node typed testing
+    paper compat)
 # tests/run.sh builds raftkit_main_tests and leaves the labels `extended`, `examples`, `packaging` and
 # `compile_fail` to CI.
 add_custom_target(raftkit_main_tests)

@@ -36,15 +36,20 @@ inline std::string_view layer_of(std::string_view path) {
 }
 
 // base <- {core io} <- port <- concepts <- {policy storage snapshot transport session} <- node <-
-// testing
+// typed <- {testing adapters}
 inline const std::map<std::string_view, std::set<std::string_view>>& layers_below() {
     using layers = std::set<std::string_view>;
     static const layers common = {"base", "core", "io", "port", "concepts"};
     static const layers under_node = {"base",   "core",    "io",       "port",      "concepts",
                                       "policy", "storage", "snapshot", "transport", "session"};
-    static const layers under_testing = [] {
+    static const layers under_typed = [] {
         layers all = under_node;
         all.insert("node");
+        return all;
+    }();
+    static const layers under_testing = [] {
+        layers all = under_typed;
+        all.insert("typed");
         return all;
     }();
     static const std::map<std::string_view, layers> below = {
@@ -59,6 +64,7 @@ inline const std::map<std::string_view, std::set<std::string_view>>& layers_belo
         {"transport", common},
         {"session", common},
         {"node", under_node},
+        {"typed", under_typed},
         {"testing", under_testing},
         {"adapters", under_testing},
     };

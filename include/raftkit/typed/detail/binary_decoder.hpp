@@ -231,7 +231,7 @@ private:
         if constexpr (added_in<Field> != 0) {
             field.reset();
             if (position > count) return true;
-            if (!take<std::optional<typename Field::value_type>>(field)) return false;
+            if (!take(field.as_optional())) return false;
             return field.has_value() || position < count ||
                    fail(serialization_errors.not_canonical);
         } else {
