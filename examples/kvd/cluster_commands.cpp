@@ -21,10 +21,11 @@ std::int64_t port_number(const member_info& of) {
 }
 
 void slots(session& self, raftkit::node_id leader) {
-    if (leader && !self.address_of(leader).known())
+    // A client that receives an empty slot table has no node left that could redirect it.
+    if (!leader) return self.answer().error("CLUSTERDOWN no leader elected");
+    if (!self.address_of(leader).known())
         return self.answer().error("CLUSTERDOWN " + unknown_address(self.host(), leader));
     reply_writer reply = self.answer();
-    if (!leader) return reply.array(0);
     const std::vector<member_info> all = reachable_members(self);  // clients read from any of them
     reply.array(1);
     reply.array(2 + all.size());

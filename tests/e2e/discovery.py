@@ -154,6 +154,16 @@ def test_dead_member():
         wait_until(lambda: other.ask("SENTINEL", "CKQUORUM", "kvd").startswith("NOQUORUM 1 usable"), "NOQUORUM")
 
 
+def test_slots_without_leader():
+    """a node that knows no leader rejects CLUSTER SLOTS, so that clients keep the slot table that they have"""
+    with Cluster() as cluster:
+        leader, (dead, survivor) = cluster.leader(), cluster.followers()
+        dead.kill()
+        leader.kill()
+        wait_until(lambda: survivor.raft()["leader_id"] == 0, "the survivor to notice")
+        assert survivor.ask("CLUSTER", "SLOTS") == "CLUSTERDOWN no leader elected"
+
+
 def test_dashboards():
     """what redis-cli --stat and dashboards read is there, and moves"""
     begun = time.monotonic()
