@@ -90,6 +90,19 @@ TEST_CASE("a slow or failed snapshot transfer is logged by both the sender and t
           "disk\nwords[1] snapshot sent index=51 to=4\n");
 }
 
+TEST_CASE("a snapshot that a joining node cannot take yet is not logged as a problem") {
+    const stderr_capture errors;
+    const snapshot_failed too_early{.why = {errc::not_member, 0, "core.basis_at", 9}};
+    log_lines quiet = of_node(4, log_lines::level::problems);
+    tell(quiet, too_early);
+    CHECK(new_log_lines(errors) == "");
+    log_lines verbose = of_node(4);
+    tell(verbose, too_early);
+    CHECK(new_log_lines(errors) ==
+          "words[4] snapshot skipped: this node is joining the cluster and has not yet applied a "
+          "membership entry. No action is needed\n");
+}
+
 TEST_CASE("a corruption line shows an offset only if one is known") {
     const stderr_capture errors;
     log_lines log = of_node(1);

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstring>
+#include <string_view>
 #include <utility>
 
 #include <raftkit/base/error_text.hpp>
@@ -80,6 +81,13 @@ RAFTKIT_INLINE void log_lines::on(const snapshot_progress& now) noexcept {
              log_text::n(now.bytes_total), log_text::in_seconds(now.took));
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_failed& now) noexcept {
+    if (now.use == bulk_use::save && now.why.code == errc::not_member &&
+        std::string_view(now.why.where) == "core.basis_at") {
+        return log_line(
+            level::all, log_text::key_of('s', 0, now.why.where),
+            "snapshot skipped: this node is joining the cluster and has not yet applied a "
+            "membership entry. No action is needed");
+    }
     const bool cancelled = now.why.code == errc::cancelled;
     char with[100] = "";
     if (now.peer && now.use == bulk_use::send) {
