@@ -140,6 +140,7 @@ Commands:
 Options:
   --key-file FILE   encrypt and decrypt the bucket's contents with the keys in FILE, which has
                     one ID:HEX line per key (default: no encryption)
+  -h, --help        print this help
 
 Environment variables for S3:
   AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
@@ -196,6 +197,9 @@ std::optional<command_line> command_line_of(const words& all) {
 }  // namespace backup
 
 int main(int count, char** values) {
+    for (const std::string& word : backup::words(values + 1, values + count)) {
+        if (word == "--help" || word == "-h") return std::fputs(backup::usage, stdout), 0;
+    }
     const auto line = backup::command_line_of({values + 1, values + count});
     if (!line) return std::fputs(backup::usage, stderr), 2;
     const auto keys = line->key_file ? backup::keys::from_file(*line->key_file) : backup::keys();

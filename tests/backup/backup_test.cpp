@@ -57,6 +57,15 @@ TEST_CASE("a bucket that takes nothing is told once") {
     CHECK(said.find('\n') == said.size() - 1);
 }
 
+TEST_CASE("--help prints the usage to standard output and exits with 0") {
+    shell here;
+    for (const char* words : {"--help", "-h", "serve bucket one --help"}) {
+        CHECK(here.run(std::string("backup ") + words + " 2>/dev/null").starts_with("usage: "));
+        CHECK(here.status == 0);
+    }
+    CHECK(here.run("ls").empty());
+}
+
 TEST_CASE("words that mean nothing are refused, and so are days that never were") {
     shell here;
     for (const char* words : {"serve bucket one two three", "list bucket one",
