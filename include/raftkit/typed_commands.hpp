@@ -9,7 +9,7 @@
 //       totals snapshot() const;
 //       void restore(totals&&);
 //   };
-//   result<long> sum = node->execute(add{2}, 5s);
+//   result<long> add_two(replicated<counter>& node) { return node.execute(add{2}, 5s); }
 //
 // See docs/guides/services.md, and docs/reference/serialization.md for the format.
 

@@ -1,8 +1,8 @@
 #pragma once
 // Callbacks that observe a node that open() started:
 //
-//   auto applied = node->watch([](const watch::event<locks>& event) { ... });
-//   auto leading = node->on_leadership([](watch::leadership now) { ... });
+//   auto applied = node->watch([](const watch::event<words>& e) { std::cout << e.command; });
+//   auto leading = node->on_leadership([](watch::leadership now) { std::cout << now.term.value; });
 //
 // All callbacks of a node run on its event loop, one at a time and in the order of their events.
 // They may submit commands without waiting, but must not block or throw. See
@@ -108,8 +108,8 @@ private:
 namespace detail {
 
 // Connects `Callback` to a node whose state machine is `Machine`, which may be an exactly_once.
-template <class Machine, class Callback>
-class subscriber : public shared_listener {
+template <class Machine, std::move_constructible Callback>
+class subscriber<Machine, Callback> : public shared_listener {
     using event = watch::event<application_machine<Machine>>;
 
 public:
@@ -129,6 +129,14 @@ public:
         };
         return watch::subscription(submit(host, created));
     }
+    static initial_watch watch_from_start(Callback callback) {
+        const auto attach = [](host_base& host, const void* stored) {
+            start_watch(host, *static_cast<const Callback*>(stored));
+        };
+        return {attach, std::make_shared<Callback>(std::move(callback)), &type_tag<Machine>};
+    }
+
+private:
     static std::shared_ptr<shared_listener> start_watch(host_base& host, Callback callback) {
         static_assert(std::invocable<Callback&, const event&>,
                       "raftkit: the callback of watch() must accept a `const "
@@ -145,8 +153,6 @@ public:
         };
         return submit(host, created);
     }
-
-private:
     static std::shared_ptr<shared_listener> submit(host_base& host,
                                                    std::shared_ptr<shared_listener> created) {
         created->self = created;
@@ -160,9 +166,9 @@ private:
     const application_machine<Machine>& state() const noexcept {
         return unwrap_machine<application_machine<Machine>>(adapted_);
     }
-    void deliver(const auto& what) noexcept {
+    void deliver(const auto& argument) noexcept {
         const std::scoped_lock lock(running);
-        if (!cancel_asked.load(std::memory_order_relaxed)) callback_(what);
+        if (!cancel_asked.load(std::memory_order_relaxed)) callback_(argument);
     }
     // Omits the entries that did not reach the application's state machine.
     void deliver_entry(const entry_view& entry, byte_span reply, bool replay) noexcept {

@@ -46,7 +46,10 @@
 #include <raftkit/testing/sim/core_member.hpp>
 #include <raftkit/testing/trace/checker.hpp>
 #include <raftkit/testing/trace/witness.hpp>
+#include <raftkit/timers.hpp>
 #include <raftkit/transport/tcp_transport.hpp>
+#include <raftkit/typed_commands.hpp>
+#include <raftkit/watch.hpp>
 #include <support/paper_cipher.hpp>
 
 #if __has_include(<curl/curl.h>)
@@ -80,6 +83,25 @@ using simple_machines::words;
 
 void errors(const result<replicated<words>>& node) {
 #include <example/include/raftkit/base/error_text.hpp>
+}
+
+struct alarm_clock : words {
+#include <example/include/raftkit/timers.hpp>
+};
+static_assert(state_machine<timers::adapter<alarm_clock>>);
+
+namespace typed_machines {
+using namespace std::chrono_literals;
+struct add {
+    long amount;
+};
+struct reset {};
+struct totals {};
+#include <example/include/raftkit/typed_commands.hpp>
+}  // namespace typed_machines
+
+void watches(result<replicated<words>>& node) {
+#include <example/include/raftkit/watch.hpp>
 }
 
 void lends(const open_options& options, std::string text) {

@@ -72,6 +72,8 @@ public:
         first_start_.to = log;
         if (first_start_.begin(node_.status(), options.directory))
             loop_.on_turn_end(&log_first_start, this);
+        if (const initial_watch& watcher = options.watcher; watcher.attach != nullptr)
+            watcher.attach(*this, watcher.callback.get());
         return loop_.start();
     }
 
@@ -123,6 +125,7 @@ result<host_base*> open_typed(open_options& options, Machine& machine, Policies&
         static_assert(diagnose_open<Policies>::checked);
         using adapted = adapted_machine<Machine>;
         using node_type = node<wal, Transport, adapted, open_store<adapted>, Policies>;
+        if (const error why = options.watcher.check_type<Machine>()) return why;
         list_members(options);
         auto opened = make_owned<host<node_type>>(options, machine, policies, setup...);
         opened->machine = &opened->node().machine();

@@ -45,6 +45,7 @@ template <class Machine, class Policies>
 result<host_base*> open_host(open_options& options, Machine& machine, Policies& policies) {
     using adapted = adapted_machine<Machine>;
     if constexpr (state_machine<Machine>) static_assert(diagnose_state_machine<Machine>::checked);
+    if (const error why = options.watcher.check_type<Machine>()) return why;
     erased_machine erased{erased_ptr(new adapted(std::move(machine))), &machine_calls_of<adapted>};
     if constexpr (std::is_same_v<Policies, default_policies>) {
         return open_erased(options, std::move(erased), policies);

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/node/detail/handle/initial_watch.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/policy/observe/log_lines.hpp>
 #include <raftkit/policy/with.hpp>
@@ -50,6 +51,8 @@ struct open_options {
     /// The options of the TCP transport, or null for the defaults. They are read while open() runs.
     /// `listen`, `addresses` and the size limits in `node` override the corresponding TCP options.
     const tcp_options* transport = nullptr;
+    /// The callback that watch() has set, if any.
+    detail::initial_watch watcher{};
 
     /// Sets the id of this node, which must not be 0.
     open_options& self(u64 id) noexcept;
@@ -62,6 +65,15 @@ struct open_options {
     open_options& join(u64 cluster, std::string_view address);
     /// Sets `directory`.
     open_options& data_in(std::string_view path);
+    /// Registers `callback` as replicated::watch() does, but before the node starts, so that it
+    /// also sees the restored snapshot and the replayed log. It stays registered until the node
+    /// stops, and may run before open() returns. `Machine` must be the type that is passed to
+    /// open(). A second call replaces the first. Requires <raftkit/watch.hpp>.
+    template <class Machine, class Callback>
+    open_options& watch(Callback callback) {
+        watcher = detail::subscriber<Machine, Callback>::watch_from_start(std::move(callback));
+        return *this;
+    }
     /// Returns a value for open() that combines a copy of these options with the given policies.
     /// Each argument replaces the default policy of its kind (policy/with.hpp). The node still logs
     /// to standard error unless one argument is an observer.

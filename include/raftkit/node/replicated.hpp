@@ -4,7 +4,8 @@
 //   replicated::execute ─▶ command_call ─▶ host_base::submit ─▶ mailbox ─▶ request_router
 //   result ◀────────────── running_call ◀─ operation::finish, after the command is applied
 //
-// node/detail/handle/node_handle.hpp declares the functions that do not depend on the state machine.
+// node/detail/handle/node_handle.hpp declares the functions that do not depend on the state
+// machine.
 
 #include <concepts>
 #include <memory>
@@ -13,6 +14,7 @@
 #include <utility>
 
 #include <raftkit/io/clock.hpp>
+#include <raftkit/node/detail/handle/initial_watch.hpp>
 #include <raftkit/node/detail/handle/node_handle.hpp>
 #include <raftkit/node/detail/requests/reply.hpp>
 #include <raftkit/node/waited.hpp>
@@ -65,8 +67,8 @@ public:
                                                                              command);
         }
     }
-    /// Starts execute(), and passes its result to `done`. Commands that one thread submits enter the
-    /// log in the order of the calls.
+    /// Starts execute(), and passes its result to `done`. Commands that one thread submits enter
+    /// the log in the order of the calls.
     template <class Done>
     void execute(std::string_view command, detail::any_duration timeout, Done done) {
         detail::run_with_callback<detail::command_call<copied_text>>(*host_, timeout, done,
@@ -220,6 +222,27 @@ public:
         detail::check_awaited_temporary<F>();
         return detail::make_awaitable<read_call<std::decay_t<F>>>(
             *host_, timeout, resume_on, std::forward<F>(f), &user_machine(), local, duration{});
+    }
+
+    /// Calls `callback(const watch::event<Machine>&)` after each command and each timer that this
+    /// node applies from now on. The first event has the cause `skipped` and shows the current
+    /// state, unless nothing has been applied yet. Requires <raftkit/watch.hpp>.
+    ///
+    /// Thread-safe, and does not block. The callback runs on the event loop until the returned
+    /// watch::subscription is destroyed. It must not block or throw.
+    template <class Callback>
+    [[nodiscard]] auto watch(Callback callback) {
+        return detail::subscriber<Machine, Callback>::watch_entries(*host_, std::move(callback));
+    }
+    /// Calls `callback(watch::leadership)` whenever this node gains or loses leadership, starting
+    /// with a gain, which is reported at once if the node already leads. Requires
+    /// <raftkit/watch.hpp>.
+    ///
+    /// Thread-safe, and does not block. The callback runs on the event loop until the returned
+    /// watch::subscription is destroyed. It may submit commands, but must not block or throw.
+    template <class Callback>
+    [[nodiscard]] auto on_leadership(Callback callback) {
+        return detail::subscriber<Machine, Callback>::watch_leadership(*host_, std::move(callback));
     }
 
 private:

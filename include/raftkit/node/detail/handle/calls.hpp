@@ -142,7 +142,8 @@ constexpr void diagnose_read() noexcept {
     }
 }
 
-// `F` is a reference in the blocking form. `first` is read_anywhere, or read_stale for a local read.
+// `F` is a reference in the blocking form. `first` is read_anywhere, or read_stale for a local
+// read.
 template <class F, class Machine>
 class read_call : public basic_call<any_member::read> {
 public:

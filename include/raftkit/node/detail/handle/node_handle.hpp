@@ -63,8 +63,8 @@ public:
     /// address. It waits for earlier membership changes to finish.
     ///
     /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop. Fails
-    /// with `not_leader` on a follower, and with `invalid_change` if the address is malformed or the
-    /// member has another address. After `outcome_unknown`, repeat the call on the leader.
+    /// with `not_leader` on a follower, and with `invalid_change` if the address is malformed or
+    /// the member has another address. After `outcome_unknown`, repeat the call on the leader.
     result<void> add_learner(node_id id, std::string_view address, any_duration timeout);
     /// Waits until the learner `id` has caught up, and makes it a voter. The call is idempotent: it
     /// also succeeds if the node is already a voter.
