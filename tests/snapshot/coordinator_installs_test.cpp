@@ -138,9 +138,7 @@ TEST_CASE("an install that comes during the capture drops the image") {
     at.request(asked);
     REQUIRE(at.it.install_began(clash_verdict::cancel_save, at.out));
     at.out.clear();
-    at.captured(10);
-    CHECK(count<order::drop_image>(at.out) == 1);
-    CHECK(count<order::start_save>(at.out) == 0);
+    CHECK_FALSE(at.captured(10));
     CHECK(at.it.phase() == save_phase::idle);
     at.out.clear();
     at.it.install_ended(false, at.now, at.out);

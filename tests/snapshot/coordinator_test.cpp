@@ -17,14 +17,14 @@ TEST_CASE("a request captures, saves and ends with the id of the durable snapsho
     CHECK(at.wanted.meta.id.at == log_id{{42}, {3}});
     CHECK(at.wanted.meta.members == three_voters());
     CHECK(at.wanted.created_at_unix_ms == 1234);
-    CHECK(std::string(all<order::start_save>(at.out)[0].cause) == "request");
+    CHECK(std::string(at.it.cause()) == "request");
     CHECK(at.it.may_publish());
     CHECK(at.it.phase() == save_phase::publishing);
     CHECK(count<order::finish_ticket>(at.out) == 0);  // never before it is durable
-    CHECK(count<order::report_published>(at.out) == 0);
+    CHECK(at.it.counts().saved == 0);
     CHECK_FALSE(at.out.next.compact.asked());  // known bugs 43, 44, 45
     at.save_done();
-    CHECK(count<order::report_published>(at.out) == 1);
+    CHECK(at.it.counts().saved == 1);
     CHECK(at.out.next.compact.asked());
     CHECK(at.out.next.retention);
     CHECK(at.answers() == std::vector<told>{{&asked, errc::ok, 42, false}});
@@ -144,7 +144,7 @@ TEST_CASE("a trigger begins a save only where one makes sense") {
     REQUIRE(at.it.asks_trigger(at.now));
     at.it.due("entries", at.now, at.out);
     at.captured(31);
-    CHECK(std::string(all<order::start_save>(at.out)[0].cause) == "entries");
+    CHECK(std::string(at.it.cause()) == "entries");
     CHECK_FALSE(at.it.asks_trigger(at.now));
     at.out.clear();
     at.save_done();
@@ -170,7 +170,7 @@ TEST_CASE("a failed save gives its error to who shared it and to nobody else") {
     at.request(b);
     at.out.clear();
     at.save_fails(errc::no_space);
-    CHECK(count<order::report_published>(at.out) == 0);
+    CHECK(at.it.counts().saved == 0);
     CHECK_FALSE(at.out.next.compact.asked());  // known bug 43
     CHECK(count<order::save_failed>(at.out) == 1);
     CHECK(count<order::capture>(at.out) == 1);  // b does not wait for a back-off
@@ -242,15 +242,12 @@ TEST_CASE("an image above what is applied is refused, one below the newest is no
     snapshot_ticket asked;
     at.request(asked);
     at.out.clear();
-    at.captured(31);
-    CHECK(count<order::drop_image>(at.out) == 1);
+    CHECK_FALSE(at.captured(31));
     CHECK(at.answers() == std::vector<told>{{&asked, errc::not_applied, 0, false}});
     for (const u64 index : {20u, 19u}) {
         at.request(asked);
         at.out.clear();
-        at.captured(index);
-        CHECK(count<order::drop_image>(at.out) == 1);
-        CHECK(count<order::start_save>(at.out) == 0);
+        CHECK_FALSE(at.captured(index));
         CHECK(at.answers() == std::vector<told>{{&asked, errc::ok, 20, true}});
         CHECK(at.it.quiet());
     }
@@ -272,8 +269,9 @@ TEST_CASE("ids count up from the highest listed and differ from node to node") {
         each->serving(true);
         each->applied({1});
         each->due("test", at.now, out);
-        each->captured(snapshot_basis{{{1}, {1}}, {}}, 0, at.now, out);
-        CHECK((all<order::start_save>(out)[0].manifest.meta.id.nonce & 0xffff'ffff) != mine);
+        const auto manifest = each->captured(snapshot_basis{{{1}, {1}}, {}}, 0, at.now, out);
+        REQUIRE(manifest);
+        CHECK((manifest->meta.id.nonce & 0xffff'ffff) != mine);
     }
 }
 
@@ -285,7 +283,7 @@ TEST_CASE("a listing that is unknown after a save lets nothing go, but the snaps
     REQUIRE(at.it.may_publish());
     at.out.clear();
     at.it.saved({}, &at.wanted, nullptr, at.now, at.out);
-    CHECK(count<order::report_published>(at.out) == 1);
+    CHECK(at.it.counts().saved == 1);
     CHECK_FALSE(at.out.next.compact.asked());
     CHECK_FALSE(at.out.next.retention);
     CHECK(at.it.kept().size() == 1);

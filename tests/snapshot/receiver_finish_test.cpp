@@ -102,11 +102,10 @@ TEST_CASE("a cancellation at every step leaves nothing behind") {
         }
         steps = of.it.phase() == install_phase::restoring ? done : stop + 1;
         const bool stored = of.it.phase() == install_phase::restoring;
-        of.it.cancel(id_of(20), of.commit, of.out);
+        CHECK(of.it.cancel(id_of(20), of.commit, of.out) == stored);
         of.work_off();
         CHECK(of.failures().empty());  // the core knows
         CHECK(of.ended == 1);
-        CHECK(of.told<order::cancel_restore>() == (stored ? 1 : 0));
         // Stored, unmarked and ahead of the log it would look like a log that lost its end.
         CHECK(of.told<order::remove_snapshot>() == (stored ? 1 : 0));
         CHECK(of.listed() == (stored ? 1 : 0));
@@ -141,9 +140,8 @@ TEST_CASE("a snapshot that the commit index passed stays as an ordinary one") {
         of.fetch();
         if (!at_once) {
             of.it.restore_ended({}, of.out);
-            of.it.cancel(id_of(20), {25}, of.out);
+            CHECK(of.it.cancel(id_of(20), {25}, of.out));
             of.obey();
-            CHECK(of.told<order::cancel_restore>() == 1);
         }
         CHECK(of.told<order::remove_snapshot>() == 0);
         CHECK(of.told<order::settle_snapshot>() == 0);
@@ -173,7 +171,7 @@ TEST_CASE("a cancellation that comes while publish runs takes the snapshot away 
     of.it.stepped(job, of.now, of.out);
     of.work_off();
     CHECK(of.told<order::remove_snapshot>() == 1);
-    CHECK(of.told<order::report_received>() == 0);
+    CHECK(of.received == 0);
     of.check_no_trace();
 }
 

@@ -22,12 +22,11 @@ TEST_CASE(
     CHECK(stored.meta.digest == of.offered.meta.digest);
     CHECK(of.published == 1);
     CHECK(of.restores == 1);
-    CHECK(of.told<order::report_filled>() == 0);
     CHECK(of.pins.pinned(id_of(20)));  // known bug 64
 
     of.it.restore_ended({}, of.out);
     of.obey();
-    CHECK(of.told<order::report_filled>() == 1);
+    CHECK(of.it.phase() == install_phase::filled);
     of.it.committed(id_of(20));
     of.it.log_reached({19}, of.out);
     of.obey();
@@ -234,7 +233,7 @@ TEST_CASE("a snapshot whose bytes are not what its manifest says is never publis
     of.give(0, 0, text_of(64, 'b'));  // right place, right length, wrong bytes
     of.fetch();
     CHECK(of.failures() == failed{install_status::corrupt});
-    CHECK(of.told<order::report_received>() == 0);
+    CHECK(of.received == 0);
     CHECK(of.listed() == 0);
     of.check_no_trace();
     of.wants();
@@ -280,7 +279,7 @@ TEST_CASE("what is stored here under this very id is not fetched again") {
     of.offer();
     CHECK(of.fetch() == 0);
     CHECK(of.it.phase() == install_phase::restoring);
-    CHECK(of.told<order::report_received>() == 1);
+    CHECK(of.received == 2);
     CHECK(of.published == 1);  // by the first one
 }
 

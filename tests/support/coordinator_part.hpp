@@ -28,7 +28,7 @@ struct node_part {
     coordinator it;
     snapshot_actions out;
     instant now{seconds(100).ns};
-    snapshot_manifest wanted;  // of the last start_save
+    snapshot_manifest wanted;  // The manifest of the last save that was started.
 
     explicit node_part(snapshot_options chosen = {}, std::vector<u64> stored = {})
         : options(chosen), it(install, options, identity{7, 1, {2}, 99}) {
@@ -51,10 +51,12 @@ struct node_part {
         out.clear();
         return found;
     }
-    void captured(u64 index) {
-        it.captured(snapshot_basis{{{index}, {3}}, three_voters()}, 1234, now, out);
-        const auto started = all<order::start_save>(out);
-        if (!started.empty()) wanted = started.back().manifest;
+    // Returns true if the coordinator wants the image to be saved.
+    bool captured(u64 index) {
+        const auto manifest =
+            it.captured(snapshot_basis{{{index}, {3}}, three_voters()}, 1234, now, out);
+        if (manifest) wanted = *manifest;
+        return manifest.has_value();
     }
     void save_done() {
         REQUIRE(it.may_publish());

@@ -38,7 +38,7 @@ struct follower_on {
     instant now{seconds(100).ns};
     std::vector<work_job*> asked;
     bool lets_install = true, lets_restore = true;
-    u32 published = 0, restores = 0, ended = 0;  // installs
+    u32 received = 0, published = 0, restores = 0, ended = 0;  // installs
     index_t commit{5};
     memory_snapshots leader;
     snapshot_manifest offered;
@@ -82,16 +82,18 @@ struct follower_on {
     // The driver: what can be answered at once is; jobs are collected, and what the tests look at
     // stays.
     void obey() {
+        if (it.phase() == install_phase::deciding) {
+            ++received;
+            if (const snapshot_manifest* stored = it.published()) {
+                kept.insert(*stored, now);
+                ++published;
+            }
+            restores += it.core_decided(lets_restore, out) ? 1 : 0;
+        }
         auto orders = std::exchange(out.orders, {});
         for (snapshot_order& each : orders) {
             if (const auto* run = each.get_if<order::run_job>()) {
                 asked.push_back(run->job);
-            } else if (const auto* stored = each.get_if<order::report_received>()) {
-                if (stored->published) kept.insert(stored->manifest, now);
-                published += stored->published ? 1 : 0;
-                seen.push_back(std::move(each));
-                restores += it.core_decided(lets_restore, out) ? 1 : 0;
-                obey();
             } else {
                 seen.push_back(std::move(each));
             }

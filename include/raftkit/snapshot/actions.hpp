@@ -8,8 +8,10 @@
 // manager also calls advance() no later than deadline(), and stepped() after each step of a job for
 // which owns() is true.
 //
-// An order is an action that affects a job, the store, the state machine, the core or a client.
-// snapshot_manager::execute_order() dispatches each order to the function that handles it.
+// An order is an effect on a job, the store, the state machine, the core or a client that many of a
+// controller's inputs can cause. snapshot_manager::execute_order() dispatches each order to the
+// function that handles it. The result of one particular call is not an order: the caller reads it
+// from the return value or from the controller's phase.
 
 #include <algorithm>
 #include <optional>
@@ -49,18 +51,9 @@ struct expedite_job {
 /// Captures an image of the state machine between two batches of commands. coordinator::captured()
 /// receives the result.
 struct capture {};
-/// Destroys the captured image on the work executor.
-struct drop_image {};
-/// Starts a save_job for the captured image.
-struct start_save {
-    snapshot_manifest manifest;
-    const char* cause;
-};
 /// Cancels a save, whether its save_job is running or it is still waiting for the quota to admit
 /// it. A capture that is already queued still runs.
 struct cancel_save {};
-/// Cancels the restore_job, which destroys its writer on the work executor.
-struct cancel_restore {};
 
 // ---- The store ----
 
@@ -83,20 +76,6 @@ struct forget_staged {};
 
 // ---- The core ----
 
-/// This node has published a snapshot of its own.
-struct report_published {
-    snapshot_meta meta;
-};
-/// Tells the core that the leader's snapshot is in the store. receiver::core_decided() receives the
-/// core's answer, which says whether the snapshot is still needed.
-struct report_received {
-    snapshot_manifest manifest;
-    bool published;  ///< False if the store had the snapshot before this install.
-};
-/// Tells the core that the state machine's restore writer has received the whole snapshot.
-struct report_filled {
-    snapshot_id id;
-};
 /// Tells the core to answer the leader's snapshot offer with `status`, which is never `installed`.
 struct report_accept_failed {
     snapshot_id id;
@@ -127,11 +106,9 @@ struct save_failed {
 }  // namespace order
 
 using snapshot_order =
-    detail::one_of<order::run_job, order::expedite_job, order::capture, order::drop_image,
-                   order::start_save, order::cancel_save, order::cancel_restore,
+    detail::one_of<order::run_job, order::expedite_job, order::capture, order::cancel_save,
                    order::remove_snapshot, order::settle_snapshot, order::quarantine_snapshot,
-                   order::forget_staged, order::report_published, order::report_received,
-                   order::report_filled, order::report_accept_failed, order::report_ship_ended,
+                   order::forget_staged, order::report_accept_failed, order::report_ship_ended,
                    order::finish_ticket, order::save_failed>;
 
 /// The work that the controllers have requested. The manager executes `orders` in sequence, then

@@ -16,6 +16,7 @@
 // The coordinator follows the calling convention in actions.hpp.
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -108,11 +109,13 @@ public:
 
     // ---- The steps of a save ----
 
-    /// Handles the result of order::capture, and orders start_save or drop_image. `basis` holds the
-    /// log position and the configuration at the image's index (from the core's basis_at()), or the
-    /// error that explains why there is no image.
-    [[gnu::cold]] void captured(result<snapshot_basis> basis, i64 unix_ms, instant now,
-                                snapshot_actions& out) {
+    /// Handles the result of order::capture. `basis` holds the log position and the configuration
+    /// at the image's index (from the core's basis_at()), or the error that explains why there is
+    /// no image. Returns the manifest under which the caller must save the image, or nothing if the
+    /// caller must drop the image.
+    [[gnu::cold]] std::optional<snapshot_manifest> captured(result<snapshot_basis> basis,
+                                                            i64 unix_ms, instant now,
+                                                            snapshot_actions& out) {
         RAFTKIT_ASSERT(phase_ == save_phase::capturing);
         // Only the requests that are waiting now can share this capture. A later request may have
         // seen writes that the image lacks. With on_busy::queue, only the first request gets it.
@@ -124,12 +127,12 @@ public:
             sharing_save_.swap(waiting_);
         }
         peers_share_save_ = std::exchange(peers_waiting_, false);
-        if (!basis) return end_save(basis.why(), now, out);
 
         const auto drop = [&](error why) {
-            out.add(order::drop_image{});
             end_save(why, now, out);
+            return std::nullopt;
         };
+        if (!basis) return drop(basis.why());
         if (cancelled_) return drop({errc::cancelled, 0, "coordinator.captured"});
         if (basis->at.index > applied_)
             return drop({errc::not_applied, 0, detail::snapshot_errors.image_not_applied,
@@ -147,7 +150,7 @@ public:
         wanted.meta.members = std::move(basis->members);
         wanted.chunk_bytes = options_.snapshot_chunk_bytes;
         wanted.created_at_unix_ms = unix_ms;
-        out.add(order::start_save{std::move(wanted), cause_});
+        return wanted;
     }
 
     /// Must be called before the job step that publishes the snapshot. Returns false if the save
@@ -174,7 +177,6 @@ public:
         counts_.failures = 0;
         retry_at_ = {};
         backing_off_ = false;
-        out.add(order::report_published{published->meta});
         const u64 trailing = trailing_of(sharing_save_);
         for (snapshot_ticket* each : sharing_save_) each->id = published->meta.id;
         finish_all(sharing_save_, {}, out);
@@ -305,6 +307,8 @@ public:
     // ---- Queries ----
 
     save_phase phase() const noexcept { return phase_; }
+    /// The reason for the current or most recent save.
+    const char* cause() const noexcept { return cause_; }
     /// The log position of the snapshot that is being written, or 0.
     log_id saving() const noexcept { return saving_.at; }
     /// Whether no save is running and no request is waiting.

@@ -134,7 +134,7 @@ public:
     }
 
     /// Starts the transfer for an install in phase `asking`. Once the snapshot is in the store, the
-    /// receiver issues order::report_received.
+    /// phase becomes `deciding`, and the caller must call core_decided().
     void start_transfer(instant now, snapshot_actions& out) {
         if (phase() != phase_t::asking) return;
         job_ = detail::make_owned<job_t>(*store_, manifest_, port_);
@@ -200,11 +200,11 @@ public:
         fail(status_for(job_->status.code), out, job_->status);
     }
 
-    /// Handles the core's answer to order::report_received. `needed` says whether the core still
-    /// needs the snapshot. Returns true if the caller must now restore the state machine, and then
-    /// call restore_ended().
+    /// Handles the core's decision about an install in phase `deciding`. `needed` says whether the
+    /// core still needs the snapshot. Returns true if the caller must now restore the state
+    /// machine, and then call restore_ended().
     bool core_decided(bool needed, snapshot_actions& out) {
-        if (phase() != phase_t::deciding) return false;  // The install was cancelled meanwhile.
+        RAFTKIT_ASSERT(phase() == phase_t::deciding);
         if (needed) {
             install_->enter(phase_t::restoring);
         } else {
@@ -219,10 +219,7 @@ public:
     /// `status`. `file` is the corrupt file, if the store can name it.
     void restore_ended(error status, snapshot_actions& out, std::string file = {}) {
         if (!install_->restoring()) return;
-        if (!status) {
-            install_->enter(phase_t::filled);
-            return out.add(order::report_filled{id()});
-        }
+        if (!status) return install_->enter(phase_t::filled);
         if (status.code == errc::corrupt)
             out.add(order::quarantine_snapshot{id(), damage_in(id(), status, std::move(file))});
         fail(install_status::restore_failed, out, status);
@@ -259,12 +256,14 @@ public:
     /// the end of the log would suggest that the log had been truncated. If the node is `closing`,
     /// such a snapshot stays with its flag instead, and the next start finishes the install as
     /// after a crash.
-    void cancel(snapshot_id gone, index_t commit, snapshot_actions& out, bool closing = false) {
+    ///
+    /// Returns true if the restore had begun, in which case the caller must cancel the restore job.
+    bool cancel(snapshot_id gone, index_t commit, snapshot_actions& out, bool closing = false) {
         const bool published = install_->stored();
         // During the transfer, the core may know the install by the id of a different offer.
-        if (!install_->runs() || (published && gone != id())) return;
+        if (!install_->runs() || (published && gone != id())) return false;
         RAFTKIT_ASSERT(phase() != phase_t::committed);
-        if (phase() >= phase_t::restoring) out.add(order::cancel_restore{});
+        const bool restore_begun = phase() >= phase_t::restoring;
         if (published && gone.at.index <= commit) {
             flagged_installing_.push_back(gone);
         } else if (published && !closing) {
@@ -274,6 +273,7 @@ public:
         // deleted.
         if (job_ && id().at.index <= commit) job_->forget = true;
         end_install(false, out);
+        return restore_begun;
     }
 
     /// Handles a connection to `peer` that was established or lost.
@@ -319,6 +319,11 @@ public:
     detail::install_phase phase() const noexcept { return install_->phase(); }
     snapshot_id id() const noexcept { return manifest_.meta.id; }
     const snapshot_meta& offered() const noexcept { return manifest_.meta; }
+    /// In phase `deciding`, the manifest of the snapshot that this install has published. Null if
+    /// the store already had the snapshot.
+    const snapshot_manifest* published() const noexcept {
+        return newly_published_ ? &manifest_ : nullptr;
+    }
     /// The leader that offered the most recent install.
     node_id leader() const noexcept { return leader_; }
     /// The number of bytes that the most recent install has in the store.
@@ -439,7 +444,7 @@ private:
         switch (phase()) {
             case phase_t::probing: {
                 if (job_->differs) return fail(install_status::corrupt, out);
-                if (job_->stored) return report_received(false, out);
+                if (job_->stored) return finish_transfer(false);
                 const error why{errc::corrupt, 0, detail::snapshot_errors.listed_cannot_open};
                 out.add(order::quarantine_snapshot{id(), damage_in(id(), why, {})});
                 return create_writer(now, out);
@@ -463,7 +468,7 @@ private:
                     return run_job(command_t::publish, out);
                 }
                 manifest_ = *job_->published;
-                return report_received(true, out);
+                return finish_transfer(true);
             default: RAFTKIT_ASSERT(false && "no job runs in this phase");
         }
     }
@@ -680,13 +685,13 @@ private:
 
     // ---- Ending a transfer or an install ----
 
-    [[gnu::cold]] void report_received(bool published, snapshot_actions& out) {
+    [[gnu::cold]] void finish_transfer(bool published) {
         install_->enter(phase_t::deciding);
         slots_.clear();
         buffered_.clear();
         job_.reset();  // This cannot block: the job's last step closed its writer and reader.
         pins_->opened(id());
-        out.add(order::report_received{manifest_, published});
+        newly_published_ = published;
     }
 
     static install_status status_for(errc why) noexcept {
@@ -759,6 +764,7 @@ private:
     detail::lean_vector<chunk> buffered_;  // Received, but not yet passed to the job.
     u64 next_chunk_ = 0;                   // The first chunk that has never had a slot.
     u64 chunks_stored_ = 0, bytes_stored_ = 0;
+    bool newly_published_ = false;
     instant progress_at_{};  // When a chunk last arrived or a job step last completed.
     duration timeout_;       // The current request timeout, which each retry doubles.
     duration base_timeout_;  // The value to which an arriving chunk resets `timeout_`.

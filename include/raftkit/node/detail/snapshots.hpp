@@ -237,6 +237,7 @@ private:
 
     void execute_actions() {
         snapshot_actions& actions = shared_.actions;
+        installer.report_phase_to_core();
         std::size_t at = 0;
         do {
             // A handler may append orders, so the current one is moved out of the vector first.
@@ -253,17 +254,11 @@ private:
             [this](order::run_job& it) { shared_.run_throttled(*it.job); },
             [this](order::expedite_job& it) { shared_.throttled.expedite(it.job); },
             [this](order::capture&) { saver_.capture(); },
-            [this](order::drop_image&) { saver_.drop_image(); },
-            [this](order::start_save& it) { saver_.start_save(it.manifest, it.cause); },
             [this](order::cancel_save&) { saver_.cancel_save(); },
-            [this](order::cancel_restore&) { installer.cancel_restore(); },
             [this](order::remove_snapshot& it) { remove_snapshot(it.id); },
             [this](order::settle_snapshot& it) { call_store(store_call::settle, it.id); },
             [this](order::quarantine_snapshot& it) { quarantine_snapshot(it); },
             [this](order::forget_staged&) { call_store(store_call::forget); },
-            [this](order::report_published& it) { parts_.core->snapshot_published(it.meta); },
-            [this](order::report_received& it) { installer.snapshot_stored(it); },
-            [this](order::report_filled& it) { parts_.core->snapshot_filled(it.id); },
             [this](order::report_accept_failed& it) { installer.answer_offer(it); },
             [this](order::report_ship_ended& it) { shipper.transfer_failed(it.to, it.id, it.why); },
             [this](order::finish_ticket& it) { finish_request(*it.ticket, it.status); },

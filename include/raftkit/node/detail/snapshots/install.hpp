@@ -325,19 +325,27 @@ public:
         return true;
     }
 
+    /// Tells the core that the snapshot is in the store, or that the restore writer has all of it.
+    /// The manager calls this after the core's pending effects, so that an offer which the core has
+    /// already accepted is handled first. The core ignores a repeated snapshot_filled().
+    void report_phase_to_core() {
+        if (receiver_.phase() == install_phase::deciding) snapshot_stored();
+        if (receiver_.phase() == install_phase::filled)
+            parts_.core->snapshot_filled(receiver_.id());
+    }
+
     /// Starts the restore if the core still needs the received snapshot.
-    [[gnu::cold]] void snapshot_stored(const order::report_received& received) {
-        const snapshot_manifest& stored = received.manifest;
-        const snapshot_meta& meta = stored.meta;
-        if (received.published) {
+    [[gnu::cold]] void snapshot_stored() {
+        const snapshot_meta& meta = receiver_.offered();
+        if (const snapshot_manifest* stored = receiver_.published()) {
             const duration took = shared_.progress.complete(bulk_use::receive, meta.bytes);
             parts_.notify(snapshot_published{.id = meta.id,
                                              .origin = snapshot_origin::installed,
                                              .bytes = meta.bytes,
                                              .took = took,
-                                             .bytes_stored = shared_.stored_bytes(stored)});
+                                             .bytes_stored = shared_.stored_bytes(*stored)});
             full_disk_pause_ = {};
-            shared_.saves.install_stored(stored, parts_.now, shared_.actions);
+            shared_.saves.install_stored(*stored, parts_.now, shared_.actions);
         }
         if (!receiver_.core_decided(parts_.core->snapshot_received(meta), shared_.actions)) return;
         if (!in_place()) return begin_restore(meta);
@@ -441,11 +449,12 @@ public:
 
     /// Cancels an install that the core no longer needs.
     void cancel_install(snapshot_id id) {
-        receiver_.cancel(id, parts_.core->status().commit, shared_.actions);
+        if (receiver_.cancel(id, parts_.core->status().commit, shared_.actions)) cancel_restore();
     }
     /// Cancels the running install so that the next start can resume it. Does nothing if the
-    /// restore writer already has the whole snapshot.
+    /// restore writer already has the whole snapshot. The caller must also call cancel_restore().
     void suspend_install() {
+        report_phase_to_core();  // A snapshot that has just been published must be recorded.
         if (!shared_.install.runs() || shared_.install.phase() >= install_phase::filled) return;
         receiver_.cancel(receiver_.id(), parts_.core->status().commit, shared_.actions, true);
     }

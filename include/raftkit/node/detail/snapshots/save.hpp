@@ -46,16 +46,18 @@ public:
         if (slot_.came()) queue_capture();
     }
 
-    /// Takes the result of a capture from the applier and passes it to the coordinator.
+    /// Takes the result of a capture from the applier, and saves the image if the coordinator
+    /// agrees.
     void captured(apply_progress& moved) {
         shared_.cost.captured();
         if (moved.captured_image) image_.emplace(std::move(*moved.captured_image));
         result<snapshot_basis> basis = image_ ? parts_.core->basis_at(moved.captured_at)
                                               : result<snapshot_basis>(moved.capture_failed);
-        if (!basis && image_) drop_image();
-        capture_took_ = moved.capture_took;
-        shared_.saves.captured(std::move(basis), unix_ms(), parts_.now, shared_.actions);
-        if (shared_.saves.phase() != save_phase::saving) slot_.give();
+        std::optional<snapshot_manifest> manifest =
+            shared_.saves.captured(std::move(basis), unix_ms(), parts_.now, shared_.actions);
+        if (manifest) return start_save(std::move(*manifest), moved.capture_took);
+        slot_.give();
+        if (image_) drop_image();
     }
 
     /// Keeps the image of the state that was just captured, or restored up to `restored_at`, so
@@ -69,37 +71,11 @@ public:
         }
     }
 
-    void start_save(snapshot_manifest& manifest, const char* cause) {
-        RAFTKIT_ASSERT(image_.has_value() && !job_);
-        parts_.notify(snapshot_begun{manifest.meta.id.at, cause, capture_took_});
-        cause_ = cause;
-        shared_.progress.begin({bulk_use::save, {}, manifest.meta.id});
-        manifest.made_from = delta_of_;
-        cancel_merge();
-        manifest.schema = detail::schema_written_by(parts_.machine);
-        snapshot_options options = parts_.options.for_snapshots();
-        // If the log is already full, only a snapshot can free disk space. The snapshot may then
-        // use the space that `snapshot_free_min` normally keeps free, except for a small part that
-        // remains for writing votes.
-        if (options.snapshot_free_min != 0 &&
-            !shared_.log_has_space(parts_.options.command_bytes_max))
-            options.snapshot_free_min = std::min(options.snapshot_free_min, vote_reserve_bytes);
-        job_.emplace(parts_.snapshots, std::move(*image_), std::move(manifest), options,
-                     parts_.port());
-        image_.reset();
-        shared_.run_now(*job_);
-    }
-
-    void drop_image() {
-        shared_.destroy_later(std::exchange(image_, std::nullopt));
-        update_delta_base(false);
-    }
-
     void cancel_save() {
         if (slot_.waits()) {
             slot_.give();
             const error why{errc::cancelled, 0, "snapshot_quota"};
-            return shared_.saves.captured(why, 0, parts_.now, shared_.actions);
+            return void(shared_.saves.captured(why, 0, parts_.now, shared_.actions));
         }
         if (job_) shared_.cancel(*job_);
     }
@@ -153,6 +129,31 @@ private:
         parts_.queue.capture(base, delta_of_.at.index);
     }
 
+    void start_save(snapshot_manifest manifest, duration capture_took) {
+        RAFTKIT_ASSERT(image_.has_value() && !job_);
+        parts_.notify(snapshot_begun{manifest.meta.id.at, shared_.saves.cause(), capture_took});
+        shared_.progress.begin({bulk_use::save, {}, manifest.meta.id});
+        manifest.made_from = delta_of_;
+        cancel_merge();
+        manifest.schema = detail::schema_written_by(parts_.machine);
+        snapshot_options options = parts_.options.for_snapshots();
+        // If the log is already full, only a snapshot can free disk space. The snapshot may then
+        // use the space that `snapshot_free_min` normally keeps free, except for a small part that
+        // remains for writing votes.
+        if (options.snapshot_free_min != 0 &&
+            !shared_.log_has_space(parts_.options.command_bytes_max))
+            options.snapshot_free_min = std::min(options.snapshot_free_min, vote_reserve_bytes);
+        job_.emplace(parts_.snapshots, std::move(*image_), std::move(manifest), options,
+                     parts_.port());
+        image_.reset();
+        shared_.actions.add(order::run_job{&*job_});
+    }
+
+    void drop_image() {
+        shared_.destroy_later(std::exchange(image_, std::nullopt));
+        update_delta_base(false);
+    }
+
     void save_stepped() {
         job_->running = false;
         if (job_->done) return finish_save();
@@ -175,13 +176,14 @@ private:
             const u64 bytes = made->meta.bytes, warn = parts_.options.snapshot_bytes_warn;
             const u64 before = std::exchange(shared_.newest_bytes, bytes);
             const duration write = shared_.progress.complete(bulk_use::save, job_->saved_bytes());
-            parts_.notify(snapshot_published{made->meta.id, snapshot_origin::captured, bytes,
-                                             parts_.now - began_, write,
-                                             warn != 0 && before <= warn && warn < bytes, cause_,
-                                             unix_ms(), shared_.stored_bytes(*made)});
+            parts_.notify(snapshot_published{
+                made->meta.id, snapshot_origin::captured, bytes, parts_.now - began_, write,
+                warn != 0 && before <= warn && warn < bytes, shared_.saves.cause(), unix_ms(),
+                shared_.stored_bytes(*made)});
+            parts_.core->snapshot_published(made->meta);
         } else if (how.code == errc::cancelled) {
             // A cancellation is reported here, because the coordinator reports only real failures.
-            report_failure(how, cause_);
+            report_failure(how, shared_.saves.cause());
         }
         shared_.saves.saved(how, made, listing, parts_.now, shared_.actions);
         update_delta_base(made != nullptr);
@@ -250,9 +252,7 @@ private:
     typename context::quota_slot slot_;
     std::optional<image> image_;  // The captured state, until it is passed to the job.
     lean_optional<job_t> job_;
-    const char* cause_ = "";
     instant began_{};  // When the capture was queued.
-    duration capture_took_;
     // The snapshot against which the current one is a delta, or 0 if the current one is a full
     // snapshot.
     snapshot_id delta_of_;
