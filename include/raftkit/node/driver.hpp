@@ -369,9 +369,9 @@ private:
             const bool log_matched =
                 parts_.core->term_at(at) == snapshots_->installer.restore_position().term;
             proposals().covered(at, log_matched, parts_.completer());
-            background_.states.replaced();
+            background_.divergence_check.replaced();
         }
-        background_.states.met(progress.digests);
+        background_.divergence_check.met(progress.digests);
         if (progress.first || progress.captured || progress.restoring || installed)
             snapshots_->applier_stepped(progress);
         if (installed && snapshots_->installer.watches_stable())
@@ -391,7 +391,7 @@ private:
         status_.describe_node(status);
         recovery_.describe(status);
         status_.describe_snapshots(status, snapshots_.get(), bootstrap_.listing);
-        background_.states.describe(status);
+        background_.divergence_check.describe(status);
         peers_.describe(status);
         duties_.describe(status);
         messages_.describe(status);

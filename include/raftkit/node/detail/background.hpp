@@ -8,7 +8,7 @@
 //   close(until)           Starts nothing new, and finishes the current work by `until`.
 //   idle()                 Returns true if the task has no job on an executor.
 //
-// To add a task, list it in `each` below. `node` is the driver, which has callbacks for the tasks.
+// To add a task, list it in for_each_task(). `node` is the driver, which has callbacks for tasks.
 
 #include <raftkit/node/background/archive.hpp>
 #include <raftkit/node/background/divergence.hpp>
@@ -23,54 +23,55 @@ template <class Parts>
 class background {
 public:
     explicit background(Parts& parts) noexcept
-        : log_scrub(parts), states(parts), archive(parts), replacer(parts) {}
+        : log_scrub(parts), divergence_check(parts), archive(parts), replacer(parts) {}
 
     template <class Node>
     void advance(Node& node) {
-        each(*this, [&](auto& activity) { activity.advance(node); });
+        for_each_task(*this, [&](auto& task) { task.advance(node); });
     }
     instant deadline() const noexcept {
         instant next = never;
-        each(*this, [&](const auto& activity) { next = earliest(next, activity.deadline()); });
+        for_each_task(*this, [&](const auto& task) { next = earliest(next, task.deadline()); });
         return next;
     }
     template <class Node>
     bool stepped(const operation* job, Node& node) {
         bool found = false;
-        each(*this, [&](auto& activity) { found = found || activity.stepped(job, node); });
+        for_each_task(*this, [&](auto& task) { found = found || task.stepped(job, node); });
         return found;
     }
     /// Passes a completed read from the log to the background task that requested it. Returns false
     /// if no task did, which means that the read belongs to the consensus core.
     bool loaded(raftkit::loaded& read) noexcept {
         bool found = false;
-        each(*this, [&](auto& activity) {
-            if constexpr (requires { activity.owns(read.id); }) {
-                if (found || !activity.owns(read.id)) return;
+        for_each_task(*this, [&](auto& task) {
+            if constexpr (requires { task.owns(read.id); }) {
+                if (found || !task.owns(read.id)) return;
                 found = true;
-                activity.loaded(read);
+                task.loaded(read);
             }
         });
         return found;
     }
     void close(instant until) noexcept {
-        each(*this, [until](auto& activity) { activity.close(until); });
+        for_each_task(*this, [until](auto& task) { task.close(until); });
     }
     bool idle() const noexcept {
         bool all = true;
-        each(*this, [&](const auto& activity) { all = all && activity.idle(); });
+        for_each_task(*this, [&](const auto& task) { all = all && task.idle(); });
         return all;
     }
 
     log_scrubber<Parts> log_scrub;
-    divergence<Parts> states;
+    divergence<Parts> divergence_check;
     std::conditional_t<archiving_parts<Parts>, log_archiver<Parts>, no_archiver<Parts>> archive;
     state_replacer<Parts> replacer;
 
 private:
-    template <class Self, class Do>
-    static void each(Self& self, Do&& what) {
-        what(self.log_scrub), what(self.states), what(self.archive), what(self.replacer);
+    template <class Self, class Visit>
+    static void for_each_task(Self& self, Visit&& visit) {
+        visit(self.log_scrub), visit(self.divergence_check), visit(self.archive),
+            visit(self.replacer);
     }
 };
 

@@ -53,11 +53,11 @@ public:
         installer.listed(listing);
         if (!listing.empty()) shared_.newest_bytes = listing.front().meta.bytes;
     }
-    /// Starts to restore the state machine from the snapshot `of`, before any entry is applied. The
+    /// Starts to restore the state machine from `snapshot`, before any entry is applied. The
     /// restore has succeeded when installer.restoring_at_startup() is false, and has failed when
     /// installer.startup_failure() is set.
-    void restore_at_startup(const snapshot_meta& of) {
-        installer.restore_at_startup(of);
+    void restore_at_startup(const snapshot_meta& snapshot) {
+        installer.restore_at_startup(snapshot);
         execute_actions();
     }
     /// Clears the startup failure and quarantines the corrupt snapshot. A leader must send another.
@@ -108,8 +108,8 @@ public:
 
     // ---- Client requests ----
 
-    void request_snapshot(snapshot_ticket& waiter) {
-        shared_.saves.request(waiter, parts_.now, shared_.actions);
+    void request_snapshot(snapshot_ticket& request) {
+        shared_.saves.request(request, parts_.now, shared_.actions);
     }
     /// Completes the requests that their clients have cancelled.
     void finish_cancelled_requests() { shared_.saves.advance(parts_.now, shared_.actions); }
@@ -153,20 +153,20 @@ public:
             return;
         if (store_calls_.owns(step.job)) return store_call_finished();
         if (scrubber_.owns(step.job)) return scrubber_stepped();
-        shared_.destroyed(step.job);
+        shared_.release_destroy_job(step.job);
     }
     /// Takes the results of a step of the applier, before the driver clears them.
-    void applier_stepped(typename snapshot_context<Parts>::apply_progress& moved) {
-        scheduler.applied(moved);
+    void applier_stepped(typename snapshot_context<Parts>::apply_progress& step_result) {
+        scheduler.applied(step_result);
         // The coordinator must learn of a running replace_state() before captured() is called. A
         // snapshot that the replacement has cancelled is then retried only after the replacement
         // has ended.
-        shared_.saves.replacing(moved.replacing, parts_.now, shared_.actions);
-        shared_.destroy_later({}, std::move(moved.gone));
-        saver_.keep_delta_base(moved, installer.restore_position().index);
-        if (moved.captured) saver_.captured(moved);
-        if (moved.restoring) installer.writer_created(moved);
-        if (moved.committed) installer.restore_committed(moved.commit_took);
+        shared_.saves.replacing(step_result.replacing, parts_.now, shared_.actions);
+        shared_.destroy_later({}, std::move(step_result.gone));
+        saver_.keep_delta_base(step_result, installer.restore_position().index);
+        if (step_result.captured) saver_.captured(step_result);
+        if (step_result.restoring) installer.writer_created(step_result);
+        if (step_result.committed) installer.restore_committed(step_result.commit_took);
     }
     /// Reports that more of the log has been archived, and may therefore be compacted.
     void log_archived() noexcept { shared_.check_compaction = true; }
@@ -207,25 +207,25 @@ public:
     bool installing() const noexcept { return shared_.install.runs(); }
     /// Describes the most important work in progress: a restore, else a transfer, else a save.
     snapshot_activity activity() const noexcept {
-        snapshot_activity seen;
-        const snapshot_move* one = shared_.progress.find(bulk_use::restore);
-        if (one != nullptr || shared_.install.stored()) {
-            seen.phase = snapshot_phase::restoring;
+        snapshot_activity current;
+        const snapshot_move* work = shared_.progress.find(bulk_use::restore);
+        if (work != nullptr || shared_.install.stored()) {
+            current.phase = snapshot_phase::restoring;
         } else if (installing()) {
-            seen.phase = snapshot_phase::receiving;
-            one = shared_.progress.find(bulk_use::receive);
+            current.phase = snapshot_phase::receiving;
+            work = shared_.progress.find(bulk_use::receive);
         } else if (shared_.saves.phase() != save_phase::idle) {
-            seen.phase =
+            current.phase =
                 saver_.waits_for_quota() ? snapshot_phase::waiting : snapshot_phase::saving;
-            one = shared_.progress.find(bulk_use::save);
+            work = shared_.progress.find(bulk_use::save);
         }
-        if (one != nullptr) {
-            seen.id = one->id;
-            seen.bytes = one->bytes;
-            seen.bytes_total = one->bytes_total;
+        if (work != nullptr) {
+            current.id = work->id;
+            current.bytes = work->bytes;
+            current.bytes_total = work->bytes_total;
         }
-        if (installing()) seen.source = installer.leader();
-        return seen;
+        if (installing()) current.source = installer.leader();
+        return current;
     }
 
 private:
@@ -282,12 +282,12 @@ private:
         return true;
     }
 
-    void finish_request(snapshot_ticket& waiter, error status) {
-        const bool opens = waiter.what == operation::kind::open_snapshot && waiter.id.at.index;
-        if (status || !opens) return parts_.complete(waiter, status);
+    void finish_request(snapshot_ticket& request, error status) {
+        const bool opens = request.what == operation::kind::open_snapshot && request.id.at.index;
+        if (status || !opens) return parts_.complete(request, status);
         // Store calls run in order, so the requested snapshot is opened before the retention policy
         // can remove it.
-        store_calls_.add({store_call::open, waiter.id, {}, &waiter});
+        store_calls_.add({store_call::open, request.id, {}, &request});
         start_store_call();
     }
 
@@ -315,17 +315,17 @@ private:
     }
 
     void store_call_finished() {
-        store_outcome& seen = store_calls_.finished();
-        if (seen.asked.found) report_corruption(seen);
-        if (seen.asked.what == store_call::measure) {
-            if (!seen.status) parts_.notify(disk_measured{seen.free_bytes});
-        } else if (seen.asked.what == store_call::open) {
-            parts_.complete(*seen.asked.ticket, seen.status);
-        } else if (seen.asked.what == store_call::remove) {
-            parts_.notify(snapshot_removed{seen.asked.id, seen.status});
-            shared_.saves.removed(seen.asked.id, seen.status, shared_.actions);
-        } else if (seen.listing) {
-            shared_.saves.relisted(*seen.listing, parts_.now, shared_.actions);
+        store_outcome& outcome = store_calls_.finished();
+        if (outcome.asked.found) report_corruption(outcome);
+        if (outcome.asked.what == store_call::measure) {
+            if (!outcome.status) parts_.notify(disk_measured{outcome.free_bytes});
+        } else if (outcome.asked.what == store_call::open) {
+            parts_.complete(*outcome.asked.ticket, outcome.status);
+        } else if (outcome.asked.what == store_call::remove) {
+            parts_.notify(snapshot_removed{outcome.asked.id, outcome.status});
+            shared_.saves.removed(outcome.asked.id, outcome.status, shared_.actions);
+        } else if (outcome.listing) {
+            shared_.saves.relisted(*outcome.listing, parts_.now, shared_.actions);
             shared_.actions.next.trigger |= shared_.needs_repair_save;
         }
         start_store_call();
@@ -334,11 +334,11 @@ private:
     // Reports a corrupt snapshot that has been quarantined. The state machine still holds the
     // state, so the node saves a new snapshot in its place. If the corrupt snapshot belonged to an
     // unfinished install, the leader offers it again instead.
-    void report_corruption(const store_outcome& seen) {
-        if (seen.status.code == errc::not_found) return;  // Another reader found it first.
-        parts_.notify(damage_found{*seen.asked.found, damage_verdict::repair});
-        const kept_snapshots::entry* gone = shared_.saves.kept().find(seen.asked.id);
-        shared_.needs_repair_save |= gone == nullptr || !gone->manifest.meta.installing;
+    void report_corruption(const store_outcome& outcome) {
+        if (outcome.status.code == errc::not_found) return;  // Another reader found it first.
+        parts_.notify(damage_found{*outcome.asked.found, damage_verdict::repair});
+        const kept_snapshots::entry* corrupt = shared_.saves.kept().find(outcome.asked.id);
+        shared_.needs_repair_save |= corrupt == nullptr || !corrupt->manifest.meta.installing;
     }
 
     // Handles a step of the scrubber, which periodically verifies stored snapshots. A read error is

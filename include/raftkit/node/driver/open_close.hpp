@@ -79,7 +79,7 @@ void driver<Parts>::on_first_poll() noexcept {
 template <class Parts>
 void driver<Parts>::start_core() noexcept {
     RAFTKIT_ASSERT(!parts_.core && log_.bootstrap_is_durable());
-    const std::optional<snapshot_meta> to_restore = detail::restored_first(bootstrap_.state());
+    const std::optional<snapshot_meta> to_restore = detail::snapshot_to_restore(bootstrap_.state());
     const u64 seed = parts_.options.seed != 0 ? parts_.options.seed : os_random();
     parts_.core.emplace(parts_.self, parts_.options.for_core(), bootstrap_.take_state(), seed);
     peers_.share_with_core();

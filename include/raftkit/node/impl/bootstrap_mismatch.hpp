@@ -16,7 +16,7 @@ namespace detail {
 // with one member added or up to two removed.
 [[gnu::cold]] RAFTKIT_INLINE u32 guess_member_count(u64 cluster, const node_options& options,
                                                     digest128 state) {
-    const configuration& mine = *options.bootstrap;
+    const configuration& own = *options.bootstrap;
     const auto matches = [&](const configuration& list) {
         return !list.members.empty() && cluster_id_of(options.cluster_name, list, state) == cluster;
     };
@@ -30,16 +30,16 @@ namespace detail {
     for (u64 id = 1; id <= peers_max; ++id) {
         counted.members.push_back(voter(id));
         if (matches(counted)) return size(counted);
-        if (mine.find({id}) != nullptr) continue;
-        configuration more = mine;
+        if (own.find({id}) != nullptr) continue;
+        configuration more = own;
         more.members.push_back(voter(id));
         sort_few(more.members.data(), more.members.size(),
                  [](const member& a, const member& b) { return a.id < b.id; });
         if (matches(more)) return size(more);
     }
-    for (const member& one : mine.members) {
-        for (const member& other : mine.members) {  // If equal, only one member is removed.
-            configuration less = mine;
+    for (const member& one : own.members) {
+        for (const member& other : own.members) {  // If equal, only one member is removed.
+            configuration less = own;
             drop_few(less.members,
                      [&](const member& each) { return each.id == one.id || each.id == other.id; });
             if (matches(less)) return size(less);
@@ -53,10 +53,10 @@ RAFTKIT_INLINE void bootstrap_mismatch::record(node_id from, u64 cluster, u64 id
     if (!options.bootstrap || !same_cluster_name(cluster, id) ||
         cluster_id_of(options.cluster_name, *options.bootstrap, state) != id)
         return;
-    if (cluster != std::exchange(of_cluster, cluster))
-        theirs = guess_member_count(cluster, options, state);
+    if (cluster != std::exchange(peer_cluster, cluster))
+        peer_members = guess_member_count(cluster, options, state);
     peer = from;
-    mine = static_cast<u32>(options.bootstrap->members.size());
+    own_members = static_cast<u32>(options.bootstrap->members.size());
 }
 
 }  // namespace detail

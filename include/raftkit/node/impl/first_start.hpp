@@ -93,14 +93,16 @@ RAFTKIT_INLINE bool first_start_log::begin(const node_status& now, const std::st
 RAFTKIT_INLINE bool first_start_log::look(const node_status& now) {
     std::string text = first_start_text(now, how);
     const bool waits = !text.empty();
-    if (text == told_ || (told_.empty() && monotonic_now() < quiet_until_)) return waits;
+    if (text == last_logged_ || (last_logged_.empty() && monotonic_now() < quiet_until_))
+        return waits;
     if (waits) {
         to->line("%s", text.c_str());
     } else if (now.readiness != node_readiness::state::not_added) {
-        to->line("%s", joins_ ? "this node was added to the cluster" : "all members have joined");
+        to->line("%s", waits_to_be_added_ ? "this node was added to the cluster"
+                                          : "all members have joined");
     }
-    joins_ = now.readiness == node_readiness::state::not_added;
-    told_ = std::move(text);
+    waits_to_be_added_ = now.readiness == node_readiness::state::not_added;
+    last_logged_ = std::move(text);
     return waits;
 }
 

@@ -28,10 +28,12 @@ public:
         // caller may not know it. If `next` has none, the initial one is kept.
         if (!copy->bootstrap) copy->bootstrap = initial_.bootstrap;
         if (result<void> valid = validate(*copy); !valid) return valid.why();
-        const auto fixed = [](const char* row) { return error{errc::invalid_option, 0, row}; };
+        const auto cannot_change = [](const char* where) {
+            return error{errc::invalid_option, 0, where};
+        };
         if (next.who.self != initial_.who.self || next.who.cluster != initial_.who.cluster ||
             next.who.group != initial_.who.group)
-            return fixed(option_errors.who_changed);
+            return cannot_change(option_errors.who_changed);
         if (next.cluster_name != initial_.cluster_name)
             return option_errors.cluster_name_changed.with(next.cluster_name);
         if (next.snapshot_chunk_bytes != initial_.snapshot_chunk_bytes)

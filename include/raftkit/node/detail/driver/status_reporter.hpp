@@ -43,10 +43,10 @@ public:
         RAFTKIT_ASSERT(status.applied <= status.commit);
         published_.publish(status);
         published_at_ = state_.now;
-        const node_id old = status.needs_upgrade;
-        if (std::exchange(reported_old_member_, old) != old && old) {
-            const error why{errc::incompatible, 0, membership_errors.must_upgrade, old.value};
-            notify_(rejected{old, why});
+        const node_id outdated = status.needs_upgrade;
+        if (std::exchange(reported_outdated_member_, outdated) != outdated && outdated) {
+            const error why{errc::incompatible, 0, membership_errors.must_upgrade, outdated.value};
+            notify_(rejected{outdated, why});
         }
         if (status.rejected <= reported_drops_) return;
         const u64 dropped = status.rejected - std::exchange(reported_drops_, status.rejected);
@@ -148,7 +148,7 @@ private:
     published_status published_;
     instant published_at_{-1'000'000'000};
     index_t reported_commit_;
-    node_id reported_old_member_;
+    node_id reported_outdated_member_;
     u64 reported_drops_ = 0;
     mutable readiness_tracker readiness_;
     mutable instant leader_heard_at_ = never;

@@ -10,10 +10,10 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 struct bootstrap_mismatch {
-    node_id peer;        // 0 if no mismatch has been seen.
-    u32 mine = 0;        // The number of members in this node's bootstrap list.
-    u32 theirs = 0;      // The number of members in the peer's list, or 0 if unknown.
-    u64 of_cluster = 0;  // The peer's cluster id.
+    node_id peer;          // 0 if no mismatch has been seen.
+    u32 own_members = 0;   // The number of members in this node's bootstrap list.
+    u32 peer_members = 0;  // The number of members in the peer's list, or 0 if unknown.
+    u64 peer_cluster = 0;  // The peer's cluster id.
 
     /// Records that the peer `from` presented the cluster id `cluster`. `id` is this node's cluster
     /// id. It was derived from the bootstrap configuration in `options` and from `state`, the

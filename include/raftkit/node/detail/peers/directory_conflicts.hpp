@@ -28,10 +28,10 @@ public:
                         Notify notify) noexcept
         : state_(state), transport_(transport), initial_(initial), notify_(notify) {}
 
-    /// Returns an error if `book` records that the cluster uses another data directory for this
+    /// Returns an error if `recorded` says that the cluster uses another data directory for this
     /// node's id, so that this node must not run (node/README.md, rule M8).
-    error check_superseded(const peer_book& book) const noexcept {
-        const u64 reported_by = book.find(state_.self.self);
+    error check_superseded(const peer_book& recorded) const noexcept {
+        const u64 reported_by = recorded.find(state_.self.self);
         if (reported_by == 0) return {};
         return {errc::foreign, 0, storage_errors.superseded, reported_by};
     }
@@ -39,11 +39,11 @@ public:
     void on_rejected_by(node_id peer) noexcept {
         if (!state_.core || rejoining_ || core::asks_to_return(state_.self.incarnation)) return;
         const bool rejoins = can_rejoin && state_.options.first_start == start_rule::returns;
-        const bool apart = founded_apart_from(peer);
-        if (!rejoins && !apart) return;
+        const bool is_second_cluster = reveals_second_cluster(peer);
+        if (!rejoins && !is_second_cluster) return;
         if (state_.core->forget_first_list()) {
             rejoining_ = rejoins;
-        } else if (apart && state_.core->peers().joined) {
+        } else if (is_second_cluster && state_.core->peers().joined) {
             state_.core->mark_superseded(peer);
         }
     }
@@ -62,7 +62,7 @@ public:
     /// Asks to rejoin, or stops the node, once the write that records that decision is durable.
     /// `upto` identifies the last durable write. Returns an error if the node must stop.
     error on_durable(ticket upto) noexcept {
-        if (rejoin_after_ && upto >= rejoin_after_) announce_return();
+        if (rejoin_after_ && upto >= rejoin_after_) request_rejoin();
         return stop_after_ && upto >= stop_after_ ? check_superseded(state_.core->peers())
                                                   : error{};
     }
@@ -79,20 +79,21 @@ private:
     // The `joined` flag does not prove that this node bootstrapped a cluster, because version 0.2
     // also set it for a node that was added again. The bootstrap configuration must therefore be
     // found in the log, or else in the options.
-    bool founded_apart_from(node_id peer) const noexcept {
-        const configuration* list = state_.core->stored_bootstrap_list();
-        const std::optional<configuration>& given = initial_.bootstrap;
-        if (list == nullptr && given && (state_.founded_here || given->members.size() == 1))
-            list = &*given;
-        if (list == nullptr || state_.core->peers().newcomer || !peer ||
-            list->find(peer) != nullptr)
+    bool reveals_second_cluster(node_id peer) const noexcept {
+        const configuration* founders = state_.core->stored_bootstrap_list();
+        const std::optional<configuration>& configured = initial_.bootstrap;
+        if (founders == nullptr && configured &&
+            (state_.founded_here || configured->members.size() == 1))
+            founders = &*configured;
+        if (founders == nullptr || state_.core->peers().newcomer || !peer ||
+            founders->find(peer) != nullptr)
             return false;
         return !some_of(state_.core->members().members, [&](const member& each) {
-            return each.incarnation != 0 && list->find(each.id) == nullptr;
+            return each.incarnation != 0 && founders->find(each.id) == nullptr;
         });
     }
 
-    void announce_return() noexcept {
+    void request_rejoin() noexcept {
         rejoining_ = false;
         rejoin_after_ = {};
         state_.self.incarnation |= core::return_mark;

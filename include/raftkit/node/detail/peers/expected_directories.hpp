@@ -35,23 +35,25 @@ public:
 
     /// Passes a new configuration to the transport. Requires that the core has started.
     void announce(const configuration& members) noexcept {
-        configuration passed = members;
-        for (member& each : passed.members) {
-            if (admits_any(each.id)) each.incarnation = 0;
+        configuration announced = members;
+        for (member& each : announced.members) {
+            if (admits_any_directory(each.id)) each.incarnation = 0;
         }
-        transport_.members(passed);
+        transport_.members(announced);
         update(state_.core->peers(), members);
     }
 
-    /// Tells the transport which data directory each peer must present: the one recorded in `book`,
-    /// or else the one that `members` names.
-    void update(const peer_book& book, const configuration& members) noexcept;
+    /// Tells the transport which data directory each peer must present: the one in `recorded`, or
+    /// else the one that `members` names.
+    void update(const peer_book& recorded, const configuration& members) noexcept;
 
     /// Handles the transport's rejection of `peer` for an unexpected data directory. If this node
     /// may have missed the peer's replacement, the peer is admitted temporarily.
     void on_rejected(node_id peer) noexcept {
-        if (!state_.core || state_.core->membership_is_current() || admits_any(peer)) return;
-        admitted_.push_back({peer, state_.now + state_.options.election_timeout_max * timeouts});
+        if (!state_.core || state_.core->membership_is_current() || admits_any_directory(peer))
+            return;
+        admitted_.push_back(
+            {peer, state_.now + state_.options.election_timeout_max * admission_timeouts});
         // advance() updates the transport later. This function runs inside a callback of the
         // transport, and must not call into it.
         changed_ = true;
@@ -72,7 +74,7 @@ public:
 private:
     // The number of election timeouts for which a peer is admitted with any data directory. The
     // admission expires so that the peer is rejected again if it is wiped later.
-    static constexpr i64 timeouts = 5;
+    static constexpr i64 admission_timeouts = 5;
 
     struct admission {
         node_id peer;
@@ -84,7 +86,7 @@ private:
         return core.members().votes(state_.self.self) &&
                (!core.peers().newcomer || core.status().joined);
     }
-    bool admits_any(node_id peer) const noexcept {
+    bool admits_any_directory(node_id peer) const noexcept {
         return (state_.core && !is_voter()) ||
                some_of(admitted_, [peer](const admission& each) { return each.peer == peer; });
     }
@@ -97,22 +99,23 @@ private:
 };
 
 template <class Transport>
-void expected_directories<Transport>::update(const peer_book& book,
+void expected_directories<Transport>::update(const peer_book& recorded,
                                              const configuration& members) noexcept {
     if constexpr (need::transport_know<Transport>) {
         std::vector<node_id> bound;
         const auto bind = [&](node_id peer, u64 incarnation) {
-            if (peer == state_.self.self || admits_any(peer)) return;
+            if (peer == state_.self.self || admits_any_directory(peer)) return;
             transport_.know(peer, incarnation);
             bound.push_back(peer);
         };
-        for (const auto& [peer, incarnation] : book.incarnations) {
+        for (const auto& [peer, incarnation] : recorded.incarnations) {
             // A removed member is not bound to its old data directory, because it may return with a
             // new one.
             if (members.members.empty() || members.find(peer) != nullptr) bind(peer, incarnation);
         }
         for (const member& each : members.members) {
-            if (each.incarnation != 0 && book.find(each.id) == 0) bind(each.id, each.incarnation);
+            if (each.incarnation != 0 && recorded.find(each.id) == 0)
+                bind(each.id, each.incarnation);
         }
         for (const node_id before : bound_) {
             if (!is_among(before, bound)) transport_.know(before, 0);

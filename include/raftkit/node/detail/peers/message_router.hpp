@@ -135,9 +135,9 @@ public:
 
     void describe(node_status& into) const noexcept {
         into.differs = mismatch_.peer;
-        into.members_there = mismatch_.theirs;
-        into.members_here = mismatch_.mine;
-        into.cluster_there = mismatch_.of_cluster;
+        into.members_there = mismatch_.peer_members;
+        into.members_here = mismatch_.own_members;
+        into.cluster_there = mismatch_.peer_cluster;
     }
 
 private:

@@ -65,16 +65,18 @@ public:
     /// Destroys an image and restore writers on the work executor, since that can take a long time.
     void destroy_later(std::optional<image> state, std::vector<writer> writers = {}) {
         if (!state && writers.empty()) return;
-        drops_.push_back(make_owned<drop_job>(std::move(state), std::move(writers), parts_.port()));
-        run_now(*drops_.back());
+        destroy_jobs_.push_back(
+            make_owned<destroy_job>(std::move(state), std::move(writers), parts_.port()));
+        run_now(*destroy_jobs_.back());
     }
     /// Frees `job`, a job that destroy_later() started, after it has run.
-    void destroyed(const operation* job) {
-        const auto released = drops_.erase_if([&](const auto& each) { return each.get() == job; });
+    void release_destroy_job(const operation* job) {
+        const auto released =
+            destroy_jobs_.erase_if([&](const auto& each) { return each.get() == job; });
         RAFTKIT_ASSERT(released == 1);
     }
 
-    bool idle() const noexcept { return drops_.empty() && throttled.empty(); }
+    bool idle() const noexcept { return destroy_jobs_.empty() && throttled.empty(); }
     /// Whether the node is closing. A closing node starts no new snapshot work, except for saving a
     /// final snapshot.
     bool closing() const noexcept { return close_at != never; }
@@ -84,8 +86,8 @@ public:
         return cuts_log(parts_.machine) && saves.newest().next() < parts_.core->status().first;
     }
     /// The space that a snapshot takes in the store, or 0 if the store does not report it.
-    u64 stored_bytes(const snapshot_manifest& of) const noexcept {
-        if constexpr (sized_store<store>) return parts_.snapshots.stored_bytes(of);
+    u64 stored_bytes(const snapshot_manifest& manifest) const noexcept {
+        if constexpr (sized_store<store>) return parts_.snapshots.stored_bytes(manifest);
         return 0;
     }
     /// Whether the log has free space for `bytes` of entries.
@@ -111,22 +113,22 @@ public:
     bool check_trigger = false, check_compaction = false;
 
 private:
-    struct drop_job : work_job {
-        drop_job(std::optional<image> state, std::vector<writer> more, completion_port to)
-            : work_job(&run_job_step<drop_job>, to, bulk_use::save),
-              held(std::move(state)),
-              writers(std::move(more)) {}
+    struct destroy_job : work_job {
+        destroy_job(std::optional<image> state, std::vector<writer> old_writers, completion_port to)
+            : work_job(&run_job_step<destroy_job>, to, bulk_use::save),
+              old_image(std::move(state)),
+              writers(std::move(old_writers)) {}
         void step() noexcept {
-            held.reset();
+            old_image.reset();
             writers.clear();
             done = true;
         }
-        std::optional<image> held;
+        std::optional<image> old_image;
         std::vector<writer> writers;
     };
 
     Parts& parts_;
-    lean_vector<owned<drop_job>> drops_;
+    lean_vector<owned<destroy_job>> destroy_jobs_;
 };
 
 }  // namespace detail

@@ -166,9 +166,9 @@ private:
         // that installed that snapshot would reject this node from then on.
         if (const kept_snapshots::entry* newest = kept().newest()) {
             const snapshot_meta& meta = newest->manifest.meta;
-            const member* named = meta.members.find(parts_.self.self);
-            if (named != nullptr && named->incarnation != 0 &&
-                !same_directory(named->incarnation, parts_.self.incarnation)) {
+            const member* self_in_snapshot = meta.members.find(parts_.self.self);
+            if (self_in_snapshot != nullptr && self_in_snapshot->incarnation != 0 &&
+                !same_directory(self_in_snapshot->incarnation, parts_.self.incarnation)) {
                 needed.at_least = std::max(needed.at_least, meta.id.at.index.next());
             }
         }
@@ -200,16 +200,17 @@ private:
             shared_.progress.begin({bulk_use::send, each.mail.peer, id, 0, total});
         }
         for (const outgoing_bulk& each : shared_.actions.bulk) {
-            const auto* piece = std::get_if<snapshot_piece>(&each.mail.body);
-            if (piece == nullptr) continue;
-            const snapshot_move* one = shared_.progress.find(bulk_use::send, each.mail.peer);
-            if (one == nullptr || one->id != piece->id) continue;
-            const kept_snapshots::entry* known = kept().find(piece->id);
-            if (known == nullptr || piece->digests || piece->status != errc::ok) continue;
+            const auto* chunk = std::get_if<snapshot_piece>(&each.mail.body);
+            if (chunk == nullptr) continue;
+            const snapshot_move* tracked = shared_.progress.find(bulk_use::send, each.mail.peer);
+            if (tracked == nullptr || tracked->id != chunk->id) continue;
+            const kept_snapshots::entry* known = kept().find(chunk->id);
+            if (known == nullptr || chunk->digests || chunk->status != errc::ok) continue;
             // Progress is the highest offset, not a sum, because a slow link causes many resends.
-            u64 reached = piece->offset + piece->bytes.size;
-            for (u32 k = 0; k < piece->section; ++k) reached += known->manifest.sections[k].bytes;
-            shared_.progress.update(bulk_use::send, std::max(one->bytes, reached), each.mail.peer);
+            u64 reached = chunk->offset + chunk->bytes.size;
+            for (u32 k = 0; k < chunk->section; ++k) reached += known->manifest.sections[k].bytes;
+            shared_.progress.update(bulk_use::send, std::max(tracked->bytes, reached),
+                                    each.mail.peer);
         }
     }
 
@@ -222,28 +223,28 @@ private:
 /// The phase of a restore. It is separate from install_phase, because a restore also runs at
 /// startup, and because a cancelled restore can outlive its install.
 ///
-///     none -> asked -> writing -> committing -> ending -> none
-///               |         |                        ^
-///               |         +------ cancelled -------+
-///               +-> unwanted -> none
+///     none -> awaiting_writer -> writing -> committing -> destroying_writer -> none
+///                   |               |                            ^
+///                   |               +-------- cancelled ---------+
+///                   +-> discarding_writer -> none
 enum class restore_phase : u8 {
     none,
-    asked,       // Waits for the applier to get a writer from the state machine's restore().
-    unwanted,    // The restore was cancelled in phase `asked`, so the writer will be discarded.
-    writing,     // The job fills the writer, and then waits for the core's permission to commit.
-    committing,  // Waits for the applier to call the writer's commit().
-    ending       // The job's last step destroys the writer.
+    awaiting_writer,    // The applier gets a writer from the state machine's restore().
+    discarding_writer,  // The restore was cancelled before the writer was created.
+    writing,            // The job fills the writer, and then waits for the core's permission.
+    committing,         // Waits for the applier to call the writer's commit().
+    destroying_writer   // The job's last step destroys the writer.
 };
 
 constexpr bool is_valid_transition(restore_phase next, restore_phase now) noexcept {
     using phase = restore_phase;
     switch (next) {
         case phase::none: return now != phase::none && now != phase::committing;
-        case phase::asked: return now == phase::none;
-        case phase::unwanted:
-        case phase::writing: return now == phase::asked;
+        case phase::awaiting_writer: return now == phase::none;
+        case phase::discarding_writer:
+        case phase::writing: return now == phase::awaiting_writer;
         case phase::committing: return now == phase::writing;
-        case phase::ending: return now == phase::writing || now == phase::committing;
+        case phase::destroying_writer: return now == phase::writing || now == phase::committing;
     }
     return false;
 }
@@ -265,7 +266,7 @@ public:
           receiver_(parts.snapshots, shared.install, shared.pins, parts.options.for_snapshots(),
                     parts.self.incarnation, parts.options.heartbeat_interval * 5,
                     parts.options.message_bytes_max, parts.port()),
-          slot_(detail::quota_of(parts.policies), bulk_use::receive, parts.port()) {
+          quota_slot_(detail::quota_of(parts.policies), bulk_use::receive, parts.port()) {
         receiver_.set_readable_check(detail::readable_check_of(parts.machine));
     }
 
@@ -286,30 +287,31 @@ public:
     void admit_offer(bool save_waits_for_quota) {
         const snapshot_meta& meta = receiver_.offered();
         const snapshot_move transfer{bulk_use::receive, receiver_.leader(), meta.id, 0, meta.bytes};
-        const auto refuse = [&](const char* why) {
+        const auto reject = [&](const char* why) {
             shared_.progress.waiting(transfer, {errc::busy, 0, why});
             receiver_.reject_offer(shared_.actions);
         };
         // If the quota is exhausted, the node keeps its place in the queue until the leader repeats
         // the offer. The place expires after twice the longest interval between offers.
-        if (!slot_.take(parts_.now, parts_.now + parts_.options.heartbeat_interval * 20))
-            return refuse(snapshot_errors.too_many_installs);
-        const install_clash clash{shared_.saves.saving(), meta.id.at};
+        if (!quota_slot_.take(parts_.now, parts_.now + parts_.options.heartbeat_interval * 20))
+            return reject(snapshot_errors.too_many_installs);
+        const install_clash conflict{shared_.saves.saving(), meta.id.at};
         // A local snapshot that is still waiting for the quota is cancelled without asking the
         // conflict policy, because no work is lost.
-        const clash_verdict verdict = save_waits_for_quota ? clash_verdict::cancel_save
-                                                           : parts_.policies.conflict.decide(clash);
+        const clash_verdict verdict = save_waits_for_quota
+                                          ? clash_verdict::cancel_save
+                                          : parts_.policies.conflict.decide(conflict);
         if (!shared_.saves.install_began(verdict, shared_.actions)) {
-            slot_.give();
-            return refuse(snapshot_errors.install_waits_for_save);
+            quota_slot_.give();
+            return reject(snapshot_errors.install_waits_for_save);
         }
         shared_.progress.begin(transfer);
         receiver_.start_transfer(parts_.now, shared_.actions);
     }
 
-    void handle_chunk(node_id from, const snapshot_piece& got) {
-        if (parts_.core->admits(from, got.term, got.id))
-            receiver_.handle_chunk(from, got, parts_.now, shared_.actions);
+    void handle_chunk(node_id from, const snapshot_piece& chunk) {
+        if (parts_.core->admits(from, chunk.term, chunk.id))
+            receiver_.handle_chunk(from, chunk, parts_.now, shared_.actions);
     }
 
     /// Continues after a step of `job`. Returns false if the job belongs to another object.
@@ -360,18 +362,18 @@ public:
     /// Takes the writer that the state machine's restore() has returned, and starts the job that
     /// feeds the snapshot to it. If restore() failed or the restore was cancelled, ends the restore
     /// instead.
-    [[gnu::cold]] void writer_created(typename context::apply_progress& moved) {
-        const bool wanted = phase_ == restore_phase::asked;
-        if (wanted && moved.new_writer) {
+    [[gnu::cold]] void writer_created(typename context::apply_progress& step_result) {
+        const bool wanted = phase_ == restore_phase::awaiting_writer;
+        if (wanted && step_result.new_writer) {
             enter(restore_phase::writing);
-            job_.emplace(parts_.snapshots, restoring_.id, std::move(*moved.new_writer),
+            job_.emplace(parts_.snapshots, restoring_.id, std::move(*step_result.new_writer),
                          parts_.options.for_snapshots(), parts_.port());
             return shared_.run_now(*job_);
         }
         end_restore();
         if (!wanted) return begin_waiting_restore();
-        if (!at_startup_) return restore_failed(moved.restore_failed, {});
-        startup_failure_ = moved.restore_failed;
+        if (!at_startup_) return restore_failed(step_result.restore_failed, {});
+        startup_failure_ = step_result.restore_failed;
     }
 
     /// The core has stopped applying entries, and allows the live state to be changed.
@@ -385,7 +387,7 @@ public:
     [[gnu::cold]] void restore_committed(duration pause) {
         const snapshot_id id = restoring_.id;
         const u64 bytes = restoring_.bytes;
-        enter(restore_phase::ending);
+        enter(restore_phase::destroying_writer);
         machine_lost_ = {};
         shared_.newest_bytes = bytes;
         const duration took = parts_.now - began_;
@@ -412,7 +414,7 @@ public:
     void install_ended(bool installed) {
         shared_.progress.end(bulk_use::receive);
         // An install that has superseded this one keeps the quota slot.
-        if (!shared_.install.runs()) slot_.give();
+        if (!shared_.install.runs()) quota_slot_.give();
         if (installed) shared_.needs_repair_save = false;
         shared_.saves.install_ended(installed, parts_.now, shared_.actions);
     }
@@ -423,25 +425,25 @@ public:
     /// reports any failure to the observer.
     void answer_offer(const order::report_accept_failed& answer) {
         const auto& [id, status, cause] = answer;
-        const bool damaged = status == install_status::corrupt;
+        const bool corrupt = status == install_status::corrupt;
         const bool unreadable = status == install_status::restore_failed;
-        if (damaged || unreadable || cause) {
-            const error why{damaged ? errc::corrupt : errc::restore_failed, 0, "receiver"};
-            const snapshot_move* one = shared_.progress.find(bulk_use::receive);
+        if (corrupt || unreadable || cause) {
+            const error why{corrupt ? errc::corrupt : errc::restore_failed, 0, "receiver"};
+            const snapshot_move* tracked = shared_.progress.find(bulk_use::receive);
             snapshot_failed failure{.use = unreadable ? bulk_use::restore : bulk_use::receive,
                                     .at = id.at,
                                     .why = cause ? cause : why,
                                     .peer = receiver_.leader()};
-            if (one != nullptr && one->id == id) {
-                failure.bytes = one->bytes;
-                failure.bytes_total = one->bytes_total;
+            if (tracked != nullptr && tracked->id == id) {
+                failure.bytes = tracked->bytes;
+                failure.bytes_total = tracked->bytes_total;
             }
             parts_.notify(failure);
         }
         if (cause.code == errc::no_space) {
-            const duration least = parts_.options.snapshot_backoff_min;
+            const duration shortest = parts_.options.snapshot_backoff_min;
             full_disk_pause_ =
-                std::clamp(full_disk_pause_ * 2, least, std::max(least, seconds(30)));
+                std::clamp(full_disk_pause_ * 2, shortest, std::max(shortest, seconds(30)));
             accept_offers_at_ = parts_.now + full_disk_pause_;
         }
         parts_.core->accept_failed(id, status);
@@ -459,9 +461,9 @@ public:
         receiver_.cancel(receiver_.id(), parts_.core->status().commit, shared_.actions, true);
     }
     void cancel_restore() {
-        if (phase_ == restore_phase::asked) enter(restore_phase::unwanted);
+        if (phase_ == restore_phase::awaiting_writer) enter(restore_phase::discarding_writer);
         if (phase_ != restore_phase::writing) return;
-        enter(restore_phase::ending);
+        enter(restore_phase::destroying_writer);
         shared_.cancel(*job_);
         // filled() must not be read while a step is running on the work executor.
         if (!job_->running && job_->filled()) shared_.run_now(*job_);
@@ -478,9 +480,9 @@ public:
         interrupted_ = listing.front().meta.id;
         watches_stable_ = true;
     }
-    void restore_at_startup(const snapshot_meta& of) {
+    void restore_at_startup(const snapshot_meta& snapshot) {
         at_startup_ = true;
-        begin_restore(of);
+        begin_restore(snapshot);
     }
     /// Quarantines the snapshot that failed at startup, so that a leader can send a new one.
     void abandon_startup_restore() {
@@ -507,7 +509,7 @@ public:
     /// deleted. A rejected append is no such report, because the log may only be waiting for its
     /// next file.
     void disk_is_full() noexcept { receiver_.space_ran_out(); }
-    void release_quota() noexcept { slot_.give(); }
+    void release_quota() noexcept { quota_slot_.give(); }
 
     bool idle() const noexcept {
         // From the phase `restoring` on, the receiver counts as idle. It has no job, and only waits
@@ -531,16 +533,17 @@ private:
         phase_ = next;
     }
 
-    void begin_restore(const snapshot_meta& of) {
+    void begin_restore(const snapshot_meta& snapshot) {
         if (phase_ != restore_phase::none) {
             // begin_waiting_restore() tries again when the previous restore has ended.
-            RAFTKIT_ASSERT(phase_ == restore_phase::unwanted || phase_ == restore_phase::ending);
+            RAFTKIT_ASSERT(phase_ == restore_phase::discarding_writer ||
+                           phase_ == restore_phase::destroying_writer);
             return;
         }
-        enter(restore_phase::asked);
-        restoring_ = of;
+        enter(restore_phase::awaiting_writer);
+        restoring_ = snapshot;
         began_ = parts_.now;
-        shared_.progress.begin({bulk_use::restore, {}, of.id, 0, of.bytes});
+        shared_.progress.begin({bulk_use::restore, {}, snapshot.id, 0, snapshot.bytes});
         parts_.queue.begin_restore(restoring_);
     }
     void begin_waiting_restore() {
@@ -551,17 +554,18 @@ private:
         job_->running = false;
         if (parts_.core) parts_.core->install_stepped();
         if (job_->done) {
-            const error how = job_->status;
+            const error why = job_->status;
             const std::string file = job_->failed_in();
             const bool failed = phase_ == restore_phase::writing;
-            RAFTKIT_ASSERT(!failed || how);
+            RAFTKIT_ASSERT(!failed || why);
             end_restore();
             if (!failed) return begin_waiting_restore();
-            return at_startup_ ? startup_restore_failed(how, file) : restore_failed(how, file);
+            return at_startup_ ? startup_restore_failed(why, file) : restore_failed(why, file);
         }
-        if (const snapshot_move* one = shared_.progress.find(bulk_use::restore))
-            shared_.progress.update(bulk_use::restore, one->bytes + job_->bytes);
-        if (phase_ == restore_phase::ending || !job_->filled()) return shared_.run_throttled(*job_);
+        if (const snapshot_move* tracked = shared_.progress.find(bulk_use::restore))
+            shared_.progress.update(bulk_use::restore, tracked->bytes + job_->bytes);
+        if (phase_ == restore_phase::destroying_writer || !job_->filled())
+            return shared_.run_throttled(*job_);
         if (at_startup_) return commit_restore();
         receiver_.restore_ended({}, shared_.actions);
         if (in_place()) commit_restore();  // The core allowed an in-place restore before it began.
@@ -584,12 +588,12 @@ private:
     // Handles a failed restore of a received snapshot. The leader is notified and offers a snapshot
     // again. If the restore was in place, the state machine is partly overwritten. Until an install
     // succeeds, it cannot apply entries, be captured or serve reads.
-    [[gnu::cold]] void restore_failed(error how, const std::string& file) {
+    [[gnu::cold]] void restore_failed(error why, const std::string& file) {
         if (in_place()) {
-            machine_lost_ = how;
+            machine_lost_ = why;
             parts_.queue.mark_machine_lost();
         }
-        receiver_.restore_ended(how, shared_.actions, file);
+        receiver_.restore_ended(why, shared_.actions, file);
     }
 
     // Handles a failed restore at startup. A corrupt snapshot is skipped if an older snapshot or
@@ -641,7 +645,7 @@ private:
     Parts& parts_;
     snapshot_context<Parts>& shared_;
     receiver<typename context::store> receiver_;
-    typename context::quota_slot slot_;
+    typename context::quota_slot quota_slot_;
     bool watches_stable_ = false;
     // After an install has failed because the disk was full, snapshot offers are rejected until
     // this time. Otherwise the node would fetch the snapshot again and again.

@@ -67,7 +67,7 @@ public:
 
     bool idle() const noexcept { return true; }
     instant deadline() const noexcept { return never; }
-    const coordinator& saves() const noexcept { return never_used_; }
+    const coordinator& saves() const noexcept { return idle_coordinator_; }
     bool installing() const noexcept { return false; }
     snapshot_activity activity() const noexcept { return {}; }
 
@@ -75,8 +75,8 @@ public:
 
 private:
     Parts& parts_;
-    const install none_;
-    const coordinator never_used_{none_, {}, {}};
+    const install no_install_;
+    const coordinator idle_coordinator_{no_install_, {}, {}};
 };
 
 }  // namespace detail

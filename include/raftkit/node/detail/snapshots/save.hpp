@@ -35,45 +35,46 @@ public:
     snapshot_saver(Parts& parts, snapshot_context<Parts>& shared)
         : parts_(parts),
           shared_(shared),
-          slot_(detail::quota_of(parts.policies), bulk_use::save, parts.port()) {}
+          quota_slot_(detail::quota_of(parts.policies), bulk_use::save, parts.port()) {}
 
     /// Asks the applier to capture an image of the state machine. If the quota of concurrent
     /// snapshot work is exhausted, advance() asks later.
     void capture() {
-        if (slot_.take(parts_.now)) queue_capture();
+        if (quota_slot_.take(parts_.now)) queue_capture();
     }
     void advance() {
-        if (slot_.came()) queue_capture();
+        if (quota_slot_.came()) queue_capture();
     }
 
     /// Takes the result of a capture from the applier, and saves the image if the coordinator
     /// agrees.
-    void captured(apply_progress& moved) {
+    void captured(apply_progress& step_result) {
         shared_.cost.captured();
-        if (moved.captured_image) image_.emplace(std::move(*moved.captured_image));
-        result<snapshot_basis> basis = image_ ? parts_.core->basis_at(moved.captured_at)
-                                              : result<snapshot_basis>(moved.capture_failed);
+        if (step_result.captured_image) image_.emplace(std::move(*step_result.captured_image));
+        result<snapshot_basis> basis = image_ ? parts_.core->basis_at(step_result.captured_at)
+                                              : result<snapshot_basis>(step_result.capture_failed);
         std::optional<snapshot_manifest> manifest =
             shared_.saves.captured(std::move(basis), unix_ms(), parts_.now, shared_.actions);
-        if (manifest) return start_save(std::move(*manifest), moved.capture_took);
-        slot_.give();
+        if (manifest) return start_save(std::move(*manifest), step_result.capture_took);
+        quota_slot_.give();
         if (image_) drop_image();
     }
 
     /// Keeps the image of the state that was just captured, or restored up to `restored_at`, so
     /// that the next snapshot can be a delta against it.
-    void keep_delta_base(apply_progress& moved, index_t restored_at) {
+    void keep_delta_base(apply_progress& step_result, index_t restored_at) {
         if constexpr (incremental) {
-            if (!moved.state || parts_.options.snapshot_chain_max < 2) return;
-            shared_.destroy_later(moved.committed
-                                      ? bases_.restored(std::move(moved.state), restored_at)
-                                      : bases_.taken(std::move(moved.state), moved.captured_at));
+            if (!step_result.state || parts_.options.snapshot_chain_max < 2) return;
+            shared_.destroy_later(
+                step_result.committed
+                    ? bases_.restored(std::move(step_result.state), restored_at)
+                    : bases_.taken(std::move(step_result.state), step_result.captured_at));
         }
     }
 
     void cancel_save() {
-        if (slot_.waits()) {
-            slot_.give();
+        if (quota_slot_.waits()) {
+            quota_slot_.give();
             const error why{errc::cancelled, 0, "snapshot_quota"};
             return void(shared_.saves.captured(why, 0, parts_.now, shared_.actions));
         }
@@ -87,8 +88,8 @@ public:
 
     /// Reports a failed or cancelled save to the observer.
     [[gnu::cold]] void report_failure(error why, const char* cause) {
-        const std::optional<snapshot_move> gone = shared_.progress.end(bulk_use::save);
-        const log_id at = gone ? gone->id.at : log_id{};
+        const std::optional<snapshot_move> ended = shared_.progress.end(bulk_use::save);
+        const log_id at = ended ? ended->id.at : log_id{};
         parts_.notify(snapshot_failed{bulk_use::save, at, why, cause, {}});
     }
 
@@ -105,8 +106,8 @@ public:
         return true;
     }
 
-    bool waits_for_quota() const noexcept { return slot_.waits(); }
-    void release_quota() noexcept { slot_.give(); }
+    bool waits_for_quota() const noexcept { return quota_slot_.waits(); }
+    void release_quota() noexcept { quota_slot_.give(); }
     bool idle() const noexcept {
         return shared_.saves.phase() == save_phase::idle && !job_ && !merge_ && !image_;
     }
@@ -166,27 +167,28 @@ private:
     }
 
     void finish_save() {
-        slot_.give();
-        const error how = job_->status;
-        const snapshot_manifest* made = !how && job_->published() ? &*job_->published() : nullptr;
+        quota_slot_.give();
+        const error status = job_->status;
+        const snapshot_manifest* published =
+            !status && job_->published() ? &*job_->published() : nullptr;
         const auto* listing = job_->listing() ? &*job_->listing() : nullptr;
-        if (made != nullptr) {
+        if (published != nullptr) {
             shared_.needs_repair_save = false;
             shared_.cost.saved();
-            const u64 bytes = made->meta.bytes, warn = parts_.options.snapshot_bytes_warn;
+            const u64 bytes = published->meta.bytes, warn = parts_.options.snapshot_bytes_warn;
             const u64 before = std::exchange(shared_.newest_bytes, bytes);
             const duration write = shared_.progress.complete(bulk_use::save, job_->saved_bytes());
             parts_.notify(snapshot_published{
-                made->meta.id, snapshot_origin::captured, bytes, parts_.now - began_, write,
+                published->meta.id, snapshot_origin::captured, bytes, parts_.now - began_, write,
                 warn != 0 && before <= warn && warn < bytes, shared_.saves.cause(), unix_ms(),
-                shared_.stored_bytes(*made)});
-            parts_.core->snapshot_published(made->meta);
-        } else if (how.code == errc::cancelled) {
+                shared_.stored_bytes(*published)});
+            parts_.core->snapshot_published(published->meta);
+        } else if (status.code == errc::cancelled) {
             // A cancellation is reported here, because the coordinator reports only real failures.
-            report_failure(how, shared_.saves.cause());
+            report_failure(status, shared_.saves.cause());
         }
-        shared_.saves.saved(how, made, listing, parts_.now, shared_.actions);
-        update_delta_base(made != nullptr);
+        shared_.saves.saved(status, published, listing, parts_.now, shared_.actions);
+        update_delta_base(published != nullptr);
         job_.reset();
         merge_finished_chain();
     }
@@ -200,24 +202,25 @@ private:
         if constexpr (incremental) {
             const kept_snapshots::entry* newest = shared_.saves.kept().newest();
             if (newest == nullptr || shared_.needs_repair_save) return nullptr;
-            const snapshot_meta& of = newest->manifest.meta;
-            const image* const state = bases_.stored_at(of.id.at.index);
-            if (state == nullptr || !chain_has_room(newest->manifest)) return nullptr;
+            const snapshot_meta& base_meta = newest->manifest.meta;
+            const image* const state = bases_.stored_at(base_meta.id.at.index);
+            if (state == nullptr || !can_extend_chain(newest->manifest)) return nullptr;
             // One corrupt file can make a whole chain of deltas unusable. If only one snapshot is
             // stored and the retention policy would keep two, the next snapshot is therefore a full
             // one.
-            const kept_snapshot second{of.id, of.bytes, 1, newest->published_at, of.origin};
-            const bool alone = shared_.saves.kept().previous() == nullptr;
-            if (alone && parts_.options.snapshot_fallback &&
-                parts_.policies.retention.keeps(second, parts_.now))
+            const kept_snapshot as_second_newest{base_meta.id, base_meta.bytes, 1,
+                                                 newest->published_at, base_meta.origin};
+            const bool is_only_snapshot = shared_.saves.kept().previous() == nullptr;
+            if (is_only_snapshot && parts_.options.snapshot_fallback &&
+                parts_.policies.retention.keeps(as_second_newest, parts_.now))
                 return nullptr;
-            delta_of_ = of.id;
+            delta_of_ = base_meta.id;
             return state;
         }
         return nullptr;
     }
 
-    bool chain_has_room(const snapshot_manifest& chain) const noexcept {
+    bool can_extend_chain(const snapshot_manifest& chain) const noexcept {
         return takes_delta(chain, parts_.options.snapshot_chain_max);
     }
 
@@ -232,7 +235,7 @@ private:
             const kept_snapshots::entry* newest = shared_.saves.kept().newest();
             if (merge_ || shared_.closing() || newest == nullptr) return;
             const snapshot_manifest& chain = newest->manifest;
-            if (deltas_in(chain).deltas == 0 || chain_has_room(chain)) return;
+            if (deltas_in(chain).deltas == 0 || can_extend_chain(chain)) return;
             merge_.emplace(parts_.snapshots, chain_image<store>(parts_.snapshots, chain.meta.id),
                            in_place_of(chain), parts_.options.for_snapshots(), parts_.port());
             shared_.run_now(*merge_);
@@ -249,7 +252,7 @@ private:
 
     Parts& parts_;
     snapshot_context<Parts>& shared_;
-    typename context::quota_slot slot_;
+    typename context::quota_slot quota_slot_;
     std::optional<image> image_;  // The captured state, until it is passed to the job.
     lean_optional<job_t> job_;
     instant began_{};  // When the capture was queued.

@@ -48,17 +48,18 @@ public:
     bool serving() const noexcept { return serving_; }
 
     /// Records the result of a step of the applier.
-    void applied(const typename snapshot_context<Parts>::apply_progress& moved) {
-        if (moved.first) {
-            shared_.cost.applied(moved.first, moved.applied, moved.bytes, moved.took);
-            shared_.saves.applied(moved.applied);
+    void applied(const typename snapshot_context<Parts>::apply_progress& step_result) {
+        if (step_result.first) {
+            shared_.cost.applied(step_result.first, step_result.applied, step_result.bytes,
+                                 step_result.took);
+            shared_.saves.applied(step_result.applied);
         }
         if (detail::is_durable(parts_.machine)) {
-            last_command_ = moved.last_command;
-            shared_.check_compaction |= marks_.machine_synced(moved.synced);
+            last_command_ = step_result.last_command;
+            shared_.check_compaction |= marks_.machine_synced(step_result.synced);
         }
-        if (moved.first || replaced_at_ < moved.replaced) shared_.check_trigger = true;
-        replaced_at_ = moved.replaced;
+        if (step_result.first || replaced_at_ < step_result.replaced) shared_.check_trigger = true;
+        replaced_at_ = step_result.replaced;
     }
     /// Records that the log had no space for `bytes`. A snapshot may free some.
     void log_rejected(u64 bytes) noexcept {
@@ -82,14 +83,15 @@ public:
     }
     instant deadline() const noexcept {
         // A const reference would make a policy with state fail the concepts that are tested below.
-        auto& rules = parts_.policies;
+        auto& policies = parts_.policies;
         instant next = never;
-        if constexpr (timed_trigger<bare<decltype((rules.trigger))>>) {
+        if constexpr (timed_trigger<bare<decltype((policies.trigger))>>) {
             if (shared_.saves.asks_trigger(parts_.now) || uses_marks())
-                next = rules.trigger.wake_at(trigger_input());
+                next = policies.trigger.wake_at(trigger_input());
         }
-        if constexpr (timed_compaction<bare<decltype((rules.compaction))>>) {
-            if (may_compact()) next = earliest(next, rules.compaction.wake_at(compaction_input()));
+        if constexpr (timed_compaction<bare<decltype((policies.compaction))>>) {
+            if (may_compact())
+                next = earliest(next, policies.compaction.wake_at(compaction_input()));
         }
         return next;
     }
@@ -112,7 +114,7 @@ public:
         if (cause != nullptr) shared_.saves.due(cause, parts_.now, shared_.actions);
     }
 
-    void compact_log(snapshot_actions::compaction by) {
+    void compact_log(snapshot_actions::compaction request) {
         if (!may_compact()) return;
         const log_shape now = compaction_input();
         log_bounds bounds;
@@ -130,9 +132,9 @@ public:
         shared_.check_compaction = !kept.empty() && reached != kept.entries().data();
         bounds.newest = reached != nullptr ? reached->manifest.meta.id.at.index : index_t{};
         const index_t by_policy = parts_.policies.compaction.keep_from(now);
-        index_t wanted = by.policy ? by_policy : index_t{};
-        if (by.trailing != snapshot_ticket::by_policy) {
-            const compaction::trailing trailing{by.trailing, compaction::trailing::unlimited};
+        index_t wanted = request.policy ? by_policy : index_t{};
+        if (request.trailing != snapshot_ticket::by_policy) {
+            const compaction::trailing trailing{request.trailing, compaction::trailing::unlimited};
             wanted = std::max(wanted, trailing.keep_from(now));
         }
         // A durable state machine resumes after its last command when it restarts. The entries
@@ -166,19 +168,22 @@ public:
         // The newest applied snapshot stays even if a newer one was received. Otherwise status()
         // would show no snapshot until the restore.
         const auto* reached = shared_.saves.kept().reached(parts_.core->status().applied);
-        const snapshot_id stays = reached != nullptr ? reached->manifest.meta.id : snapshot_id{};
-        const auto pinned = [&](snapshot_id id) { return id == stays || shared_.pins.pinned(id); };
+        const snapshot_id newest_applied =
+            reached != nullptr ? reached->manifest.meta.id : snapshot_id{};
+        const auto pinned = [&](snapshot_id id) {
+            return id == newest_applied || shared_.pins.pinned(id);
+        };
         shared_.saves.retain(parts_.policies.retention, parts_.now, pinned, shared_.actions,
                              only_held);
     }
 
 private:
     void wake_policies() {
-        auto& rules = parts_.policies;
-        if constexpr (timed_trigger<bare<decltype((rules.trigger))>>)
-            shared_.check_trigger |= rules.trigger.wake_at(trigger_input()) <= parts_.now;
-        if constexpr (timed_compaction<bare<decltype((rules.compaction))>>) {
-            if (may_compact() && rules.compaction.wake_at(compaction_input()) <= parts_.now)
+        auto& policies = parts_.policies;
+        if constexpr (timed_trigger<bare<decltype((policies.trigger))>>)
+            shared_.check_trigger |= policies.trigger.wake_at(trigger_input()) <= parts_.now;
+        if constexpr (timed_compaction<bare<decltype((policies.compaction))>>) {
+            if (may_compact() && policies.compaction.wake_at(compaction_input()) <= parts_.now)
                 shared_.check_compaction = true;
         }
     }
@@ -197,55 +202,55 @@ private:
         const restart_cost& cost = shared_.cost;
         const kept_snapshots::entry* newest =
             uses_marks() ? nullptr : shared_.saves.kept().newest();
-        growth seen;
-        seen.snapshot_at = newest != nullptr ? newest->published_at : serving_since_;
+        growth input;
+        input.snapshot_at = newest != nullptr ? newest->published_at : serving_since_;
         if (newest != nullptr) {
-            seen.snapshot = newest->manifest.meta.id.at;
-            seen.snapshot_bytes = newest->manifest.meta.bytes;
-            seen.restore_cost = cost.restore_time(seen.snapshot_bytes, newest->manifest.took);
+            input.snapshot = newest->manifest.meta.id.at;
+            input.snapshot_bytes = newest->manifest.meta.bytes;
+            input.restore_cost = cost.restore_time(input.snapshot_bytes, newest->manifest.took);
         }
-        if (uses_marks()) marks_.describe(seen);
-        seen.applied = {now.applied, parts_.core->term_at(now.applied)};
-        seen.entries = now.applied.value - std::min(now.applied.value, seen.snapshot.index.value);
-        seen.bytes = cost.replay_bytes(seen.snapshot.index);
-        seen.last = now.last;
-        seen.slowest_match = slowest_match();
-        seen.serving_since = serving_since_;
-        seen.apply_cost = cost.replay_time(seen.snapshot.index);
-        seen.leading = now.role == role_kind::leader;
+        if (uses_marks()) marks_.describe(input);
+        input.applied = {now.applied, parts_.core->term_at(now.applied)};
+        input.entries = now.applied.value - std::min(now.applied.value, input.snapshot.index.value);
+        input.bytes = cost.replay_bytes(input.snapshot.index);
+        input.last = now.last;
+        input.slowest_match = slowest_match();
+        input.serving_since = serving_since_;
+        input.apply_cost = cost.replay_time(input.snapshot.index);
+        input.leading = now.role == role_kind::leader;
         for (u32 i = 0; i < now.peer_count; ++i) {
             const core::peer_status& each = now.peers[i];
-            seen.learner_healthy |= each.role == member_role::learner && each.active;
-            seen.follower_healthy |= each.role == member_role::voter && each.active;
+            input.learner_healthy |= each.role == member_role::learner && each.active;
+            input.follower_healthy |= each.role == member_role::voter && each.active;
         }
-        seen.closing = shared_.closing();
-        return seen;
+        input.closing = shared_.closing();
+        return input;
     }
 
     log_shape compaction_input() const noexcept {
         const core::status& now = parts_.core->status();
-        log_shape seen;
-        shared_.saves.describe(seen);
-        if (uses_marks()) marks_.describe(seen);
-        seen.first = now.first;
-        seen.last = now.last;
-        seen.applied = now.applied;
-        seen.slowest_match = slowest_match();
-        seen.bytes = parts_.log_bytes;
+        log_shape input;
+        shared_.saves.describe(input);
+        if (uses_marks()) marks_.describe(input);
+        input.first = now.first;
+        input.last = now.last;
+        input.applied = now.applied;
+        input.slowest_match = slowest_match();
+        input.bytes = parts_.log_bytes;
         if (const u64 entries = parts_.appended_entries; entries != 0)
-            seen.bytes_per_entry = static_cast<u32>(parts_.appended_bytes / entries);
-        seen.now = parts_.now;
-        return seen;
+            input.bytes_per_entry = static_cast<u32>(parts_.appended_bytes / entries);
+        input.now = parts_.now;
+        return input;
     }
 
     // The lowest match index of any reachable peer, or the last log index if there is no such peer.
     index_t slowest_match() const noexcept {
         const core::status& now = parts_.core->status();
-        index_t least = now.last;
+        index_t lowest = now.last;
         for (u32 i = 0; i < now.peer_count; ++i) {
-            if (now.peers[i].reachable) least = std::min(least, now.peers[i].match);
+            if (now.peers[i].reachable) lowest = std::min(lowest, now.peers[i].match);
         }
-        return least;
+        return lowest;
     }
 
     // ---- A full log ----

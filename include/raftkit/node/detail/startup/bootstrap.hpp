@@ -31,10 +31,10 @@ public:
     /// Implements node::bootstrap_from(). Returns true if the snapshot was imported, and false if
     /// the import was skipped, as it is for a node that already has a state.
     result<bool> import_snapshot(auto& snapshot) {
-        const error no_list{errc::invalid_option, 0, option_errors.bootstrap_missing};
+        const error no_configuration{errc::invalid_option, 0, option_errors.bootstrap_missing};
         if (parts_.storage_open) return error{errc::busy, 0, node_errors.late_bootstrap};
         parts_.imported_state = snapshot.manifest().meta.digest;
-        import_error_ = parts_.options.bootstrap ? read_disk() : no_list;
+        import_error_ = parts_.options.bootstrap ? read_disk() : no_configuration;
         return import_error_ ? import_error_ : import_if_empty(snapshot);
     }
 
@@ -86,23 +86,24 @@ public:
     /// id 0. Both writes point into state().
     std::array<persist_batch, 2> initial_writes() {
         core::recovered& start = *recovered_;
-        persist_batch book, list;
-        if (!is_blank(start) && !after_import_) return {book, list};
+        persist_batch peers_write, base_write;
+        if (!is_blank(start) && !after_import_) return {peers_write, base_write};
         // A repair may leave the log empty. A member that was added to a running cluster must not
         // then act as one of its founders (node/README.md, rule M2).
         const bool repaired = start.fence.has_value();
-        const bool has_list = after_import_ || (parts_.options.bootstrap.has_value() &&
-                                                !core::asks_to_return(parts_.self.incarnation));
-        const bool newcomer = !has_list || (repaired && start.peers.newcomer);
-        const bool listed = after_import_ || !newcomer;
-        parts_.founded_here = listed && !repaired;
-        book.peers = &start.peers;
-        list.reset = &start.base;
-        if (after_import_) list.hard = &start.hard;
-        if (std::exchange(start.peers.newcomer, newcomer) != newcomer) book.id = {1};
-        if (listed) list.id = {book.id.value + 1};
-        if (listed && !after_import_) start.base = {{}, *parts_.options.bootstrap};
-        return {book, list};
+        const bool has_configuration =
+            after_import_ || (parts_.options.bootstrap.has_value() &&
+                              !core::asks_to_return(parts_.self.incarnation));
+        const bool newcomer = !has_configuration || (repaired && start.peers.newcomer);
+        const bool stores_configuration = after_import_ || !newcomer;
+        parts_.founded_here = stores_configuration && !repaired;
+        peers_write.peers = &start.peers;
+        base_write.reset = &start.base;
+        if (after_import_) base_write.hard = &start.hard;
+        if (std::exchange(start.peers.newcomer, newcomer) != newcomer) peers_write.id = {1};
+        if (stores_configuration) base_write.id = {peers_write.id.value + 1};
+        if (stores_configuration && !after_import_) start.base = {{}, *parts_.options.bootstrap};
+        return {peers_write, base_write};
     }
 
 private:

@@ -51,8 +51,9 @@ public:
 
 private:
     instant quiet_until_{};
-    std::string told_;
-    bool joins_ = false;  // The last logged message said that the node is waiting to be added.
+    std::string last_logged_;
+    bool waits_to_be_added_ =
+        false;  // The last logged message said that the node is waiting to be added.
 };
 
 }  // namespace detail

@@ -16,63 +16,67 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Repairs the corrupt log in `found`. `durable` is the last entry that a durable state machine has
-// applied. On success, the log is intact and has a durable fence, which records that it may have
-// lost acknowledged entries. The newest snapshot in `found.listing`, if any, is then readable.
+// Repairs the corrupt log in `found`. `machine_applied` is the last entry that a durable state
+// machine has applied. On success, the log is intact and has a durable fence, which records that it
+// may have lost acknowledged entries. The newest snapshot in `found.listing`, if any, is then
+// readable.
 template <class Parts>
-error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& durable) {
+error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& machine_applied) {
     const identity& who = found.who;
     recovered_log& log = found.log;
     std::vector<snapshot_manifest>& listing = found.listing;
-    const damage seen = *log.found;
+    const damage corruption = *log.found;
     if constexpr (need::storage_repair<typename Parts::storage_type>) {
         std::vector<damage> corrupt;
         while (corrupt.size() < listing.size()) {
-            auto broken = corruption_in(parts_.snapshots, listing[corrupt.size()].meta.id,
-                                        parts_.options.snapshot_chunk_bytes);
-            if (!broken) return broken.why();
-            if (!*broken) break;
-            corrupt.push_back(std::move(**broken));
+            auto checked = corruption_in(parts_.snapshots, listing[corrupt.size()].meta.id,
+                                         parts_.options.snapshot_chunk_bytes);
+            if (!checked) return checked.why();
+            if (!*checked) break;
+            corrupt.push_back(std::move(**checked));
         }
-        log_base sound;
-        bool saved = corrupt.size() < listing.size();
+        log_base intact_base;
+        bool has_snapshot = corrupt.size() < listing.size();
         // Some state machines let the log be compacted up to their own durable index. A snapshot
         // that ends before the log's start may then be arbitrarily old, and so may its
         // configuration, so the repair must not use that snapshot.
-        if (saved && cuts_log(parts_.machine))
-            saved = listing[corrupt.size()].meta.id.at.index >= log.base.at.index;
-        if (saved) {
+        if (has_snapshot && cuts_log(parts_.machine))
+            has_snapshot = listing[corrupt.size()].meta.id.at.index >= log.base.at.index;
+        if (has_snapshot) {
             const snapshot_meta& newest = listing[corrupt.size()].meta;
-            sound = {newest.id.at, newest.members};
+            intact_base = {newest.id.at, newest.members};
         }
         const configuration& members = !log.members.empty() ? log.members.back()
-                                       : saved              ? sound.members
+                                       : has_snapshot       ? intact_base.members
                                                             : log.base.members;
         if (!others_vote(members, parts_.self.self))
-            return corruption_.reject(seen, node_errors.no_copy_to_repair);
+            return corruption_.reject(corruption, node_errors.no_copy_to_repair);
         // Move the corrupt snapshots out of the store before repairing the log. If the log restarts
         // at an older, intact snapshot, it ends before the corrupt snapshots, and the next start
         // would wrongly conclude from them that log entries were lost.
         report_damage(parts_, corrupt);
-        const result<bool> another = set_aside_first(parts_.snapshots, listing, corrupt.size());
-        if (!another) return another.why();
-        if (*another) return repair_log(found, durable);
+        const result<bool> older_exposed =
+            set_aside_first(parts_.snapshots, listing, corrupt.size());
+        if (!older_exposed) return older_exposed.why();
+        if (*older_exposed) return repair_log(found, machine_applied);
         // A node that keeps no snapshots cannot receive one, so its log must retain every entry
         // that the state machine has applied.
-        const bool fetches = keeping_store<typename Parts::store_type>;
-        const index_t reaches = durable && !fetches ? durable->index : index_t{};
-        if (reaches && superseded(log, *durable)) return corruption_.reject(seen, beyond_repair);
-        result<recovered_log> repaired =
-            parts_.storage.repair(who, parts_.port(), saved ? &sound : nullptr, reaches);
+        const bool can_install = keeping_store<typename Parts::store_type>;
+        const index_t must_keep =
+            machine_applied && !can_install ? machine_applied->index : index_t{};
+        if (must_keep && superseded(log, *machine_applied))
+            return corruption_.reject(corruption, beyond_repair);
+        result<recovered_log> repaired = parts_.storage.repair(
+            who, parts_.port(), has_snapshot ? &intact_base : nullptr, must_keep);
         if (!repaired) return repaired.why();
-        if (repaired->found) return corruption_.reject(seen, beyond_repair);
+        if (repaired->found) return corruption_.reject(corruption, beyond_repair);
         log = std::move(*repaired);
         parts_.self = log.self;
         storage_adapter::limit_batches(parts_.storage, parts_.options.persist_batches_max);
-        corruption_.report_repair(seen);
+        corruption_.report_repair(corruption);
         return {};
     }
-    return corruption_.reject(seen, beyond_repair);
+    return corruption_.reject(corruption, beyond_repair);
 }
 
 // Handles a start in which the log and the snapshots do not yield a usable state. If the log is
@@ -84,16 +88,17 @@ error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& du
 template <class Parts>
 result<bool> startup<Parts>::start_without_state(chosen_start& start,
                                                  std::vector<snapshot_manifest>& listing) {
-    const damage seen = *start.refused;
-    if (!corruption_.wants_repair(seen)) return corruption_.reject(seen, nullptr);
-    if (start.plan.row != 4) return corruption_.reject(seen, beyond_repair);
+    const damage corruption = *start.refused;
+    if (!corruption_.wants_repair(corruption)) return corruption_.reject(corruption, nullptr);
+    if (start.plan.row != 4) return corruption_.reject(corruption, beyond_repair);
     const core::recovered& log = start.seen;
     const configuration& members = log.members.empty() ? log.base.members : log.members.back();
     if (!others_vote(members, parts_.self.self))
-        return corruption_.reject(seen, node_errors.no_snapshot_to_repair);
-    const result<bool> another = set_aside_first(parts_.snapshots, listing, start.corrupt.size());
-    if (!another) return another.why();
-    if (*another) {
+        return corruption_.reject(corruption, node_errors.no_snapshot_to_repair);
+    const result<bool> older_exposed =
+        set_aside_first(parts_.snapshots, listing, start.corrupt.size());
+    if (!older_exposed) return older_exposed.why();
+    if (*older_exposed) {
         report_damage(parts_, start.corrupt);
         return true;
     }
@@ -103,7 +108,7 @@ result<bool> startup<Parts>::start_without_state(chosen_start& start,
     start.seen.machine_applied = {};
     if (!start.corrupt.empty())
         start.corrupt.erase(start.corrupt.begin());  // report_repair() below reports this one.
-    corruption_.report_repair(seen);
+    corruption_.report_repair(corruption);
     return false;
 }
 

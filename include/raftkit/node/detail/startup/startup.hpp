@@ -30,8 +30,8 @@ struct on_disk {
     bool has_state() const noexcept { return !never_used(log) || !listing.empty(); }
 };
 
-inline std::optional<snapshot_meta> restored_first(const core::recovered& seen) {
-    return seen.restore_skipped ? std::nullopt : seen.snapshot;
+inline std::optional<snapshot_meta> snapshot_to_restore(const core::recovered& state) {
+    return state.restore_skipped ? std::nullopt : state.snapshot;
 }
 
 template <class Parts>
@@ -47,10 +47,10 @@ public:
 
 private:
     [[gnu::cold]] result<u64> cluster_id();
-    [[gnu::cold]] void locate(damage& seen, const store_report& report);
+    [[gnu::cold]] void locate(damage& corruption, const store_report& report);
 
     // repair_log() and start_without_state() are defined in repair.hpp.
-    [[gnu::cold]] error repair_log(on_disk& found, const std::optional<log_id>& durable);
+    [[gnu::cold]] error repair_log(on_disk& found, const std::optional<log_id>& machine_applied);
     result<bool> start_without_state(chosen_start& start, std::vector<snapshot_manifest>& listing);
 
     Parts& parts_;
@@ -60,9 +60,9 @@ private:
 template <class Parts>
 result<on_disk> startup<Parts>::read_disk() {
     if (result<void> valid = parts_.check(parts_.options); !valid) return valid.why();
-    auto& rules = parts_.policies;
-    if (result<void> valid = validate_all(rules.trigger, rules.compaction, rules.retention,
-                                          rules.throttle, quota_of(rules));
+    auto& policies = parts_.policies;
+    if (result<void> valid = validate_all(policies.trigger, policies.compaction, policies.retention,
+                                          policies.throttle, quota_of(policies));
         !valid) {
         return valid.why();
     }
@@ -96,66 +96,68 @@ result<on_disk> startup<Parts>::read_disk() {
 // stored id, provided that it was derived from the same cluster name.
 template <class Parts>
 result<u64> startup<Parts>::cluster_id() {
-    const u64 made = cluster_id_of(parts_.options.cluster_name, *parts_.options.bootstrap,
-                                   parts_.imported_state);
+    const u64 derived = cluster_id_of(parts_.options.cluster_name, *parts_.options.bootstrap,
+                                      parts_.imported_state);
     const result<identity> stored = storage_adapter::stored_identity(parts_.storage);
-    if (!stored) return stored.why().code == errc::not_found ? result<u64>(made) : stored.why();
+    if (!stored) return stored.why().code == errc::not_found ? result<u64>(derived) : stored.why();
     // If the cluster name has changed, return the newly derived id. The storage then rejects the
     // data directory because it belongs to another cluster.
-    return same_cluster_name(stored->cluster, made) ? stored->cluster : made;
+    return same_cluster_name(stored->cluster, derived) ? stored->cluster : derived;
 }
 
 template <class Parts>
 result<core::recovered> startup<Parts>::plan(on_disk& found) {
     recovered_log& log = found.log;
     std::vector<snapshot_manifest>& listing = found.listing;
-    std::optional<log_id> durable;
-    if (is_durable(parts_.machine)) durable = durable_index_of(parts_.machine);
+    std::optional<log_id> machine_applied;
+    if (is_durable(parts_.machine)) machine_applied = durable_index_of(parts_.machine);
     if (log.found) {
-        if (const error why = repair_log(found, durable)) return why;
+        if (const error why = repair_log(found, machine_applied)) return why;
     }
     // After a repair, a durable state machine may contain entries that the log has lost. A local
     // snapshot or the leader's snapshot must then replace its state.
-    const bool ahead = keeping_store<typename Parts::store_type> && durable && log.fence &&
-                       (durable->index > log.last.index || superseded(log, *durable));
-    if (ahead) durable.reset();
+    const bool machine_is_ahead =
+        keeping_store<typename Parts::store_type> && machine_applied && log.fence &&
+        (machine_applied->index > log.last.index || superseded(log, *machine_applied));
+    if (machine_is_ahead) machine_applied.reset();
     result<chosen_start> start =
-        choose_start(log, listing, {durable, cuts_log(parts_.machine)}, parts_.snapshots,
+        choose_start(log, listing, {machine_applied, cuts_log(parts_.machine)}, parts_.snapshots,
                      parts_.options.snapshot_chunk_bytes);
     if (!start) return start.why();
-    core::recovered& seen = start->seen;
+    core::recovered& state = start->seen;
     report_damage(parts_, start->gone);
     if (start->refused) {
         if (start->corrupt.empty()) locate(*start->refused, found.report);
-        const result<bool> another = start_without_state(*start, listing);
-        if (!another) return another.why();
-        if (*another) return plan(found);
+        const result<bool> must_plan_again = start_without_state(*start, listing);
+        if (!must_plan_again) return must_plan_again.why();
+        if (*must_plan_again) return plan(found);
     }
-    if (ahead && !seen.snapshot) seen.needs_install = true;
+    if (machine_is_ahead && !state.snapshot) state.needs_install = true;
     report_damage(parts_, start->corrupt);
-    const std::optional<snapshot_meta> first = restored_first(seen);
+    const std::optional<snapshot_meta> to_restore = snapshot_to_restore(state);
     const readable_check check_readable = readable_check_of(parts_.machine);
     for (const snapshot_manifest& each : listing) {
-        if (!first || each.meta.id != first->id) continue;
+        if (!to_restore || each.meta.id != to_restore->id) continue;
         if (const error why = check_readable(each)) return why;
     }
-    return std::move(seen);
+    return std::move(state);
 }
 
-// Stores in `seen` the file that an operator should look at. If the log needs a snapshot and the
-// store has found a corrupt one, that is the snapshot's file. Otherwise it is the affected log
+// Stores in `corruption` the file that an operator should look at. If the log needs a snapshot and
+// the store has found a corrupt one, that is the snapshot's file. Otherwise it is the affected log
 // file.
 template <class Parts>
-void startup<Parts>::locate(damage& seen, const store_report& report) {
-    if (seen.part == damaged_part::no_snapshot && !report.found.empty()) {
-        seen.file = report.found.front().file;
-        seen.offset = report.found.front().offset;
+void startup<Parts>::locate(damage& corruption, const store_report& report) {
+    if (corruption.part == damaged_part::no_snapshot && !report.found.empty()) {
+        corruption.file = report.found.front().file;
+        corruption.offset = report.found.front().offset;
         return;
     }
     // If the log is compacted up to the state machine's durable index, a missing state means that
     // the state machine's own files are at fault. No log file is named in that case.
-    if (seen.part == damaged_part::no_snapshot && cuts_log(parts_.machine)) return;
-    if constexpr (need::storage_locate<typename Parts::storage_type>) parts_.storage.locate(seen);
+    if (corruption.part == damaged_part::no_snapshot && cuts_log(parts_.machine)) return;
+    if constexpr (need::storage_locate<typename Parts::storage_type>)
+        parts_.storage.locate(corruption);
 }
 
 }  // namespace detail
