@@ -1,6 +1,6 @@
 #pragma once
 // Tests your state machine, and any custom policies and components, under power cuts, partitions,
-// restarts, snapshots and snapshot installs. It runs real nodes on simulated disks and a simulated
+// restarts, snapshots, membership changes and clock jumps. It runs real nodes on simulated disks and a simulated
 // network, in virtual time and on one thread. The same seed produces the same run.
 // docs/guides/testing.md has a complete program and lists the checks.
 
@@ -46,8 +46,13 @@ simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
     constexpr bool is_exactly_once = raftkit::detail::keyed_machine<Machine>;
     in.sends_retries = is_exactly_once && !reply_form::opaque && !reply_form::dropped;
 
+    in.has_timers = raftkit::detail::clocked_machine<raftkit::detail::adapted_machine<Machine>>;
+    using application = raftkit::detail::application_machine<Machine>;
+    if constexpr (raftkit::detail::typed_machine<application>)
+        in.past.typed_text = &typed_text<application>;
+
     auto next_command = [&](prng& random_generator) {
-        return command_bytes(workload(random_generator));
+        return command_bytes<Machine>(workload(random_generator));
     };
     auto view = [&](const Machine& machine) { return pick<role::view>(all...).function(machine); };
     auto broken_invariant = [&](const Machine& machine) {
@@ -88,7 +93,8 @@ simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
 
 /// Simulates a cluster of `Machine` under the faults that `seed` selects.
 ///
-/// `workload(prng&)` returns the next command. The remaining arguments, in any order, are a
+/// `workload(prng&)` returns the next command: bytes, a typed command, or a `std::variant` of typed
+/// commands. The remaining arguments, in any order, are a
 /// `simulation_options` and results of the `use::` functions (simulation/options.hpp).
 ///
 /// Runs on the calling thread. Returns a report that converts to false and describes the first

@@ -64,18 +64,6 @@ const std::string* name_if_broken(const Machine& machine, Argument& given) {
     return nullptr;
 }
 
-template <class Command>
-std::string command_bytes(const Command& made) {
-    if constexpr (std::convertible_to<const Command&, std::string_view>) {
-        return std::string(std::string_view(made));
-    } else {
-        static_assert(
-            std::convertible_to<const Command&, byte_span>,
-            "raftkit: the workload must return a std::string or a std::vector<std::byte>");
-        return std::string(as_text(byte_span(made)));
-    }
-}
-
 // Uses the implementation of raftkit::node directly, because the compile-time checks of
 // raftkit::node would reject a type-erased state machine.
 template <class Storage, class Transport, class State, class Store, class Policies>
@@ -87,6 +75,7 @@ struct bare_node : raftkit::detail::typed_node<Storage, Transport, State, Store,
 template <class Machine, class... Arguments>
 auto make_process(member_state& member, const node_options& options, machine_checks<Machine> checks,
                   Arguments&... all) {
+    using adapted = raftkit::detail::adapted_machine<Machine>;
     simulated_host storage_host = member.host(), store_host = member.host(),
                    other_host = member.host();
     auto log = make_part<role::storage>(storage_host, all...);
@@ -101,7 +90,7 @@ auto make_process(member_state& member, const node_options& options, machine_che
     if (!storage_host.disk_used()) report_unchecked_syncs("Storage");
     if (!store_host.disk_used() && keeping_store<decltype(store)>)
         report_unchecked_syncs("SnapshotStore");
-    if (!other_host.disk_used() && durable_machine<Machine>)
+    if (!other_host.disk_used() && durable_machine<adapted>)
         report_unchecked_syncs("state machine");
     delayed_transport transport(make_part<role::transport>(other_host, all...), member);
     // A wiped node must answer a leader before it knows any members, which a custom Transport that
@@ -113,7 +102,7 @@ auto make_process(member_state& member, const node_options& options, machine_che
     static_assert(raftkit::detail::diagnose_storage<decltype(log)>::checked);
     static_assert(raftkit::detail::diagnose_snapshot_store<decltype(store)>::checked);
     static_assert(
-        raftkit::detail::diagnose_together<Machine, decltype(store), decltype(policies)>::checked);
+        raftkit::detail::diagnose_together<adapted, decltype(store), decltype(policies)>::checked);
 
     const auto make_with_machine = [&]<class State>(State state,
                                                     std::shared_ptr<void> machine_owner) {
@@ -127,7 +116,7 @@ auto make_process(member_state& member, const node_options& options, machine_che
     // Passing the state machine through a type-erased proxy lets all state machines share one node
     // type. The proxy does not support incremental snapshots, so a state machine that uses them is
     // passed directly.
-    if constexpr (incremental_machine<Machine> && chaining_store<decltype(store)>) {
+    if constexpr (incremental_machine<adapted> && chaining_store<decltype(store)>) {
         return make_with_machine(std::move(machine), nullptr);
     } else {
         const auto owned_machine = std::make_shared<watched_machine<Machine>>(std::move(machine));

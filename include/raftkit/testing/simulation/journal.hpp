@@ -117,7 +117,8 @@ private:
                std::to_string(counts.snapshots) + ", installs " + std::to_string(counts.installs) +
                unless_zero(", retries ", counts.retries) + unless_zero(", reads ", counts.reads) +
                unless_zero(", membership changes ", counts.membership_changes) +
-               unless_zero(", clock jumps ", counts.clock_jumps) + ")\n" + unchecked_;
+               unless_zero(", clock jumps ", counts.clock_jumps) +
+               unless_zero(", timers fired ", counts.timers_fired) + ")\n" + unchecked_;
     }
     std::string failure_text() const {
         const std::string text = "FAILED\n  " + failure_ +

@@ -348,6 +348,8 @@ void cluster_member<Node>::poll() {
     commands_.remove_if([](const command_request& each) { return each.finished; });
     status_ = node().status();
     draw_role();
+    if (shared_.has_timers && status_.role == role_kind::leader)
+        shared_.clock.on_leader_polled({status_.last, status_.term}, now);
     acknowledged_ = std::max(acknowledged_, std::min(status_.stable, status_.commit));
     busy_polls_ = next <= now || !node().inbox().may_sleep() ? busy_polls_ + 1 : 0;
     if (busy_polls_ > busy_polls_max) {
@@ -407,11 +409,19 @@ void cluster_member<Node>::on_reply(command_request& request, error why, byte_sp
         request.client->check_reply(request.key.number, as_text(reply), shared_.past, shared_.log);
     if (!request.is_plain) return;
     if (!why) ++shared_.log.counts.commands;
-    if (why.code == errc::busy) state_.trouble = "rejected a command: " + to_string(why);
+    if (why.code == errc::busy || why.code == errc::incompatible)
+        state_.trouble = "rejected a command: " + to_string(why);
+    if (why.code == errc::incompatible && shared_.past.typed_text != nullptr &&
+        (why.detail == 0 || why.detail > status_.commands_next)) {
+        shared_.log.fail(
+            "The leader rejected the command " + shared_.past.command_text(request.body) + ": " +
+                to_string(why),
+            "The workload must generate only commands that the state machine declares.");
+    }
     if (why.code != errc::too_large) return;
     shared_.log.fail(
-        "The command " + excerpt(request.body) + " of " + std::to_string(request.body.size()) +
-            " bytes is too large for " + name() + ".",
+        "The command " + shared_.past.command_text(request.body) + " of " +
+            std::to_string(request.body.size()) + " bytes is too large for " + name() + ".",
         "Generate smaller commands, or raise node.command_bytes_max in simulation_options.");
 }
 

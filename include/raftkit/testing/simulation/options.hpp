@@ -61,6 +61,7 @@ struct [[nodiscard]] simulation_report {
     u64 reads = 0, follower_reads = 0;
     /// The number of committed membership changes, and the number of jumps of a wall clock.
     u64 membership_changes = 0, clock_jumps = 0;
+    u64 timers_fired = 0;  ///< The number of log entries at which `on_due` was called.
 
     explicit operator bool() const noexcept { return ok; }
 };

@@ -48,8 +48,9 @@ public:
         }
         ++log.counts.retries;
         if (recorded.replies_match(*reply_, reply)) return;
-        log.fail("A retry of the command " + excerpt(command_) + " got the reply " +
-                     excerpt(reply) + " instead of " + excerpt(*reply_) + ".",
+        log.fail("A retry of the command " + recorded.command_text(command_) + " got the reply " +
+                     recorded.reply_text(command_, reply) + " instead of " +
+                     recorded.reply_text(command_, *reply_) + ".",
                  "A reply must not depend on the process that produced it, and the SnapshotStore "
                  "must keep every section of a snapshot.");
     }

@@ -46,6 +46,10 @@ private:
     void install_snapshot();
     void cut_all_power();
     void jump_wall_clocks();
+    void let_timers_fire();
+    bool start_timer();
+    void wait_for_clock_entry();
+    void report_skipped_checks();
     void change_membership();
     void finish_membership_cycle();
     void inject_random_faults();
@@ -89,6 +93,7 @@ private:
     callback<std::string, prng&> workload_;
     prng workload_random_;
     u64 commands_limit_ = 0;
+    bool clients_paused_ = false;
     std::array<retrying_client, 2> clients_{retrying_client("a"), retrying_client("b")};
     std::vector<node_id> ids_, isolated_;
     std::deque<member> members_;
@@ -117,12 +122,10 @@ void scenario<Node>::play() {
     }
     cut_all_power();
     if (shared_.options.jumps_wall_clocks) jump_wall_clocks();
+    if (shared_.clock.started()) let_timers_fire();
     if (shared_.options.changes_membership) change_membership();
     inject_random_faults();
-    if (shared_.log.counts.follower_reads == 0) {
-        shared_.log.not_checked(
-            "reads at followers, because none succeeded. They need a Transport with send_note");
-    }
+    report_skipped_checks();
     if (shared_.past.varied()) return;
     shared_.log.fail(
         "The workload had no effect: all " + std::to_string(shared_.log.counts.commands) +
@@ -130,6 +133,19 @@ void scenario<Node>::play() {
             shared_.past.entry_name(shared_.past.last()) + ".",
         "The workload must generate commands that the state machine accepts. Their effect must be "
         "visible in the replies, the snapshot, digest() or use::view.");
+}
+
+template <class Node>
+void scenario<Node>::report_skipped_checks() {
+    journal& log = shared_.log;
+    const std::string reason = ". This needs a Transport with send_note";
+    if (log.counts.follower_reads == 0) log.not_checked("reads at followers" + reason);
+    const node_status& leader = pick_member(true).status();
+    if (shared_.past.typed_text != nullptr && leader.commands < leader.commands_next)
+        log.not_checked("commands of a version above " + words(leader.commands) + reason);
+    if (shared_.has_timers && !shared_.clock.started()) log.not_checked("timers" + reason);
+    if (shared_.clock.started() && log.counts.timers_fired == 0)
+        log.not_checked("on_due(), because no timer became due. Use deadlines of a few seconds");
 }
 
 template <class Node>
@@ -170,7 +186,9 @@ void scenario<Node>::send_commands() {
         send_idempotent_requests();
     // Reads get their own instants, so that some begin just after the leader applied a command.
     shared_.time.after(drawn(shared_.dice, {}, shared_.options.node.heartbeat_interval / 10), 0,
-                       [this] { pick_any_member().read(); });
+                       [this] {
+                           if (!clients_paused_) pick_any_member().read();
+                       });
     membership_.advance();
     const duration pause =
         drawn(shared_.dice, microseconds(1), shared_.options.node.heartbeat_interval);
@@ -247,6 +265,48 @@ void scenario<Node>::jump_wall_clocks() {
         commit_commands(commands_per_step / 2);
     }
     recover_cluster();
+}
+
+// Pauses the clients, so that only the leader's own clock entries can advance the replicated clock.
+// A wrong wall clock must not delay a timer.
+template <class Node>
+void scenario<Node>::let_timers_fire() {
+    shared_.log.step("let timers fire while the clients are idle");
+    shared_.clock.expects_punctuality = true;
+    for (const i64 years : {0, 1, -1}) {
+        if (!start_timer()) break;
+        if (shared_.options.jumps_wall_clocks) pick_member(true).set_wall_clock_error(years);
+        const instant end = shared_.time.now() + election_timeout();
+        while (shared_.log.ok() && shared_.clock.latest().due != never && shared_.time.now() < end)
+            wait_for_clock_entry();
+    }
+    shared_.clock.expects_punctuality = false;
+    shared_.log.step("kill the leader while a timer is pending");
+    if (start_timer()) {
+        pick_member(true).kill();
+        for (int entries = 0; entries < 3; ++entries) wait_for_clock_entry();
+    }
+    clients_paused_ = false;
+    recover_cluster();
+}
+
+// Sends commands until a timer is pending, and then pauses the clients. Returns false if the
+// workload has set no timer.
+template <class Node>
+bool scenario<Node>::start_timer() {
+    const instant& due = shared_.clock.latest().due;
+    clients_paused_ = false;
+    clients_paused_ = run_until(election_timeout() * 3, [&] { return due != never; });
+    return clients_paused_;
+}
+
+template <class Node>
+void scenario<Node>::wait_for_clock_entry() {
+    const raftkit::detail::timer_state& timers = shared_.clock.latest();
+    const instant before = timers.now;
+    wait_until("the replicated clock to advance while a timer is pending",
+               "next_due() must return the same deadline until the state changes.",
+               [&] { return timers.due == never || timers.now > before; });
 }
 
 template <class Node>
@@ -419,7 +479,7 @@ template <class Node>
 template <class Done>
 bool scenario<Node>::run_until(duration at_most, Done done) {
     const instant end = shared_.time.now() + at_most;
-    commands_limit_ = shared_.log.counts.commands + commands_per_wait_max;
+    commands_limit_ = clients_paused_ ? 0 : shared_.log.counts.commands + commands_per_wait_max;
     while (shared_.log.ok() && shared_.time.now() < end) {
         if (done()) return true;
         shared_.time.step();

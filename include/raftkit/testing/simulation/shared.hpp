@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <raftkit/testing/sim/network.hpp>
+#include <raftkit/testing/simulation/clock_checker.hpp>
 #include <raftkit/testing/simulation/history.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -34,7 +35,8 @@ struct shared {
           time(dice.next()),
           net(time, dice.next()),
           log(seed, time),
-          past(log, same_reply) {}
+          past(log, same_reply),
+          clock(log, options.node) {}
 
     simulation_options options;
     prng dice;
@@ -42,6 +44,8 @@ struct shared {
     network net;
     journal log;
     history past;
+    clock_checker clock;
+    bool has_timers = false;
     /// Whether clients send and retry idempotent requests. This requires exactly_once.
     bool sends_retries = false;
     /// Whether the components allow a node to return with an empty disk.

@@ -58,8 +58,8 @@ overflow:auto;background:#fdeeee;border-left:4px solid #c00}
 .chart i{position:absolute;overflow:hidden;white-space:nowrap;text-overflow:ellipsis;min-width:2px}
 i{font-style:normal;text-indent:3px}.chart u{position:absolute;width:14px;margin-left:-7px}
 u{text-decoration:none;text-align:center;line-height:14px}
-.row0{top:3px;line-height:20px}.row1{top:16px;line-height:20px}.row0,.row1{box-shadow:-1px 0 #fff}
-.row2{top:37px;height:5px}.row3{top:43px;height:4px}.row4,.row6{top:1px}.row5{top:47px}
+.row0{top:3px}.row1{top:16px}.row0,.row1{height:20px;line-height:20px;box-shadow:-1px 0 #fff}
+.row2{top:37px;height:5px}.row3{top:43px;height:4px}.row4{top:1px}.row5,.row6{top:47px}
 .step{background:#e8e4f3}.step:last-of-type{background:#c00;color:#fff}
 .leader{background:#1b7837;color:#fff}.follower{background:#c6dbef}.candidate{background:#fdd048}
 .learner{background:#a6e6dc}.starting{background:#ddd}.down{background:#444;color:#fff}
@@ -91,14 +91,23 @@ public:
         };
         const std::size_t overview = start_of_last(overview_events_max);
         const std::size_t detail = start_of_last(detail_events);
+        // After a long wait without events, the end of that wait would fill the whole chart.
+        const instant last = events.empty() ? failed_at : events.back().at;
+        const duration busy = events.empty() ? duration{} : last - events[detail].at;
+        const bool is_stalled = failed_at - last > std::max(busy, seconds(10));
+        const instant detail_until = is_stalled ? last + (busy / 4 + milliseconds(100)) : failed_at;
         return "<!DOCTYPE html>\n<html lang=en><meta charset=utf-8><title>" + escape_html(title) +
                "</title>\n<style>" + std::string(timeline_style) + "</style>\n<h1>" +
                escape_html(title) + "</h1><pre>" + escape_html(failure, 8000) + "</pre>\n" +
-               legend() + "<h2>Just before the failure</h2>" + chart(detail) + "<h2>" +
+               legend() + "<h2>" +
+               (is_stalled ? "The last events before the cluster stalled"
+                           : "Just before the failure") +
+               "</h2>" + chart(detail, detail_until) + "<h2>" +
                (overview == 0 ? "The whole run"
                               : "The end of the run (" + std::to_string(overview) +
                                     " earlier events are omitted)") +
-               "</h2>" + chart(overview) + "<h2>The last events</h2>" + table(detail) + "</html>\n";
+               "</h2>" + chart(overview, failed_at) + "<h2>The last events</h2>" + table(detail) +
+               "</html>\n";
     }
 
 private:
@@ -120,10 +129,10 @@ private:
                "<br>Time is simulated. Hover over a bar or a marker for details.</div>\n";
     }
 
-    // Draws the time from the event number `first` to the failure.
-    std::string chart(std::size_t first) const {
+    // Draws the time from the event number `first` to `end`, which is not before the last event.
+    std::string chart(std::size_t first, instant end) const {
         const instant from = first == 0 ? instant{} : events[first].at;
-        const i64 length = std::max<i64>((failed_at - from).ns, 1);
+        const i64 length = std::max<i64>((end - from).ns, 1);
         const auto percent = [&](duration part) {
             return decimal(100.0 * static_cast<double>(part.ns) / static_cast<double>(length), 2) +
                    "%";
@@ -153,14 +162,13 @@ private:
                     : &event;
             if (finished != nullptr && i >= first) draw(*finished, event.at);
         }
-        for (const auto& bar : open_bars) draw(*bar.second, failed_at);
+        for (const auto& bar : open_bars) draw(*bar.second, end);
 
         // The ticks are 1, 2 or 5 times a power of ten apart.
         i64 tick = milliseconds(1).ns;
         for (int i = 0; length / tick > 12; ++i) tick = i % 3 == 1 ? tick * 5 / 2 : tick * 2;
         std::string html = "<div class=chart>";
-        for (i64 at = (from.ns + tick - 1) / tick * tick; at < failed_at.ns - tick / 2;
-             at += tick) {
+        for (i64 at = (from.ns + tick - 1) / tick * tick; at < end.ns - tick / 2; at += tick) {
             html += "<div class=tick style=\"left:" + percent(instant{at} - from) + "\"><span>" +
                     seconds_text({at}, tick < seconds(1).ns ? 3 : 0) + "</span></div>";
         }
@@ -171,14 +179,14 @@ private:
         }
         return html + "<div class=\"lane steps\"><b>time</b></div><div class=end>failure" +
                (failed_node ? " on node " + words(failed_node) : "") + " at " +
-               seconds_text(failed_at) + "</div></div>\n";
+               seconds_text(failed_at) + (end < failed_at ? " &rarr;" : "") + "</div></div>\n";
     }
 
     std::string table(std::size_t first) const {
-        std::string html = "<table><tr><th>Time<th>Lane<th>Event\n";
+        std::string html = "<table><tr><th>Time<th>Node<th>Event\n";
         const auto add_row = [&](instant at, node_id node, std::string_view text) {
             html += "<tr><td>" + seconds_text(at) + "<td>" +
-                    (node ? "node " + words(node) : "step") + "<td>" + escape_html(text) + "\n";
+                    (node ? "node " + words(node) : "all") + "<td>" + escape_html(text) + "\n";
         };
         for (std::size_t i = first; i < events.size(); ++i)
             add_row(events[i].at, events[i].node, events[i].text);

@@ -13,6 +13,7 @@
 #include <raftkit/node/simple_machine.hpp>
 #include <raftkit/session/detail/portable_reply.hpp>
 #include <raftkit/testing/conform/state_machine/user.hpp>
+#include <raftkit/testing/simulation/typed_text.hpp>
 #include <raftkit/testing/simulation/watched_parts.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -25,9 +26,6 @@ struct machine_checks {
     // Returns the name of the first invariant that does not hold, or null if all hold.
     callback<const std::string*, const Machine&> broken_invariant;
 };
-
-template <class Machine>
-using full_machine = std::conditional_t<state_machine<Machine>, Machine, simple_adapter<Machine>>;
 
 // Compares two replies. A struct that a simple state machine returns is sent with its padding, and
 // the padding bytes must not affect the comparison.
@@ -66,8 +64,10 @@ struct simple_machine_image : raftkit::detail::simple_image {
 };
 
 template <class Machine>
-class watched_machine : public raftkit::detail::schema_of<full_machine<Machine>> {
-    using inner = full_machine<Machine>;
+class watched_machine
+    : public raftkit::detail::schema_of<raftkit::detail::adapted_machine<Machine>> {
+    using inner = raftkit::detail::adapted_machine<Machine>;
+    using application = raftkit::detail::application_machine<Machine>;
     static_assert(raftkit::detail::diagnose_state_machine<inner>::checked);
 
 public:
@@ -77,6 +77,8 @@ public:
     static constexpr bool needs_time = raftkit::detail::timed_machine<inner>;
     static constexpr u32 commands = raftkit::detail::commands_of<inner>;
     static constexpr bool takes_request_keys = raftkit::detail::keyed_machine<inner>;
+    static constexpr raftkit::detail::command_check check_command =
+        raftkit::detail::command_check_of<inner>;
     using image = std::conditional_t<std::same_as<image_of<inner>, raftkit::detail::simple_image>,
                                      simple_machine_image, image_of<inner>>;
     struct writer {
@@ -137,6 +139,21 @@ public:
     {
         machine_.on_membership(at, now);
     }
+    error on_clock(const entry_view& entry)
+        requires raftkit::detail::clocked_machine<inner>
+    {
+        if (!should_check()) return {};
+        shared_->past.entry(lineage_, entry);
+        if (const error why = machine_.on_clock(entry)) return why;
+        has_state_ = true;
+        on_applied(entry.at);
+        return {};
+    }
+    raftkit::detail::timer_state timer_state() const
+        requires raftkit::detail::clocked_machine<inner>
+    {
+        return machine_.timer_state();
+    }
     /// Returns `latest_until()` of the wrapped exactly_once state machine.
     instant latest_until() const noexcept
         requires takes_request_keys
@@ -154,13 +171,10 @@ private:
     // node runs to the end of its poll(), and its results are ignored.
     bool should_check() const noexcept { return shared_->log.ok() && !member_->disk.crashed(); }
     const Machine& user_machine() const noexcept {
-        if constexpr (state_machine<Machine>) {
-            return machine_;
-        } else {
-            return machine_.machine();
-        }
+        return raftkit::detail::unwrap_machine<Machine>(machine_);
     }
     void apply_and_check(const run_view& entries, reply_sink& replies);
+    void on_applied(log_id at);
     void on_restored(index_t at);
     void check_state(index_t at);
     std::optional<state_sample> sample_state();
@@ -190,7 +204,9 @@ result<void> watched_machine<Machine>::apply(command_range batch, reply_sink& re
 
 template <class Machine>
 void watched_machine<Machine>::apply_and_check(const run_view& entries, reply_sink& replies) {
-    for (const entry_view each : entries) shared_->past.entry(lineage_, each);
+    bool framed = false;
+    if constexpr (requires { machine_.takes_keys_now(); }) framed = machine_.takes_keys_now();
+    for (const entry_view each : entries) shared_->past.entry(lineage_, each, framed);
     reply_sink own_replies;
     raftkit::detail::machine_call call;
     const error why = raftkit::detail::call_machine(
@@ -223,8 +239,17 @@ void watched_machine<Machine>::apply_and_check(const run_view& entries, reply_si
             if (rejection) replies.refuse(each.at.index, rejection);
         }
     }
-    member_->applied = entries.last();
-    if (has_state_) check_state(entries.last());
+    on_applied({entries.last(), entries.term});
+}
+
+template <class Machine>
+void watched_machine<Machine>::on_applied(log_id at) {
+    member_->applied = at.index;
+    if (has_state_) check_state(at.index);
+    if constexpr (raftkit::detail::clocked_machine<inner>) {
+        if (should_check() && at.index == shared_->past.last_recorded())
+            shared_->clock.on_applied(at, machine_.timer_state(), shared_->time.now());
+    }
 }
 
 template <class Machine>
@@ -244,6 +269,8 @@ void watched_machine<Machine>::check_state(index_t at) {
     const std::string* broken = checks_.broken_invariant(user_machine());
     // The power may have been cut while sample_state() or an invariant read the disk.
     if (!should_check()) return;
+    if constexpr (raftkit::detail::clocked_machine<inner>)
+        shared_->past.timers(lineage_, at, machine_.timer_state());
     const std::string shown = broken != nullptr && now ? " State: " + excerpt(now->shown) : "";
     if (now) shared_->past.state(lineage_, at, std::move(*now));
     if (broken == nullptr) return;
@@ -251,7 +278,7 @@ void watched_machine<Machine>::check_state(index_t at) {
                           " after " + shared_->past.entry_name(at) + "." + shown,
                       lineage_.at == at
                           ? "Check the contents of the snapshot and how restore() reads them."
-                          : "Check how apply() handles this command.");
+                          : "Check how the state machine handles this entry.");
 }
 
 template <class Machine>
@@ -277,8 +304,17 @@ std::optional<state_sample> watched_machine<Machine>::sample_state() {
         const result<conform::image_bytes> sections = conform::read_image(*taken, 4096);
         if (!sections) return std::nullopt;
         std::string bytes;
-        for (const conform::byte_string& each : *sections) bytes += as_text(each);
-        return state_sample(state_sample::kind::snapshot, bytes);
+        for (const conform::byte_string& each : *sections) {
+            // The clock is compared separately. It would hide a workload that has no effect.
+            if (!as_text(each).starts_with("\x89raftkit clock")) bytes += as_text(each);
+        }
+        state_sample sample(state_sample::kind::snapshot, bytes);
+        if constexpr (has_readable_values<application> &&
+                      requires(const application& of) { of.snapshot(); }) {
+            const application& typed = user_machine();
+            sample.shown = value_text(typed.snapshot()).substr(0, state_sample::shown_bytes_max);
+        }
+        return sample;
     }
 }
 
