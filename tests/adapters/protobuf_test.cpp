@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <raftkit/adapters/protobuf.hpp>
+#include <raftkit/typed_commands.hpp>
 
 using namespace raftkit;
 using typed::protobuf;
@@ -33,6 +34,46 @@ std::string rejection(const std::string& bytes) {
     const error why = protobuf::decode(as_bytes(bytes), older).error();
     CHECK((!why || why.code == errc::incompatible));
     return why.where;
+}
+
+struct ledger {
+    using command_set = typed::commands<typed::id<1, bank::DepositV1>, typed::id<2, bank::Memo>>;
+    using serializer = protobuf;
+    static constexpr u32 commands = 1;
+    static u32 version_of(const bank::DepositV1& deposit) { return deposit.has_fee() ? 1 : 0; }
+
+    bank::Balances apply(const bank::DepositV1& deposit) {
+        (*balances.mutable_accounts())[deposit.account()] += deposit.amount() - deposit.fee();
+        return balances;
+    }
+    static bool apply(const bank::Memo& memo) { return memo.has_text(); }
+    bank::Balances snapshot() const { return balances; }
+    void restore(bank::Balances&& saved) { balances = std::move(saved); }
+
+    bank::Balances balances;
+};
+
+struct older_ledger {
+    using command_set = typed::commands<typed::id<1, bank::Deposit>>;
+    using serializer = protobuf;
+
+    void apply(const bank::Deposit& deposit) { total += deposit.amount(); }
+    i64 snapshot() const { return total; }
+    void restore(i64 saved) { total = saved; }
+
+    i64 total = 0;
+};
+
+/// Applies a command that a `ledger` wrote to the log, and returns its reply.
+template <class Adapter, class Command>
+auto execute(Adapter& replica, const Command& sent) {
+    const std::string bytes = typed::encode<ledger>(sent);
+    command entry{};
+    entry.at.index = index_t{1};
+    entry.body = as_bytes(bytes);
+    reply_sink replies;
+    const error why = replica.apply(entry, replies).error();
+    return typed::decode_reply<ledger, Command>(why, replies.given_for(entry.at.index));
 }
 
 }  // namespace
@@ -99,4 +140,41 @@ TEST_CASE("a value that is not a message is serialized by typed::binary") {
     receipt decoded{};
     REQUIRE(protobuf::decode(as_bytes(encoded(sent)), decoded).has_value());
     CHECK((decoded.accepted && decoded.fee == 3));
+}
+
+TEST_CASE("a state machine has messages as its commands, replies and snapshots") {
+    typed::adapter<ledger> replica;
+    CHECK(execute(replica, deposit_of(5)).value().accounts().at("a") == 5);
+    CHECK(execute(replica, deposit_of(2)).value().accounts().at("a") == 7);
+    bank::Memo memo;
+    memo.set_text("");
+    CHECK(execute(replica, memo).value());
+
+    std::byte saved[256];
+    const image_step step = replica.capture().value().next(saved).value();
+    REQUIRE(step.end);
+    typed::adapter<ledger> restored;
+    snapshot_meta meta;
+    meta.sections = 1;
+    auto writer = restored.restore(meta);
+    REQUIRE(writer->write({0, 0, buffer::copy_of({saved, step.bytes}), true, true}).has_value());
+    writer->commit();
+    CHECK(restored.machine().balances.accounts().at("a") == 7);
+}
+
+TEST_CASE("an appended protobuf field needs the agreed version, and stops an older replica") {
+    bank::DepositV1 deposit = deposit_of(5);
+    const auto validate = [&](u32 agreed_version) {
+        const std::string bytes = typed::encode<ledger>(deposit);
+        return typed::adapter<ledger>::check_command(as_bytes(bytes), agreed_version).code;
+    };
+    typed::adapter<older_ledger> older;
+    CHECK(validate(0) == errc::ok);
+    CHECK(execute(older, deposit).has_value());
+
+    deposit.set_fee(1);
+    CHECK(validate(0) == errc::incompatible);
+    CHECK(validate(1) == errc::ok);
+    CHECK(execute(older, deposit).error().code == errc::incompatible);
+    CHECK(older.machine().total == 5);
 }

@@ -26,11 +26,14 @@ public:
 
 private:
     template <class T>
+    bool take(const T& /*value*/) {
+        reject_type<const T>();
+        return false;
+    }
+
+    template <class T>
     bool take(T& value) {
-        if constexpr (std::is_const_v<T>) {
-            reject_type<T>();
-            return false;
-        } else if constexpr (raw_byte<T>) {
+        if constexpr (raw_byte<T>) {
             return take_bytes(&value, 1);
         } else if constexpr (integer<T> && std::is_signed_v<T>) {
             i64 number = 0;
