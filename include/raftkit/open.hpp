@@ -31,9 +31,10 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-template <class Machine>
-using open_store = std::conditional_t<stateless_machine<Machine>,
-                                      metadata_snapshots<file_snapshots>, file_snapshots>;
+// A witness stores only the metadata of snapshots.
+template <class Machine, class Store = file_snapshots>
+using open_store = std::conditional_t<stateless_machine<Machine> && !metadata_store<Store>,
+                                      metadata_snapshots<Store>, Store>;
 
 template <class Policies>
 struct diagnose_open {
@@ -49,6 +50,16 @@ struct diagnose_open {
 // precompiled mode.
 template <class Machine, class Policies>
 result<host_base*> open_host(open_options& options, Machine& machine, Policies& policies);
+
+// Opens a host whose node is compiled in the calling translation unit. Defined in impl/host.hpp.
+template <class Transport, class Machine>
+struct typed_host;
+
+template <class Machine>
+result<replicated<Machine>> handle_of(result<host_base*> host) {
+    if (!host) return host.why();
+    return replicated<Machine>(**host);
+}
 
 }  // namespace detail
 
@@ -66,18 +77,29 @@ result<host_base*> open_host(open_options& options, Machine& machine, Policies& 
 template <class Machine, class Policies = default_policies>
 result<replicated<Machine>> open(open_options options, Machine machine = {},
                                  Policies policies = {}) {
-    const result<detail::host_base*> host = detail::open_host(options, machine, policies);
-    if (!host) return host.why();
-    return replicated<Machine>(**host);
+    return detail::handle_of<Machine>(detail::open_host(options, machine, policies));
 }
 
-/// Starts a node as open(options, machine, policies) does, with the options and policies that
-/// open_options::with() returned. The unnamed `int` template parameter keeps the expression
-/// `&open<Machine, Policies>` unambiguous.
-template <class Machine, int = 0, class Policies>
-result<replicated<Machine>> open(detail::options_with<Policies> chosen, Machine machine = {}) {
-    return raftkit::open<Machine, Policies>(std::move(chosen.options), std::move(machine),
-                                            std::move(chosen.policies));
+/// Starts a node as open(options, machine, policies) does, with the options, policies and
+/// components that open_options::with() returned. The unnamed `int` template parameter keeps the
+/// expression `&open<Machine, Policies>` unambiguous.
+template <class Machine, int = 0, class Policies, class Components>
+result<replicated<Machine>> open(detail::options_with<Policies, Components> chosen,
+                                 Machine machine = {}) {
+    using typed_host = detail::typed_host<tcp_transport, Machine>;
+    if constexpr (std::is_same_v<Components, detail::open_components<>>) {
+        return detail::handle_of<Machine>(
+            detail::open_host(chosen.options, machine, chosen.policies));
+    } else if constexpr (requires { sizeof(typed_host); }) {
+        return detail::handle_of<Machine>(
+            typed_host::open(chosen.options, machine, chosen.policies, chosen.components));
+    } else {
+        static_assert(
+            sizeof(Machine) == 0,
+            "raftkit: in precompiled mode (RAFTKIT_COMPILED), open() with a custom Storage "
+            "or SnapshotStore needs #include <raftkit/open_custom.hpp>");
+        return error{errc::invalid_option};
+    }
 }
 
 RAFTKIT_NAMESPACE_END

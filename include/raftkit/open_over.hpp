@@ -23,20 +23,20 @@ namespace tcp_streams {
 template <class Machine, class Policies = default_policies, class Setup>
 result<replicated<Machine>> open(open_options options, Setup setup, Machine machine = {},
                                  Policies policies = {}) {
-    const result<detail::host_base*> host =
-        detail::open_typed<basic_tcp_transport<typename Setup::stream_type>>(options, machine,
-                                                                             policies, setup);
-    if (!host) return host.why();
-    return replicated<Machine>(**host);
+    using transport = basic_tcp_transport<typename Setup::stream_type>;
+    detail::open_components<> defaults;
+    return detail::handle_of<Machine>(
+        detail::typed_host<transport, Machine>::open(options, machine, policies, defaults, setup));
 }
 
-/// Starts a node over a stream layer, with the options and policies that open_options::with()
-/// returned.
-template <class Machine, class Policies, class Setup>
-result<replicated<Machine>> open(detail::options_with<Policies> chosen, Setup setup,
+/// Starts a node over a stream layer, with the options, policies and components that
+/// open_options::with() returned.
+template <class Machine, class Policies, class Components, class Setup>
+result<replicated<Machine>> open(detail::options_with<Policies, Components> chosen, Setup setup,
                                  Machine machine = {}) {
-    return tcp_streams::open<Machine, Policies>(std::move(chosen.options), std::move(setup),
-                                                std::move(machine), std::move(chosen.policies));
+    using transport = basic_tcp_transport<typename Setup::stream_type>;
+    return detail::handle_of<Machine>(detail::typed_host<transport, Machine>::open(
+        chosen.options, machine, chosen.policies, chosen.components, setup));
 }
 
 }  // namespace tcp_streams

@@ -29,7 +29,8 @@ macro(raftkit_adapter_tests found library package) # tests...
 endmacro()
 raftkit_adapter_tests(TRUE raftkit::raftkit "" s3_checksum s3_listing s3_failure)
 raftkit_adapter_tests(CURL_FOUND CURL::libcurl libcurl4-openssl-dev s3_client)
-raftkit_adapter_tests(OPENSSL_FOUND OpenSSL::SSL libssl-dev tls_context tls_session tls_stream)
+raftkit_adapter_tests(OPENSSL_FOUND OpenSSL::SSL libssl-dev tls_context tls_session tls_stream
+    combinations)
 raftkit_adapter_tests(RAFTKIT_ZSTD "${RAFTKIT_ZSTD}" libzstd-dev zstd_codec)
 raftkit_adapter_tests(RAFTKIT_SODIUM "${RAFTKIT_SODIUM}" libsodium-dev sodium_cipher)
 raftkit_test_program(adapters adapters ${adapter_files})
@@ -57,10 +58,12 @@ endif()
 
 # The remaining tests run whole nodes, in precompiled mode.
 if(OPENSSL_FOUND)
-    raftkit_test_program(tls_open "adapters;threads" "${CMAKE_CURRENT_LIST_DIR}/tls_open_test.cpp")
+    raftkit_test_program(tls_open "adapters;threads" "${CMAKE_CURRENT_LIST_DIR}/tls_open_test.cpp"
+        "${CMAKE_CURRENT_LIST_DIR}/combinations_precompiled_test.cpp")
     target_link_libraries(raftkit_tls_open_tests PRIVATE OpenSSL::SSL raftkit::compiled)
 else()
     raftkit_adapter_not_tested(tls_open libssl-dev)
+    raftkit_adapter_not_tested(combinations_precompiled libssl-dev)
 endif()
 
 # The same test cases run with standalone Asio and with Boost.Asio.

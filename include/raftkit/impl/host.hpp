@@ -12,6 +12,7 @@
 #include <raftkit/open.hpp>
 #include <raftkit/snapshot/store/file_published.hpp>
 #include <raftkit/snapshot/store/metadata.hpp>
+#include <raftkit/storage/identity.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -33,20 +34,48 @@ inline tcp_options tcp_options_of(const open_options& options) {
     return merged;
 }
 
+template <class Storage>
+auto make_storage(Storage& chosen, const open_options& options) {
+    if constexpr (std::is_same_v<Storage, default_component>) {
+        return wal(wal_options_of(options));
+    } else {
+        return std::move(chosen);
+    }
+}
+template <class Store>
+auto make_store(Store& chosen, const open_options& options) {
+    if constexpr (std::is_same_v<Store, default_component>) {
+        return file_snapshots(options.directory + "/snap");
+    } else if constexpr (store_wrapper<Store>) {
+        return chosen.wrap(file_snapshots(options.directory + "/snap"));
+    } else {
+        return std::move(chosen);
+    }
+}
+
+// The write-ahead log normally creates the directory that also holds the default snapshot store.
+template <class Files>
+error create_data_directory(Files files, const std::string& path) {
+    if (path.empty()) return {errc::invalid_option, 0, option_errors.directory};
+    if (const error why = files.make_directory(path).why()) return why;
+    return identity_store<Files>(files, path, 0).make_name_durable().why();
+}
+
 // `Node` is a raftkit::node in header-only mode, and an owning_node in precompiled mode.
 template <class Node, class Loop = drive::loop<Node>>
 class host : public host_base {
 public:
     // Moves from `options.node` and from the other arguments. `setup` holds the settings of the
     // transport's stream layer, such as TLS credentials, if that layer needs any.
-    template <class Machine, class Policies, class... Setup>
-    host(open_options& options, Machine& state, Policies& policies, Setup&... setup)
+    template <class Machine, class Policies, class Components, class... Setup>
+    host(open_options& options, Machine& state, Policies& policies, Components& components,
+         Setup&... setup)
         : host_base{&table},
           stop_timeout_(options.node.close_timeout + options.node.election_timeout_min),
-          node_(std::move(options.node), wal(wal_options_of(options)),
+          node_(std::move(options.node), detail::make_storage(components.storage, options),
                 typename Node::transport_type(tcp_options_of(options), std::move(setup)...),
                 typename Node::machine_type(std::move(state)),
-                typename Node::store_type(file_snapshots(options.directory + "/snap")),
+                typename Node::store_type(detail::make_store(components.store, options)),
                 std::move(policies)) {
         inbox = &node_.inbox();
     }
@@ -55,13 +84,19 @@ public:
 
     // Opens the node and starts the thread of its event loop. If the node starts for the first
     // time, its progress in bootstrapping or joining a cluster is written to `log`, unless `log` is
-    // null.
-    result<void> start(const open_options& options, presets::log_lines* log) {
+    // null. `ignores_deltas` means that an incremental state machine has the default store.
+    result<void> start(const open_options& options, presets::log_lines* log, bool ignores_deltas) {
         if (!options.begin_with.empty()) {
-            auto open_snapshot = [&] { return open_published(posix_files{}, options.begin_with); };
-            // If the import fails, opening the node below fails with the same error.
-            const result<bool> imported = node_.bootstrap_if_new(open_snapshot);
-            begin_with_ignored = imported && !*imported;
+            if constexpr (keeping_store<typename Node::store_type>) {
+                auto open_snapshot = [&] {
+                    return open_published(posix_files{}, options.begin_with);
+                };
+                // If the import fails, opening the node below fails with the same error.
+                const result<bool> imported = node_.bootstrap_if_new(open_snapshot);
+                begin_with_ignored = imported && !*imported;
+            } else {
+                return error{errc::invalid_option, 0, option_errors.begin_with_needs_store};
+            }
         }
         if (result<void> opened = loop_.open(); !opened) {
             if (options.found != nullptr && node_.found() != nullptr)
@@ -74,6 +109,12 @@ public:
             loop_.on_turn_end(&log_first_start, this);
         if (const initial_watch& watcher = options.watcher; watcher.attach != nullptr)
             watcher.attach(*this, watcher.callback.get());
+        if (ignores_deltas && log != nullptr) {
+            log->line(
+                "the state machine has capture_delta(), but this node saves only full snapshots. "
+                "To save incremental snapshots, include <raftkit/open_custom.hpp> and pass "
+                "options.with(raftkit::incremental_snapshots{}) to open()");
+        }
         return loop_.start();
     }
 
@@ -114,32 +155,54 @@ private:
     Loop loop_{node_};
 };
 
-// Opens a host whose node is compiled in the calling translation unit.
-template <class Transport, class Machine, class Policies, class... Setup>
-result<host_base*> open_typed(open_options& options, Machine& machine, Policies& policies,
-                              Setup&... setup) {
-    if constexpr (std::is_same_v<Policies, default_policies>) {
+template <class Transport, class Machine>
+struct typed_host {
+    using adapted = adapted_machine<Machine>;
+
+    template <class Components, class... Setup>
+    static result<host_base*> open(open_options& options, Machine& machine,
+                                   default_policies& policies, Components& components,
+                                   Setup&... setup) {
         logged_policies logged = add_log(options.node.who.self, options.log, policies);
-        return open_typed<Transport>(options, machine, logged, setup...);
-    } else {
+        return open(options, machine, logged, components, setup...);
+    }
+
+    template <class Policies, class Storage, class Store, class... Setup>
+        requires(!std::is_same_v<Policies, default_policies>)
+    static result<host_base*> open(open_options& options, Machine& machine, Policies& policies,
+                                   open_components<Storage, Store>& components, Setup&... setup) {
         static_assert(diagnose_open<Policies>::checked);
-        using adapted = adapted_machine<Machine>;
-        using node_type = node<wal, Transport, adapted, open_store<adapted>, Policies>;
+        static_assert(
+            !store_wrapper<Store> || incremental_machine<adapted>,
+            "raftkit: incremental_snapshots needs a state machine with capture_delta(); see "
+            "docs/guides/snapshot-stores.md");
         if (const error why = options.watcher.check_type<Machine>()) return why;
+        constexpr bool default_store = std::is_same_v<Store, default_component>;
+        if constexpr (!std::is_same_v<Storage, default_component> &&
+                      (default_store || store_wrapper<Store>)) {
+            if (const error why = create_data_directory(posix_files{}, options.directory))
+                return why;
+        }
+        using storage_type = decltype(detail::make_storage(components.storage, options));
+        using store_type = decltype(detail::make_store(components.store, options));
+        using node_type =
+            node<storage_type, Transport, adapted, open_store<adapted, store_type>, Policies>;
         list_members(options);
-        auto opened = make_owned<host<node_type>>(options, machine, policies, setup...);
+        auto opened = make_owned<host<node_type>>(options, machine, policies, components, setup...);
         opened->machine = &opened->node().machine();
         opened->deduplicates = keyed_machine<adapted>;
-        const result<void> started = opened->start(options, added_log(opened->node().policies()));
+        const result<void> started = opened->start(options, added_log(opened->node().policies()),
+                                                   default_store && incremental_machine<adapted>);
         if (!started) return started.why();
         return opened.release();
     }
-}
+};
 
 #if RAFTKIT_BODIES
 template <class Machine, class Policies>
 result<host_base*> open_host(open_options& options, Machine& machine, Policies& policies) {
-    return open_typed<tcp_transport>(options, machine, policies);
+    open_components<> defaults;
+    return typed_host<tcp_transport, Machine>::open(options, machine, policies, defaults);
 }
 #endif
 

@@ -20,6 +20,7 @@ namespace detail {
 struct erased_machine {
     erased_ptr object;
     const machine_calls* calls;
+    bool incremental;
 };
 struct erased_policies {
     erased_ptr object;
@@ -46,7 +47,8 @@ result<host_base*> open_host(open_options& options, Machine& machine, Policies& 
     using adapted = adapted_machine<Machine>;
     if constexpr (state_machine<Machine>) static_assert(diagnose_state_machine<Machine>::checked);
     if (const error why = options.watcher.check_type<Machine>()) return why;
-    erased_machine erased{erased_ptr(new adapted(std::move(machine))), &machine_calls_of<adapted>};
+    erased_machine erased{erased_ptr(new adapted(std::move(machine))), &machine_calls_of<adapted>,
+                          incremental_machine<adapted>};
     if constexpr (std::is_same_v<Policies, default_policies>) {
         return open_erased(options, std::move(erased), policies);
     } else {
@@ -81,12 +83,14 @@ RAFTKIT_INLINE result<host_base*> open_erased(open_options& options, erased_mach
                                               erased_policies policies) {
     void* const object = machine.object.get();
     const bool deduplicates = machine.calls->latest_until != nullptr;
+    const bool incremental = machine.incremental;
     presets::log_lines* const log = policies.log;
+    open_components<> defaults;
     list_members(options);
-    auto opened = make_owned<host<owning_node, erased_loop>>(options, machine, policies);
+    auto opened = make_owned<host<owning_node, erased_loop>>(options, machine, policies, defaults);
     opened->machine = object;
     opened->deduplicates = deduplicates;
-    if (const result<void> started = opened->start(options, log); !started) return started.why();
+    if (const error why = opened->start(options, log, incremental).why()) return why;
     return opened.release();
 }
 RAFTKIT_INLINE result<host_base*> open_erased(open_options& options, erased_machine machine,

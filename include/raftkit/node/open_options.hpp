@@ -74,9 +74,10 @@ struct open_options {
         watcher = detail::subscriber<Machine, Callback>::watch_from_start(std::move(callback));
         return *this;
     }
-    /// Returns a value for open() that combines a copy of these options with the given policies.
-    /// Each argument replaces the default policy of its kind (policy/with.hpp). The node still logs
-    /// to standard error unless one argument is an observer.
+    /// Returns a value for open() that combines a copy of these options with the given policies and
+    /// components. Each argument replaces the default of its kind: a policy (policy/with.hpp), the
+    /// Storage or the SnapshotStore. The node still logs to standard error unless one argument is
+    /// an observer. In precompiled mode, a component needs <raftkit/open_custom.hpp>.
     template <class... Policy>
     [[nodiscard]] auto with(Policy... each) const;
 };
@@ -128,10 +129,64 @@ presets::log_lines* added_log(Policies& policies) noexcept {
     }
 }
 
-template <class Policies>
+// An argument of with() that builds the snapshot store around the default one.
+template <class T>
+concept store_wrapper = requires { requires T::wraps_default_store; };
+
+enum class component_kind : u8 { none, storage, store };
+
+// One typical member identifies a component, so that the node can name the members that it lacks.
+template <class T>
+constexpr component_kind component_kind_of() noexcept {
+    if (policy_kinds<T>() != 0) return component_kind::none;
+    if (
+        requires { &T::persist; } || requires { &T::compact; })
+        return component_kind::storage;
+    if (
+        store_wrapper<T> || requires { typename T::writer; } || requires { &T::recover; })
+        return component_kind::store;
+    return component_kind::none;
+}
+
+// Stands for the write-ahead log, or for the file snapshot store.
+struct default_component {};
+
+template <class Storage = default_component, class Store = default_component>
+struct open_components {
+    Storage storage;
+    Store store;
+};
+
+// Moves out the argument of with() that is a component of kind `Kind`, if there is one.
+template <component_kind Kind>
+default_component take_component() noexcept {
+    return {};
+}
+template <component_kind Kind, class First, class... More>
+auto take_component(First& first, More&... more) {
+    if constexpr (component_kind_of<First>() == Kind) {
+        static_assert(((component_kind_of<More>() != Kind) && ...),
+                      "raftkit: with() accepts only one Storage and one SnapshotStore; for "
+                      "incremental snapshots in a custom store, pass chained<Store>");
+        return std::move(first);
+    } else {
+        return detail::take_component<Kind>(more...);
+    }
+}
+template <class T>
+auto take_policy(T& argument) {
+    if constexpr (component_kind_of<T>() == component_kind::none) {
+        return std::move(argument);
+    } else {
+        return not_a_policy{};
+    }
+}
+
+template <class Policies, class Components = open_components<>>
 struct options_with {
     open_options options;
     Policies policies;
+    Components components;
 };
 
 }  // namespace detail
@@ -140,10 +195,14 @@ template <class... Policy>
 auto open_options::with(Policy... each) const {
     default_policies defaults;
     auto chosen = detail::override_policies(detail::add_log(node.who.self, log, defaults),
-                                            std::move(each)...);
+                                            detail::take_policy(each)...);
     presets::log_lines* const lines = detail::added_log(chosen);
     if (lines != nullptr && !lines->id) lines->id = node.who.self;
-    return detail::options_with<decltype(chosen)>{*this, std::move(chosen)};
+    auto log_storage = detail::take_component<detail::component_kind::storage>(each...);
+    auto store = detail::take_component<detail::component_kind::store>(each...);
+    using components = detail::open_components<decltype(log_storage), decltype(store)>;
+    return detail::options_with<decltype(chosen), components>{
+        *this, std::move(chosen), {std::move(log_storage), std::move(store)}};
 }
 
 RAFTKIT_NAMESPACE_END

@@ -4,8 +4,7 @@
 //   replicated::execute ─▶ command_call ─▶ host_base::submit ─▶ mailbox ─▶ request_router
 //   result ◀────────────── running_call ◀─ operation::finish, after the command is applied
 //
-// node/detail/handle/node_handle.hpp declares the functions that do not depend on the state
-// machine.
+// node/detail/handle/node_handle.hpp has the functions that are the same for all state machines.
 
 #include <concepts>
 #include <memory>
@@ -114,6 +113,64 @@ public:
         return detail::make_awaitable<detail::keyed_command_call<borrowed_text>>(
             *host_, timeout, resume_on, detail::owned_request_key(key), std::string(command));
     }
+
+    /// Replicates a typed command (typed_commands.hpp) as execute() does for bytes, and returns the
+    /// result of that command's `apply`. Also fails with `incompatible` if the command needs a
+    /// command version that the cluster has not agreed on.
+    template <class Command>
+        requires detail::typed_command_of<Machine, Command>
+    auto execute(const Command& command, detail::any_duration timeout) {
+        return detail::run_blocking<detail::command_call<codec<Command>>>(*host_, timeout, command);
+    }
+    /// Starts execute() for a typed command, and passes its result to `done`.
+    template <class Command, class Done>
+        requires detail::typed_command_of<Machine, Command>
+    void execute(const Command& command, detail::any_duration timeout, Done done) {
+        detail::run_with_callback<detail::command_call<codec<Command>>>(*host_, timeout, done,
+                                                                        command);
+    }
+    /// Returns an awaitable that yields the result of execute() for a typed command.
+    template <class Command, class Scheduler = void>
+        requires detail::typed_command_of<Machine, Command>
+    auto async_execute(Command&& command, detail::any_duration timeout,
+                       Scheduler* resume_on = nullptr) {
+        if constexpr (std::is_aggregate_v<Command>) detail::check_awaited_temporary<Command>();
+        return detail::make_awaitable<detail::command_call<codec<Command>>>(
+            *host_, timeout, resume_on, std::forward<Command>(command));
+    }
+    /// Executes a typed command at most once, as execute_once() does for bytes.
+    template <class Command>
+        requires detail::typed_command_of<Machine, Command>
+    auto execute_once(const any_member::request_key& key, const Command& command,
+                      detail::any_duration timeout)
+        requires detail::keyed_machine<Machine>
+    {
+        return detail::run_blocking<detail::keyed_command_call<codec<Command>>>(
+            *host_, timeout, detail::owned_request_key(key), command);
+    }
+    /// Starts execute_once() for a typed command, and passes its result to `done`.
+    template <class Command, class Done>
+        requires detail::typed_command_of<Machine, Command>
+    void execute_once(const any_member::request_key& key, const Command& command,
+                      detail::any_duration timeout, Done done)
+        requires detail::keyed_machine<Machine>
+    {
+        detail::run_with_callback<detail::keyed_command_call<codec<Command>>>(
+            *host_, timeout, done, detail::owned_request_key(key), command);
+    }
+    /// Returns an awaitable that yields the result of execute_once() for a typed command.
+    template <class Command, class Scheduler = void>
+        requires detail::typed_command_of<Machine, Command>
+    auto async_execute_once(const any_member::request_key& key, Command&& command,
+                            detail::any_duration timeout, Scheduler* resume_on = nullptr)
+        requires detail::keyed_machine<Machine>
+    {
+        if constexpr (std::is_aggregate_v<Command>) detail::check_awaited_temporary<Command>();
+        return detail::make_awaitable<detail::keyed_command_call<codec<Command>>>(
+            *host_, timeout, resume_on, detail::owned_request_key(key),
+            std::forward<Command>(command));
+    }
+
     /// Returns the expiry time to store in request_key::until for a new request. Thread-safe.
     /// Exists only for exactly_once<Machine>.
     instant latest_until() const noexcept
@@ -248,6 +305,8 @@ public:
 private:
     using borrowed_text = detail::text_codec<reply>;
     using copied_text = detail::text_codec<reply, std::string>;
+    template <class Command>
+    using codec = detail::command_codec<Machine, std::remove_cvref_t<Command>>;
     template <class F>
     using read_call = detail::read_call<F, Machine>;
     static constexpr operation::kind anywhere = operation::kind::read_anywhere;
@@ -255,11 +314,7 @@ private:
 
     const Machine& user_machine() const noexcept {
         const auto& adapted = *static_cast<const detail::adapted_machine<Machine>*>(host_->machine);
-        if constexpr (state_machine<Machine>) {
-            return adapted;
-        } else {
-            return adapted.machine();
-        }
+        return detail::unwrap_machine<Machine>(adapted);
     }
 };
 

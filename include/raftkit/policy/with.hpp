@@ -36,16 +36,20 @@ RAFTKIT_OVERRIDING(quota);
 RAFTKIT_OVERRIDING(archive);
 #undef RAFTKIT_OVERRIDING
 
+// Takes the place of an argument that override_policies() must skip.
+struct not_a_policy {};
+
 template <unsigned Given = 0, class Base>
 Base override_policies(Base base) {
     return base;
 }
 template <unsigned Given = 0, class Base, class Policy, class... More>
 auto override_policies(Base base, Policy policy, More... more) {
+    constexpr bool skipped = std::is_same_v<Policy, not_a_policy>;
     constexpr unsigned kind = policy_kinds<Policy>();
     constexpr bool ambiguous = (kind & (kind - 1)) != 0;
     static_assert(
-        kind != 0,
+        kind != 0 || skipped,
         "raftkit: an argument of with() satisfies no policy concept; check the name, signature and "
         "noexcept of its member function against docs/reference/concepts.md");
     static_assert(!ambiguous,
@@ -54,7 +58,9 @@ auto override_policies(Base base, Policy policy, More... more) {
     static_assert((kind & Given) == 0,
                   "raftkit: with() was given two policies of the same kind; combine them into one, "
                   "for example with trigger::any_of or tee");
-    if constexpr (kind == 0 || ambiguous) {
+    if constexpr (skipped) {
+        return detail::override_policies<Given>(std::move(base), std::move(more)...);
+    } else if constexpr (kind == 0 || ambiguous) {
         return base;  // avoids follow-up errors after the static_assert
     } else {
         return detail::override_policies<Given | kind>(

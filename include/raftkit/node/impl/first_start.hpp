@@ -85,7 +85,8 @@ RAFTKIT_INLINE error explain_first_start(error why, const node_status& now) noex
 
 RAFTKIT_INLINE bool first_start_log::begin(const node_status& now, const std::string& directory) {
     if (to == nullptr) return false;
-    if (!now.last && !now.term) to->line("first start: %s is new", directory.c_str());
+    const char* const place = directory.empty() ? "the storage" : directory.c_str();
+    if (!now.last && !now.term) to->line("first start: %s is new", place);
     quiet_until_ = monotonic_now() + seconds(1);
     return !first_start_text(now, how).empty();
 }

@@ -50,6 +50,8 @@ inline constexpr struct option_error_group : error_group {
         "digest_interval requires a state machine that has digest()"};
     cause digest_interval{"digest_interval: at least 10 ms, or 0",
         "digest_interval% must be 0 or at least 10 ms"};
+    cause begin_with_needs_store{"begin_with: the store keeps no snapshots",
+        "begin_with needs a snapshot store that keeps snapshots"};
     message directory{"directory: where the log is kept", "no data directory is set",
         "Set the option `directory`"};
     cause election_timeout_max{"election_timeout_max: above election_timeout_min, at most 10 min",

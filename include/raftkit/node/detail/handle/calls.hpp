@@ -122,8 +122,9 @@ struct read_value<F, Machine> {
     using type = std::conditional_t<fits, value, void>;
 };
 
+// The deduced return type makes the compiler report the mistake before any follow-up error.
 template <class F, class Machine>
-constexpr void diagnose_read() noexcept {
+constexpr auto diagnose_read() noexcept {
     if constexpr (!reads_from<F, const Machine>) {
         static_assert(reads_from<F, Machine>,
                       "raftkit: a read function must take one parameter, a const reference to the "
@@ -142,8 +143,7 @@ constexpr void diagnose_read() noexcept {
     }
 }
 
-// `F` is a reference in the blocking form. `first` is read_anywhere, or read_stale for a local
-// read.
+// `F` is a reference in the blocking form. `first` is read_anywhere or read_stale.
 template <class F, class Machine>
 class read_call : public basic_call<any_member::read> {
 public:
