@@ -117,6 +117,8 @@ for level in -O0 -O2; do
     row "hello.cpp $level" @/examples/hello.cpp 'not there' "${kit[@]}" $level @/examples/hello.cpp
     row "hello.cpp $level, with the compiled part" $part "$none" \
         "${kit[@]}" $level -DRAFTKIT_COMPILED @/examples/hello.cpp
+    row "locks/main.cpp $level, precompiled mode" @/examples/locks/main.cpp 'not there' \
+        "${kit[@]}" $level -DRAFTKIT_COMPILED @/examples/locks/main.cpp
     row "a node of one's own $level" "$own" '' "${kit[@]}" $level "$own"
     row "a node of one's own $level, with the part" $part "$none" \
         "${kit[@]}" $level -DRAFTKIT_COMPILED "$own"

@@ -26,6 +26,12 @@ function(raftkit_program_of_folder program folder)
     endif()
 endfunction()
 
+# A lock service with typed commands, timers and watches, and its simulation test.
+add_executable(locks locks/main.cpp)
+target_link_libraries(locks PRIVATE raftkit::compiled)
+add_executable(locks_simulation locks/simulation.cpp)
+target_link_libraries(locks_simulation PRIVATE raftkit::raftkit)
+
 # What servers have in common.
 include(serving/options.cmake)
 add_library(serving OBJECT serving/host.cpp serving/data_socket.cpp serving/snapshot_port.cpp
@@ -123,5 +129,8 @@ endif()
 if(RAFTKIT_BUILD_TESTS)
     # The program has fixed ports. tests/compat/program.sh takes the same lock.
     add_test(NAME example_ask_again COMMAND flock -o /tmp $<TARGET_FILE:ask_again>)
-    set_tests_properties(example_ask_again PROPERTIES LABELS examples)
+    add_test(NAME example_locks
+        COMMAND python3 -B "${PROJECT_SOURCE_DIR}/tests/examples/locks_test.py" $<TARGET_FILE:locks>)
+    add_test(NAME example_locks_simulation COMMAND locks_simulation)
+    set_tests_properties(example_ask_again example_locks example_locks_simulation PROPERTIES LABELS examples)
 endif()

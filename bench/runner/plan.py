@@ -48,6 +48,8 @@ BENCHES = (
           tools=("redis-server", "redis-benchmark", "redis-cli"), packages="redis"),
     Bench("execute_cost", "execute() and co_await, beside propose().",
           ("--seconds 0.15 --sync 1" + EACH, "--seconds 0.15 --sync 0" + EACH), ("--seconds 0.02" + ONCE,)),
+    Bench("service_cost", "Typed commands beside hand-encoded ones, and how late a lease expires.",
+          ("--seconds 0.3" + EACH,), ("--nodes 1 --seconds 0.02" + ONCE,)),
     Bench("wal_bench", "A group commit of the log, beside one write and one fdatasync into a zero-filled file.",
           ("--benchmark_repetitions={rounds} --benchmark_min_time=0.15" + HERE,),
           (BRIEFLY + " --segment-mib 2" + HERE,), packages=GOOGLE),
