@@ -10,4 +10,4 @@ struct alarm_clock {
     static std::string snapshot() { return {}; }
     void restore(std::string&&) {}
 };
-constexpr std::size_t bytes = sizeof(raftkit::timers::adapter<alarm_clock>);
+static_assert(sizeof(raftkit::timers::adapter<alarm_clock>) != 0);
