@@ -90,6 +90,7 @@ struct unsupported_fields {};
 template <class Aggregate, class Visitor, class T = std::remove_const_t<Aggregate>>
 auto visit_fields(Aggregate& value, Visitor visit) {
     if constexpr (std::is_empty_v<T> && !requires { T{{}}; }) { return visit(); }
+    // NOLINTBEGIN(bugprone-branch-clone): each count can end the search in the same way.
     RAFTKIT_VISIT(1) RAFTKIT_VISIT(2) RAFTKIT_VISIT(3) RAFTKIT_VISIT(4) RAFTKIT_VISIT(5)
     RAFTKIT_VISIT(6) RAFTKIT_VISIT(7) RAFTKIT_VISIT(8) RAFTKIT_VISIT(9) RAFTKIT_VISIT(10)
     RAFTKIT_VISIT(11) RAFTKIT_VISIT(12) RAFTKIT_VISIT(13) RAFTKIT_VISIT(14) RAFTKIT_VISIT(15)
@@ -98,6 +99,7 @@ auto visit_fields(Aggregate& value, Visitor visit) {
     RAFTKIT_VISIT(26) RAFTKIT_VISIT(27) RAFTKIT_VISIT(28) RAFTKIT_VISIT(29) RAFTKIT_VISIT(30)
     RAFTKIT_VISIT(31) RAFTKIT_VISIT(32)
     else { return unsupported_fields{}; }
+    // NOLINTEND(bugprone-branch-clone)
 }
 // clang-format on
 
