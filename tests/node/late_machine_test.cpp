@@ -212,3 +212,20 @@ TEST_CASE("a replay is read ahead of a machine that is busy") {
     c.at(1).gate.open();
     CHECK(c.run_until([&] { return c.values(1).size() == 400; }));
 }
+
+TEST_CASE("a node drops the image of a save that was cancelled during its capture, and stops") {
+    gated_cluster nodes(1);
+    nodes.start_all();
+    nodes.elect();
+    REQUIRE(nodes.set(1, 1).code == errc::ok);
+    nodes.at(1).gate.closed = true;
+    asked<snapshot_ticket> request;
+    nodes.node(1).snapshot_now(request);
+    REQUIRE(nodes.run_until([&] { return !nodes.at(1).gate.waiting.empty(); }));
+    nodes.node(1).close(nodes.now);
+    nodes.poll();
+    nodes.at(1).gate.open();
+    CHECK(nodes.run_until([&] { return nodes.status(1).phase == node_phase::stopped; }));
+    CHECK(nodes.status(1).snapshots_saved == 0);
+    CHECK(request.how.code == errc::stopped);
+}
