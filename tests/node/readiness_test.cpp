@@ -5,7 +5,7 @@
 #include <doctest/doctest.h>
 
 using namespace raftkit;
-using raftkit::detail::standing;
+using raftkit::detail::membership_state;
 using raftkit::node_readiness::state;
 
 namespace {
@@ -14,7 +14,7 @@ namespace {
 struct follower {
     raftkit::detail::readiness_tracker tracker;
     raftkit::detail::readiness_facts facts{.by_phase = state::ready,
-                                           .place = standing::settled,
+                                           .membership = membership_state::settled,
                                            .has_leader = true,
                                            .had_leader_recently = true,
                                            .leader_commit = {},
@@ -22,20 +22,20 @@ struct follower {
                                            .applied_in_term = true};
     instant now{};
 
-    state after(duration passed, u64 leader_commit, u64 applied) {
+    state update_after(duration passed, u64 leader_commit, u64 applied) {
         now = now + passed;
         facts.leader_commit = {leader_commit};
         facts.applied = {applied};
         return tracker.update(now, facts);
     }
-    state look() { return tracker.update(now, facts); }
+    state update_now() { return tracker.update(now, facts); }
 
     // The leader commits a million entries a second, and each is applied `lag` seconds later.
     state after_second_with_lag(u64 lag) {
         const u64 second = 1000 + static_cast<u64>(now.ns) / 1'000'000'000;
-        return after(seconds(1), second * 1'000'000, (second - lag) * 1'000'000);
+        return update_after(seconds(1), second * 1'000'000, (second - lag) * 1'000'000);
     }
-    int ready_seconds_of_60(u64 lag) {
+    int seconds_ready_in_a_minute(u64 lag) {
         int count = 0;
         for (int second = 0; second < 60; ++second)
             count += after_second_with_lag(lag) == state::ready ? 1 : 0;
@@ -45,7 +45,7 @@ struct follower {
 
 follower ready_follower() {
     follower made;
-    REQUIRE(made.after(seconds(1), 10, 10) == state::ready);
+    REQUIRE(made.update_after(seconds(1), 10, 10) == state::ready);
     return made;
 }
 
@@ -62,101 +62,102 @@ configuration with_node_2(member_role role, member_role old_role = member_role::
 
 TEST_CASE("a node is ready once it has applied the commit index that it first learned") {
     follower node;
-    CHECK(node.after(seconds(1), 100, 0) == state::catching_up);
-    CHECK(node.after(seconds(1), 200, 99) == state::catching_up);
-    CHECK(node.after(seconds(1), 300, 100) == state::ready);
+    CHECK(node.update_after(seconds(1), 100, 0) == state::catching_up);
+    CHECK(node.update_after(seconds(1), 200, 99) == state::catching_up);
+    CHECK(node.update_after(seconds(1), 300, 100) == state::ready);
 }
 
 TEST_CASE("the commit index of a leader that has committed nothing in its term does not count") {
     follower node;
     node.facts.applied_in_term = false;
-    CHECK(node.after(seconds(1), 10, 10) == state::catching_up);
+    CHECK(node.update_after(seconds(1), 10, 10) == state::catching_up);
     node.facts.applied_in_term = true;
-    CHECK(node.after(seconds(1), 90, 90) == state::ready);
+    CHECK(node.update_after(seconds(1), 90, 90) == state::ready);
 }
 
 TEST_CASE("after a long catch-up a node must also apply what was committed meanwhile") {
     follower node;
-    CHECK(node.after(seconds(1), 100, 0) == state::catching_up);
-    CHECK(node.after(seconds(60), 5000, 100) == state::catching_up);
-    CHECK(node.after(seconds(1), 5100, 5000) == state::ready);
+    CHECK(node.update_after(seconds(1), 100, 0) == state::catching_up);
+    CHECK(node.update_after(seconds(60), 5000, 100) == state::catching_up);
+    CHECK(node.update_after(seconds(1), 5100, 5000) == state::ready);
 }
 
 TEST_CASE("a lag between the two bounds changes readiness in neither direction") {
-    CHECK(ready_follower().ready_seconds_of_60(7) == 60);
-    CHECK(follower().ready_seconds_of_60(7) == 0);
+    CHECK(ready_follower().seconds_ready_in_a_minute(7) == 60);
+    CHECK(follower().seconds_ready_in_a_minute(7) == 0);
 }
 
 TEST_CASE("a node that stops applying is no longer ready after the lag bound") {
     follower node = ready_follower();
-    CHECK(node.after(seconds(1), 11, 10) == state::ready);
-    CHECK(node.after(node_readiness::lag_max, 11, 10) == state::ready);
-    CHECK(node.after(milliseconds(1), 11, 10) == state::catching_up);
-    CHECK(node.after(seconds(1), 11, 11) == state::ready);
+    CHECK(node.update_after(seconds(1), 11, 10) == state::ready);
+    CHECK(node.update_after(node_readiness::lag_max, 11, 10) == state::ready);
+    CHECK(node.update_after(milliseconds(1), 11, 10) == state::catching_up);
+    CHECK(node.update_after(seconds(1), 11, 11) == state::ready);
 }
 
 TEST_CASE("a node whose process was suspended catches up before it is ready again") {
-    CHECK(ready_follower().after(minutes(1), 5000, 10) == state::catching_up);
-    CHECK(ready_follower().after(minutes(1), 10, 10) == state::ready);
+    CHECK(ready_follower().update_after(minutes(1), 5000, 10) == state::catching_up);
+    CHECK(ready_follower().update_after(minutes(1), 10, 10) == state::ready);
 }
 
 TEST_CASE("an election does not interrupt readiness, but a longer time without a leader does") {
     follower node = ready_follower();
     node.facts.has_leader = node.facts.applied_in_term = false;
-    CHECK(node.after(seconds(1), 10, 10) == state::ready);
+    CHECK(node.update_after(seconds(1), 10, 10) == state::ready);
     node.facts.had_leader_recently = false;
-    CHECK(node.after(seconds(1), 10, 10) == state::no_leader);
+    CHECK(node.update_after(seconds(1), 10, 10) == state::no_leader);
     node.facts.has_leader = node.facts.had_leader_recently = node.facts.applied_in_term = true;
-    CHECK(node.after(seconds(1), 5000, 10) == state::catching_up);
+    CHECK(node.update_after(seconds(1), 5000, 10) == state::catching_up);
 }
 
 TEST_CASE("a node does not become ready during an election") {
     follower node;
-    CHECK(node.after(seconds(1), 100, 0) == state::catching_up);
+    CHECK(node.update_after(seconds(1), 100, 0) == state::catching_up);
     node.facts.has_leader = false;
-    CHECK(node.after(seconds(1), 100, 100) == state::no_leader);
+    CHECK(node.update_after(seconds(1), 100, 100) == state::no_leader);
 }
 
 TEST_CASE("a pending voter becomes ready only when its promotion is committed") {
     follower node;
-    node.facts.place = standing::pending_voter;
-    CHECK(node.look() == state::not_voting);
-    node.facts.place = standing::being_promoted;
-    CHECK(node.look() == state::not_voting);
-    node.facts.place = standing::settled;
-    CHECK(node.look() == state::ready);
+    node.facts.membership = membership_state::pending_voter;
+    CHECK(node.update_now() == state::not_voting);
+    node.facts.membership = membership_state::being_promoted;
+    CHECK(node.update_now() == state::not_voting);
+    node.facts.membership = membership_state::settled;
+    CHECK(node.update_now() == state::ready);
 }
 
 TEST_CASE("a learner that is ready stays ready while it is promoted") {
     follower node = ready_follower();
-    node.facts.place = standing::being_promoted;
-    CHECK(node.look() == state::ready);
+    node.facts.membership = membership_state::being_promoted;
+    CHECK(node.update_now() == state::ready);
 }
 
 TEST_CASE("a node that is not serving reports its phase") {
     for (const state why : {state::starting, state::stopped, state::no_state, state::repairing}) {
         follower node = ready_follower();
         node.facts.by_phase = why;
-        CHECK(node.look() == why);
+        CHECK(node.update_now() == why);
     }
 }
 
 TEST_CASE("a joining node waits to be added, and an old configuration does not remove it") {
     follower node;
-    node.facts.place = standing::unconfigured;
+    node.facts.membership = membership_state::unconfigured;
     node.facts.has_leader = node.facts.had_leader_recently = false;
-    CHECK(node.look() == state::not_added);
+    CHECK(node.update_now() == state::not_added);
     node.facts.has_leader = node.facts.had_leader_recently = true;
-    CHECK(node.after(seconds(1), 100, 0) == state::catching_up);
-    node.facts.place = standing::outside;
-    CHECK(node.after(seconds(1), 100, 50) == state::catching_up);
-    CHECK(node.after(seconds(1), 100, 100) == state::not_member);
+    CHECK(node.update_after(seconds(1), 100, 0) == state::catching_up);
+    node.facts.membership = membership_state::outside;
+    CHECK(node.update_after(seconds(1), 100, 50) == state::catching_up);
+    CHECK(node.update_after(seconds(1), 100, 100) == state::not_member);
 }
 
-TEST_CASE("a node's standing follows from its configurations and from whether it may vote") {
+TEST_CASE(
+    "a node's membership state follows from its configurations and from whether it may vote") {
     using enum member_role;
     const auto of = [](const configuration& latest, const configuration& committed, bool may_vote) {
-        return raftkit::detail::standing_of({2}, latest, committed, may_vote);
+        return raftkit::detail::membership_state_of({2}, latest, committed, may_vote);
     };
     const configuration learns = with_node_2(learner);
     const configuration joint = with_node_2(voter, learner);
@@ -166,13 +167,14 @@ TEST_CASE("a node's standing follows from its configurations and from whether it
     configuration without = learns;
     without.members.pop_back();
 
-    CHECK(of({}, {}, false) == standing::unconfigured);
-    CHECK(of(without, votes, true) == standing::outside);
-    CHECK(of(learns, learns, false) == standing::settled);
-    CHECK(of(healing, healing, true) == standing::pending_voter);
-    CHECK(of(votes, votes, false) == standing::pending_voter);
-    CHECK(of(joint, healing, true) == standing::being_promoted);
-    CHECK(of(votes, joint, true) == standing::being_promoted);
-    CHECK(of(votes, votes, true) == standing::settled);
-    CHECK(of(with_node_2(voter, voter), with_node_2(voter, voter), true) == standing::settled);
+    CHECK(of({}, {}, false) == membership_state::unconfigured);
+    CHECK(of(without, votes, true) == membership_state::outside);
+    CHECK(of(learns, learns, false) == membership_state::settled);
+    CHECK(of(healing, healing, true) == membership_state::pending_voter);
+    CHECK(of(votes, votes, false) == membership_state::pending_voter);
+    CHECK(of(joint, healing, true) == membership_state::being_promoted);
+    CHECK(of(votes, joint, true) == membership_state::being_promoted);
+    CHECK(of(votes, votes, true) == membership_state::settled);
+    CHECK(of(with_node_2(voter, voter), with_node_2(voter, voter), true) ==
+          membership_state::settled);
 }

@@ -95,7 +95,7 @@ public:
 
     /// Returns the expiry time to store in request_key::until for a new request. Thread-safe. A
     /// lagging member returns an earlier time, which shortens the request's lifetime but is safe.
-    instant latest_until() const noexcept { return until_.get(); }
+    instant latest_until() const noexcept { return latest_expiry_.get(); }
     /// Returns the codec that converts replies before they are forwarded to another member, or null
     /// if they need no conversion. Thread-safe. Applications do not need to call it.
     const detail::reply_codec* reply_encoding() const noexcept {
@@ -110,7 +110,7 @@ public:
     const Machine* operator->() const noexcept { return &machine(); }
     /// Returns whether the cluster has enabled request ids, as far as this node has applied the
     /// log.
-    bool takes_keys_now() const noexcept { return framed_; }
+    bool takes_keys_now() const noexcept { return has_request_ids_; }
     /// Returns the deduplication table.
     const once::table& requests() const noexcept { return table_; }
 
@@ -123,21 +123,23 @@ public:
     result<void> apply(const command& entry, reply_sink& replies)
         requires(!batch_machine<inner>)
     {
-        return framed_ ? apply_one(entry, replies,
-                                   [&](const command& plain) { return call_inner(plain, replies); })
-                       : call_inner(entry, replies);
+        return has_request_ids_
+                   ? apply_one(entry, replies,
+                               [&](const command& plain) { return call_inner(plain, replies); })
+                   : call_inner(entry, replies);
     }
     result<void> apply(command_range batch, reply_sink& replies)
         requires batch_machine<inner>
     {
-        return framed_ ? apply_batch(batch.entries(), replies) : call_inner(batch, replies);
+        return has_request_ids_ ? apply_batch(batch.entries(), replies)
+                                : call_inner(batch, replies);
     }
     void on_membership(log_id at, const configuration& now) {
-        // `framed_` is never cleared here. After replace_state(), this function may receive an
-        // older configuration, from before the cluster enabled request ids.
-        framed_ |= (now.traits & core::trait_keyed) != 0;
-        if (!portable_ && (now.traits & core::trait_portable_replies) != 0) {
-            portable_ = true;
+        // `has_request_ids_` is never cleared here. After replace_state(), this function may
+        // receive an older configuration, from before the cluster enabled request ids.
+        has_request_ids_ |= (now.traits & core::trait_keyed) != 0;
+        if (!portable_replies_ && (now.traits & core::trait_portable_replies) != 0) {
+            portable_replies_ = true;
             if constexpr (converts_replies) table_.rewrite_replies(&conversions::sanitize);
         }
         if constexpr (membership_machine<inner>) inner_.on_membership(at, now);
@@ -158,8 +160,9 @@ public:
     result<image> capture_delta(const image& since)
         requires incremental_machine<inner>
     {
-        return since.has_section() == framed_ ? with_table(inner_.capture_delta(since.inner()))
-                                              : capture();
+        return since.has_section() == has_request_ids_
+                   ? with_table(inner_.capture_delta(since.inner()))
+                   : capture();
     }
     result<restore_writer> restore(const snapshot_meta& of);
 
@@ -170,8 +173,8 @@ public:
         requires digesting_machine<inner>
     {
         digest128_builder sum;
-        if (framed_) sum.update(table_.encode());
-        return inner_.digest() ^ (framed_ ? sum.finish()[0] : 0);
+        if (has_request_ids_) sum.update(table_.encode());
+        return inner_.digest() ^ (has_request_ids_ ? sum.finish()[0] : 0);
     }
 
 private:
@@ -191,7 +194,8 @@ private:
         if (replies.has_refused(at)) return table_.executed_without_reply(key);
         // Store the reply's raw bytes, as version 0.2 does, until the cluster has enabled portable
         // replies (which contain no padding or pointers). All members must hold identical tables.
-        if (!converts_replies || !portable_) return table_.executed(key, replies.given_for(at));
+        if (!converts_replies || !portable_replies_)
+            return table_.executed(key, replies.given_for(at));
         converted_ = as_text(replies.given_for(at));
         if (!conversions::to_portable(converted_)) return table_.executed_without_reply(key);
         table_.executed(key, as_bytes(converted_));
@@ -207,21 +211,22 @@ private:
     run_view executable_prefix(const run_view& entries) const;
     result<image> with_table(result<image_of<inner>> own) {
         if (!own) return own.why();
-        return image(framed_ ? std::optional(table_.freeze()) : std::nullopt, std::move(*own));
+        return image(has_request_ids_ ? std::optional(table_.freeze()) : std::nullopt,
+                     std::move(*own));
     }
 
     inner inner_;
     once::table table_{Bounds};
     // True once the cluster has enabled core::trait_keyed. Every command then starts with a header
     // that carries its request id, if it has one.
-    bool framed_ = false;
+    bool has_request_ids_ = false;
     // True once the cluster has enabled core::trait_portable_replies. The table then stores replies
     // without padding or pointers.
-    bool portable_ = false;
+    bool portable_replies_ = false;
     // A scratch buffer that is reused for the conversion of each reply.
     std::string converted_;
     index_t last_skipped_;
-    detail::shared_instant until_{table_.latest_until()};
+    detail::shared_instant latest_expiry_{table_.latest_until()};
 };
 
 template <class Machine, once::bounds Bounds>
@@ -231,39 +236,39 @@ public:
     // state. Its deduplication table is ignored, because the expiry times in that table refer to
     // another cluster's log.
     restore_writer(exactly_once& into, const snapshot_meta& of, restore_writer_of<inner> own)
-        : into_(&into),
-          own_(std::move(own)),
-          foreign_(of.through_log),
-          framed_((of.members.traits & core::trait_keyed) != 0),
-          portable_((of.members.traits & core::trait_portable_replies) != 0),
-          split_(of) {}
+        : target_(&into),
+          inner_writer_(std::move(own)),
+          is_replacement_(of.through_log),
+          has_request_ids_((of.members.traits & core::trait_keyed) != 0),
+          portable_replies_((of.members.traits & core::trait_portable_replies) != 0),
+          splitter_(of) {}
 
     result<void> write(const chunk& part) {
-        if (result<void> done =
-                split_.write(part, [this](const chunk& own) { return own_.write(own); });
+        if (result<void> done = splitter_.write(
+                part, [this](const chunk& own) { return inner_writer_.write(own); });
             !done)
             return done;
-        if (!part.end || foreign_) return {};
-        if (!framed_) split_.found().emplace(Bounds);
-        if (split_.found()) return {};
+        if (!part.end || is_replacement_) return {};
+        if (!has_request_ids_) splitter_.found().emplace(Bounds);
+        if (splitter_.found()) return {};
         return error{errc::corrupt, 0, detail::request_errors.table_missing};
     }
     // Installs the restored state. The old deduplication table is swapped into this writer, and is
     // freed only when the writer is destroyed.
     void commit() noexcept {
-        own_.commit();
-        if (foreign_) return;
-        std::swap(into_->table_, *split_.found());
-        into_->framed_ = framed_;
-        into_->portable_ = portable_;
-        into_->until_.set(into_->table_.latest_until());
+        inner_writer_.commit();
+        if (is_replacement_) return;
+        std::swap(target_->table_, *splitter_.found());
+        target_->has_request_ids_ = has_request_ids_;
+        target_->portable_replies_ = portable_replies_;
+        target_->latest_expiry_.set(target_->table_.latest_until());
     }
 
 private:
-    exactly_once* into_;
-    restore_writer_of<inner> own_;
-    bool foreign_, framed_, portable_;
-    detail::section_splitter<detail::table_section<Bounds>> split_;
+    exactly_once* target_;
+    restore_writer_of<inner> inner_writer_;
+    bool is_replacement_, has_request_ids_, portable_replies_;
+    detail::section_splitter<detail::table_section<Bounds>> splitter_;
 };
 
 template <class Machine, once::bounds Bounds>
@@ -285,7 +290,7 @@ error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink&
     if (!detail::read_command_frame(entry.body, key))
         return {errc::incompatible, 0, detail::request_errors.unknown_header, entry.at.index.value};
     table_.pass_time(entry.unix_ns);
-    until_.set(table_.latest_until());
+    latest_expiry_.set(table_.latest_until());
     const command plain{entry.at, detail::command_after_header(entry.body), entry.unix_ns};
     if (key.session.empty()) return execute(plain);
     const once::decision decision = table_.judge(key);
@@ -332,7 +337,7 @@ void exactly_once<Machine, Bounds>::record_results(const run_view& executed,
         RAFTKIT_ASSERT(decision.what == once::verdict::execute);
         record_result(key, at, replies);
     }
-    until_.set(table_.latest_until());
+    latest_expiry_.set(table_.latest_until());
 }
 
 // Passes the batch to the wrapped state machine in as few calls as possible. The batch is split

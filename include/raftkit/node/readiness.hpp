@@ -57,7 +57,7 @@ inline constexpr duration lag_to_become_ready_max = seconds(5);
 namespace detail {
 
 // A node's place in its configuration, as far as readiness depends on it.
-enum class standing : u8 {
+enum class membership_state : u8 {
     unconfigured,
     outside,
     // The node is meant to vote but cannot yet: it awaits promotion in configuration::away, or it
@@ -71,26 +71,27 @@ enum class standing : u8 {
 
 // Classifies the node `self` by its latest and its committed configuration. `may_vote` is
 // core::status::joined, which is false until the node has been introduced to the other voters.
-inline standing standing_of(node_id self, const configuration& latest,
-                            const configuration& committed, bool may_vote) noexcept {
-    if (latest.members.empty()) return standing::unconfigured;
-    if (latest.find(self) == nullptr) return standing::outside;
+inline membership_state membership_state_of(node_id self, const configuration& latest,
+                                            const configuration& committed,
+                                            bool may_vote) noexcept {
+    if (latest.members.empty()) return membership_state::unconfigured;
+    if (latest.find(self) == nullptr) return membership_state::outside;
     for (const member& each : latest.away) {
-        if (each.id == self) return standing::pending_voter;
+        if (each.id == self) return membership_state::pending_voter;
     }
-    if (!latest.votes(self)) return standing::settled;
-    if (!may_vote) return standing::pending_voter;
+    if (!latest.votes(self)) return membership_state::settled;
+    if (!may_vote) return membership_state::pending_voter;
     const member* before = committed.find(self);
     const bool voted = before != nullptr &&
                        (committed.joint ? before->old_role : before->role) == member_role::voter;
-    return voted ? standing::settled : standing::being_promoted;
+    return voted ? membership_state::settled : membership_state::being_promoted;
 }
 
 struct readiness_facts {
     // The readiness that follows from the node's phase alone. It is `ready` while the node is
     // serving.
     node_readiness::state by_phase = node_readiness::state::starting;
-    standing place = standing::unconfigured;
+    membership_state membership = membership_state::unconfigured;
     // True if the node is the leader, or has recently heard from the leader that it knows.
     bool has_leader = false;
     // Remains true during an election of normal length, unlike `has_leader`.
@@ -106,11 +107,11 @@ class readiness_tracker {
 public:
     node_readiness::state update(instant now, const readiness_facts& facts) noexcept {
         const bool following = facts.by_phase == node_readiness::state::ready &&
-                               facts.had_leader_recently && (facts.has_leader || current_);
+                               facts.had_leader_recently && (facts.has_leader || caught_up_);
         if (following) {
             measure_lag(now, facts);
         } else {
-            current_ = false;
+            caught_up_ = false;
             round_began_ = never;
         }
         last_ = classify(facts, following);
@@ -119,39 +120,42 @@ public:
 
 private:
     void measure_lag(instant now, const readiness_facts& facts) noexcept {
-        const auto round_done = [&] { return facts.applied_in_term && facts.applied >= target_; };
+        const auto round_done = [&] {
+            return facts.applied_in_term && facts.applied >= round_target_;
+        };
         if (round_began_ != never) {
             const duration took = now - round_began_;
-            if (took > node_readiness::lag_max) current_ = false;
+            if (took > node_readiness::lag_max) caught_up_ = false;
             if (!round_done()) return;
-            if (took <= node_readiness::lag_to_become_ready_max) current_ = true;
+            if (took <= node_readiness::lag_to_become_ready_max) caught_up_ = true;
         }
         round_began_ = now;
-        target_ = facts.leader_commit;
-        if (round_done()) current_ = true;
+        round_target_ = facts.leader_commit;
+        if (round_done()) caught_up_ = true;
     }
 
     node_readiness::state classify(const readiness_facts& facts, bool following) const noexcept {
         using node_readiness::state;
         if (facts.by_phase == state::stopped) return state::stopped;
-        const bool unconfigured = facts.place == standing::unconfigured;
+        const bool unconfigured = facts.membership == membership_state::unconfigured;
         if (unconfigured && !facts.has_leader) return state::not_added;
         if (facts.by_phase != state::ready) return facts.by_phase;
         // Test for lag before testing for membership. A node that is catching up replays old
         // configurations, which might not list it.
-        if (following && !current_) return state::catching_up;
+        if (following && !caught_up_) return state::catching_up;
         if (unconfigured) return state::catching_up;
-        if (facts.place == standing::outside) return state::not_member;
+        if (facts.membership == membership_state::outside) return state::not_member;
         if (!following) return state::no_leader;
         // A learner that was ready stays ready during its promotion.
-        const bool pending = facts.place == standing::pending_voter ||
-                             (facts.place == standing::being_promoted && last_ != state::ready);
+        const bool pending =
+            facts.membership == membership_state::pending_voter ||
+            (facts.membership == membership_state::being_promoted && last_ != state::ready);
         return pending ? state::not_voting : state::ready;
     }
 
-    index_t target_;
+    index_t round_target_;
     instant round_began_ = never;
-    bool current_ = false;
+    bool caught_up_ = false;
     node_readiness::state last_ = node_readiness::state::starting;
 };
 

@@ -31,7 +31,7 @@ result<void> driver<Parts>::open() {
     // `per_node` also mixes in the node's identity.
     const u64 seed = parts_.options.seed;
     prng random(seed != 0 ? seed ^ static_cast<u64>(parts_.now.ns) : os_random());
-    requests_.reads.outgoing.number_from(random.next());
+    requests_.reads.outgoing.set_first_number(random.next());
     peers_.introduce(parts_.machine, random);
     prng per_node(random.next() ^ parts_.self.incarnation ^ parts_.self.self.value);
     requests_.idempotent.start(per_node, detail::applies_in_poll(parts_.policies.apply_on));

@@ -51,7 +51,7 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 // Returns true if the log has a different entry at the index of `applied`. Corruption can destroy
 // the record that truncated the log, and the truncated entries then reappear.
-inline bool superseded(const recovered_log& log, log_id applied) {
+inline bool log_conflicts_with(const recovered_log& log, log_id applied) {
     const term_t here = core::term_at(gather(log, {}, {}), applied.index);
     return here && here != applied.term;
 }
@@ -93,7 +93,7 @@ inline core::start_plan judge_machine(const core::recovered& seen, const core::s
 namespace detail {
 
 // Describes the state machine at startup.
-struct found_machine {
+struct machine_at_startup {
     // The last entry that the state machine has applied. Empty if the state machine is not durable,
     // or if its state is being discarded.
     std::optional<log_id> at;
@@ -103,7 +103,8 @@ struct found_machine {
 // Chooses how to start from `seen`, the result of gather(), by the table of start cases in
 // core/README.md. Updates `seen` if a durable state machine can continue from the log without
 // restoring a snapshot.
-inline core::start_plan plan_start(core::recovered& seen, const found_machine& machine) noexcept {
+inline core::start_plan plan_start(core::recovered& seen,
+                                   const machine_at_startup& machine) noexcept {
     const log_id durable = machine.at.value_or(log_id{});
     const bool log_goes_on = durable.index && durable.index >= seen.base.at.index;
     seen.machine_has_base = machine.cuts_log && log_goes_on;
@@ -153,7 +154,7 @@ inline constexpr const char* beyond_repair = node_errors.beyond_repair;
 
 namespace detail {
 // Returns the reason for rejecting a start, with the indexes and terms that locate the corruption.
-inline const char* text_of_plan(const core::start_plan& plan) {
+inline const char* describe_corruption(const core::start_plan& plan) {
     std::string text = plan.why;
     text.append(plan.first == plan.last ? " (index " : " (indexes ");
     text.append(std::to_string(plan.first.value));
@@ -171,7 +172,7 @@ inline damage damage_of(const core::start_plan& plan) {
     damage found;
     found.first = plan.first;
     found.last = plan.last;
-    found.where = detail::text_of_plan(plan);
+    found.where = detail::describe_corruption(plan);
     switch (plan.row) {
         case 1: found.part = damaged_part::hard_state; break;
         case 4: found.part = damaged_part::no_snapshot; break;

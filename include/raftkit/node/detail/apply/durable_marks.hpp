@@ -24,7 +24,7 @@ public:
     /// mark, if nothing has been applied since the previous mark.
     bool mark(log_id applied, instant now) noexcept {
         if (applied.index <= mark_.index) return false;
-        previous_ = std::exchange(mark_, applied).index;
+        previous_mark_ = std::exchange(mark_, applied).index;
         marked_at_ = now;
         return true;
     }
@@ -45,13 +45,13 @@ public:
             log.snapshot = mark_.index;
             log.snapshot_at = marked_at_;
         }
-        log.previous_snapshot = std::max(log.previous_snapshot, previous_);
-        log.oldest_kept = std::max(log.oldest_kept, previous_);
+        log.previous_snapshot = std::max(log.previous_snapshot, previous_mark_);
+        log.oldest_kept = std::max(log.oldest_kept, previous_mark_);
     }
 
 private:
     log_id mark_;
-    index_t previous_, synced_;
+    index_t previous_mark_, synced_;
     instant marked_at_{};
 };
 

@@ -44,7 +44,7 @@ public:
             [](void* context) -> Opened {
                 auto opened = (*static_cast<Open*>(context))();
                 if (!opened) return opened.why();
-                return own_reader(std::move(*opened));
+                return make_reader_proxy(std::move(*opened));
             },
             &open_snapshot);
     }

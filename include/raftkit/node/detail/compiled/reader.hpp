@@ -44,7 +44,7 @@ inline constexpr reader_proxy::calls reader_calls_of{
     }};
 
 template <class Reader>
-reader_proxy own_reader(Reader reader) {
+reader_proxy make_reader_proxy(Reader reader) {
     auto* const object = new Reader(std::move(reader));
     return {object, reader_calls_of<Reader>, erased_ptr(object)};
 }

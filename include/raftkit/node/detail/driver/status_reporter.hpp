@@ -127,8 +127,8 @@ public:
         if (into.fenced) facts.by_phase = state::repairing;
         if (into.needs_install) facts.by_phase = state::no_state;
         if (stopping) facts.by_phase = state::stopped;
-        facts.place =
-            standing_of(into.self, raft.members(), raft.members_at(into.commit), into.joined);
+        facts.membership = membership_state_of(into.self, raft.members(),
+                                               raft.members_at(into.commit), into.joined);
         if (raft.leads()) leader_heard_at_ = state_.now;
         // Allow one timeout to notice a leader's failure, and one to elect its successor.
         facts.had_leader_recently =

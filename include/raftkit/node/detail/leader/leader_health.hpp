@@ -41,12 +41,12 @@ public:
 
     void on_role_change(const role_change& now) noexcept {
         if (now.leader) {
-            last_terms_.erase_if([&](const auto& known) { return known.first == now.leader; });
-            if (last_terms_.size() == peers_max) last_terms_.erase(last_terms_.begin());
-            last_terms_.push_back({now.leader, now.term});
+            past_leaders_.erase_if([&](const auto& known) { return known.first == now.leader; });
+            if (past_leaders_.size() == peers_max) past_leaders_.erase(past_leaders_.begin());
+            past_leaders_.push_back({now.leader, now.term});
         }
         if (now.role == role_kind::leader) {
-            awaited_ = {};
+            awaited_commit_ = {};
             transfer_begun_ = false;
             admission_.forget_shortage();
             reason_ = {};
@@ -83,8 +83,8 @@ private:
     // While its disk hangs, a leader still sends heartbeats and commits entries, so no follower
     // campaigns. But it applies only locally durable entries, so its clients get no replies.
     void check_disk_speed(const core::status& now) noexcept {
-        if (now.stable >= awaited_) {
-            awaited_ = now.commit > now.stable ? now.commit : index_t{};
+        if (now.stable >= awaited_commit_) {
+            awaited_commit_ = now.commit > now.stable ? now.commit : index_t{};
             stable_before_ = now.stable;
             awaited_since_ = state_.now;
             transfer_begun_ = false;
@@ -132,7 +132,7 @@ private:
             const bool eligible = peer.role == member_role::voter && peer.reachable &&
                                   peer.active && peer.match == now.last;
             term_t led;
-            for (const auto& [id, term] : last_terms_) led = id == peer.id ? term : led;
+            for (const auto& [id, term] : past_leaders_) led = id == peer.id ? term : led;
             if (!eligible || (best && led >= best_term)) continue;
             best = peer.id;
             best_term = led;
@@ -150,15 +150,15 @@ private:
     instant unhealthy_until_{};
     bool lacked_space_ = false;
 
-    // `awaited_` is the commit index at the time `awaited_since_`, or 0 if the local log was
+    // `awaited_commit_` is the commit index at the time `awaited_since_`, or 0 if the local log was
     // already durable up to it. `stable_before_` is the durable index at that time.
-    index_t awaited_, stable_before_;
+    index_t awaited_commit_, stable_before_;
     instant awaited_since_{};
     bool transfer_begun_ = false;  // A transfer was requested because of the slow disk.
     backoff slow_disk_, full_disk_;
 
     // Each known leader with the last term in which it led, oldest first.
-    lean_vector<std::pair<node_id, term_t>> last_terms_;
+    lean_vector<std::pair<node_id, term_t>> past_leaders_;
     log_id last_transfer_;  // The last index and the term at the last transfer for lack of space.
 };
 

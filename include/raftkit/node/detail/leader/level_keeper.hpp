@@ -60,7 +60,7 @@ public:
         if (state_.now < next_check_) return;
         started_at_ = earliest(started_at_, state_.now);
         if (!state_.leader()) return;
-        new_until_ = earliest(new_until_, state_.now + minutes(1));
+        new_cluster_until_ = earliest(new_cluster_until_, state_.now + minutes(1));
         // A new leader cannot change the configuration until it has committed an entry of its term.
         // Until then, this check repeats in every round of poll().
         if (state_.leads() && !state_.core->status().serving_reads) return step_down_if_stuck();
@@ -82,7 +82,7 @@ public:
         const bool lacks_traits = (own_traits() & ~now.traits) != 0;
         if (now.level >= own_.level_max && now.commands >= own_.commands_max && !lacks_traits)
             return log_id{};
-        const survey all = survey_members();
+        const member_support all = survey_members();
         if (all.unknown)
             return error{errc::busy, 0, membership_errors.level_not_connected, all.unknown.value};
         const bool higher = all.common.level > now.level || all.common.commands > now.commands ||
@@ -112,7 +112,7 @@ public:
     }
 
 private:
-    struct survey {
+    struct member_support {
         // The feature level, command version and state machine features that all members support.
         configuration common;
         instant since;    // The time since which all members have supported `common`.
@@ -177,9 +177,9 @@ private:
         return nullptr;
     }
 
-    survey survey_members() const noexcept {
+    member_support survey_members() const noexcept {
         RAFTKIT_ASSERT(state_.leads());
-        survey all{{}, earliest(started_at_, state_.now), {}, {}};
+        member_support all{{}, earliest(started_at_, state_.now), {}, {}};
         all.common.level = own_.level_max;
         all.common.commands = own_.commands_max;
         all.common.traits = own_traits();
@@ -206,13 +206,13 @@ private:
         if (!for_autopilot && own_.commands_max <= now.commands &&
             (own_traits() & ~now.traits) == 0)
             return;
-        const survey all = survey_members();
+        const member_support all = survey_members();
         const bool needed =
             all.common.commands > now.commands || (for_autopilot && all.common.level > 1);
         const bool new_traits = (all.common.traits & ~now.traits) != 0;
         if (all.unknown || (!needed && !new_traits)) return;
         const bool traits_wanted = wants_traits_ || peer_wants_traits_ || state_.machine_has_timers;
-        const bool at_once = (needed && is_new_cluster() && state_.now < new_until_) ||
+        const bool at_once = (needed && is_new_cluster() && state_.now < new_cluster_until_) ||
                              (new_traits && traits_wanted && raises_on_demand());
         // The call fails harmlessly if another change is in progress.
         if (at_once || state_.now - all.since >= state_.options.level_after)
@@ -245,7 +245,7 @@ private:
     const core::peer_programs& peers_;
     Notify notify_;
     bool met_older_version_ = false, wants_traits_ = false, peer_wants_traits_ = false;
-    instant started_at_ = never, new_until_ = never, next_check_{}, stuck_since_ = never;
+    instant started_at_ = never, new_cluster_until_ = never, next_check_{}, stuck_since_ = never;
     instant imminent_until_;  // A new leader holds requests for an agreement until this time.
     index_t agreed_at_;
     core::level_changed agreed_;

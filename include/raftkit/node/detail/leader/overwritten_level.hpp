@@ -28,16 +28,18 @@ public:
         const u32 level = state_.core->members().level;
         if constexpr (supported) {
             if (level == 1 && level_ > 1) storage_.shed_superseded();
-            in_files_ = level == 1 && storage_.holds_superseded();
+            still_on_disk_ = level == 1 && storage_.holds_superseded();
         }
         level_ = level;
     }
     void advance() noexcept {
         if constexpr (supported) {
-            if (in_files_) request_snapshot();
+            if (still_on_disk_) request_snapshot();
         }
     }
-    void describe(node_status& into) const noexcept { into.holds_overwritten_raise = in_files_; }
+    void describe(node_status& into) const noexcept {
+        into.holds_overwritten_raise = still_on_disk_;
+    }
 
 private:
     static constexpr bool supported = keeping_store<Store> &&
@@ -51,10 +53,10 @@ private:
     // Requests a snapshot, so that compaction removes the overwritten entry. The pause between
     // requests doubles, because a lagging peer can prevent the compaction for a long time.
     [[gnu::cold]] void request_snapshot() noexcept {
-        in_files_ = storage_.holds_superseded();
+        still_on_disk_ = storage_.holds_superseded();
         const bool due = state_.phase == node_phase::serving && !state_.closing &&
                          state_.now >= retry_at_ && state_.core->applied() >= state_.core->commit();
-        if (!in_files_ || !due || request_.running.exchange(true)) return;
+        if (!still_on_disk_ || !due || request_.running.exchange(true)) return;
         pause_ = std::clamp(pause_ * 2, state_.options.election_timeout_max, minutes(60));
         retry_at_ = state_.now + pause_;
         request_.what = operation::kind::snapshot;
@@ -69,7 +71,7 @@ private:
 
     Storage& storage_;
     u32 level_ = 1;
-    bool in_files_ = false;
+    bool still_on_disk_ = false;
     instant retry_at_{};
     duration pause_{};
     snapshot_request request_;

@@ -93,7 +93,7 @@ private:
 
     const node_state& state_;
     Transport& transport_;
-    std::vector<node_id> bound_;
+    std::vector<node_id> bound_peers_;
     lean_vector<admission> admitted_;
     bool changed_ = false;
 };
@@ -117,11 +117,11 @@ void expected_directories<Transport>::update(const peer_book& recorded,
             if (each.incarnation != 0 && recorded.find(each.id) == 0)
                 bind(each.id, each.incarnation);
         }
-        for (const node_id before : bound_) {
+        for (const node_id before : bound_peers_) {
             if (!is_among(before, bound)) transport_.know(before, 0);
         }
         RAFTKIT_ASSERT(!is_among(state_.self.self, bound));
-        bound_ = std::move(bound);
+        bound_peers_ = std::move(bound);
     }
 }
 

@@ -120,7 +120,7 @@ public:
     }
 
     void on_applied() {
-        if (awaited_ != index_max && awaited_ <= state_.core->applied()) advance_all();
+        if (awaited_index_ != index_max && awaited_index_ <= state_.core->applied()) advance_all();
     }
     void check_cancellations() noexcept { due_ = earliest(due_, state_.now); }
     void fail_all(errc why) {
@@ -177,7 +177,7 @@ private:
 
     void advance_all() {
         due_ = never;
-        awaited_ = index_max;
+        awaited_index_ = index_max;
         blocked_ = false;
         for (u64 number = open_.first(); number != open_.end(); ++number) {
             if (open_.contains(number) && open_[number].submitted != nullptr)
@@ -205,9 +205,9 @@ private:
             return fail(request, {errc::not_member, 0, node_errors.removed});
         const bool enabled = (members.traits & core::trait_keyed) != 0;
         if (request.decided_at) {
-            awaited_ = std::min(awaited_, request.decided_at);
+            awaited_index_ = std::min(awaited_index_, request.decided_at);
         } else if (enabled && request.must_apply > state_.core->applied()) {
-            awaited_ = std::min(awaited_, request.must_apply);
+            awaited_index_ = std::min(awaited_index_, request.must_apply);
             blocked_ = true;
         } else if (request.retry_at <= state_.now) {
             const bool ready = leader_ && state_.phase == node_phase::serving && !blocked_;
@@ -285,7 +285,8 @@ private:
     error explain_lost_reply(node_id from, error status) {
         const reply_codec* codec = state_.reply_converter;
         if (codec == nullptr || !codec->drops_replies) return status;
-        if (!std::exchange(reported_pointer_, true)) notify_(rejected{from, reply_has_pointer});
+        if (!std::exchange(reported_pointer_reply_, true))
+            notify_(rejected{from, reply_has_pointer});
         return reply_has_pointer;
     }
 
@@ -315,10 +316,10 @@ private:
     term_t term_;
     instant due_ = never, disabled_since_ = never;
     // The lowest log index whose application a request is waiting for.
-    index_t awaited_ = index_max;
+    index_t awaited_index_ = index_max;
     // True if a request cannot be sent yet. Later requests then wait too, to preserve their order.
     bool blocked_ = false;
-    bool reported_pointer_ = false;
+    bool reported_pointer_reply_ = false;
 };
 
 }  // namespace detail

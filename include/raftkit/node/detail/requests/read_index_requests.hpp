@@ -37,15 +37,15 @@ class read_index_requests {
 public:
     /// Sets the number of the first request. The caller chooses it at random, so that a reply meant
     /// for an earlier run of this node cannot match a request.
-    void number_from(u64 first) noexcept { next_number_ = first; }
+    void set_first_number(u64 first) noexcept { next_number_ = first; }
     bool idle() const noexcept {
-        return bounded_ == nullptr && collected_ == nullptr && open_.empty();
+        return bounded_reads_ == nullptr && collected_reads_ == nullptr && open_.empty();
     }
-    bool has_bounded() const noexcept { return bounded_ != nullptr; }
+    bool has_bounded() const noexcept { return bounded_reads_ != nullptr; }
 
     void collect(any_member::read& asked) noexcept {
         asked.staleness = {};
-        push(asked.staleness_max.ns > 0 ? bounded_ : collected_, asked);
+        push(asked.staleness_max.ns > 0 ? bounded_reads_ : collected_reads_, asked);
         deadline_ = earliest(deadline_, asked.deadline);
     }
     /// Calls `serve(reads, index)` for the reads that accept stale data, if an earlier ReadIndex
@@ -56,8 +56,8 @@ public:
     /// Discards all timing information, because the clock stopped while the host was suspended.
     void forget_freshness() noexcept {
         replies_.clear();
-        for (request& each : open_) each.dated = false;
-        renewed_at_ = long_ago;
+        for (request& each : open_) each.sent_at_valid = false;
+        last_sent_at_ = long_ago;
     }
 
     /// Returns the number of a request to send to `leader` now, if one is needed. A request counts
@@ -85,7 +85,7 @@ public:
     /// Calls `end(read, error)` for each read that has timed out or has been cancelled.
     template <class End>
     void sweep(instant now, End&& end);
-    bool is_late(instant now) const noexcept { return now >= deadline_; }
+    bool deadline_passed(instant now) const noexcept { return now >= deadline_; }
 
 private:
     static constexpr instant long_ago{-(i64{1} << 62)};
@@ -97,7 +97,7 @@ private:
         u64 number;
         node_id to;
         instant sent_at, lost_at;
-        bool dated;  // The clock has not stopped since `sent_at`.
+        bool sent_at_valid;  // The clock has not stopped since `sent_at`.
         operation* chain;
     };
     struct reply {
@@ -108,21 +108,21 @@ private:
     static void push(operation*& chain, operation& one) noexcept {
         one.next = std::exchange(chain, &one);
     }
-    bool reads_wait() const noexcept {
+    bool has_waiting_reads() const noexcept {
         return some_of(open_, [](const request& each) { return each.chain != nullptr; });
     }
     void forget_oldest() noexcept;
 
-    operation* bounded_ = nullptr;    // Reads whose staleness bound has not been checked yet.
-    operation* collected_ = nullptr;  // Reads that wait for the next request.
+    operation* bounded_reads_ = nullptr;    // Reads whose staleness bound has not been checked yet.
+    operation* collected_reads_ = nullptr;  // Reads that wait for the next request.
     // The unanswered requests. Both `open_` and `replies_` are ordered oldest first.
     lean_vector<request> open_;
     lean_vector<reply> replies_;
     u64 next_number_ = 0;
     // True if a request should be sent although no read waits for it, so that later reads with a
     // staleness bound find a recent reply.
-    bool renews_ = false;
-    instant renewed_at_ = long_ago;
+    bool wants_refresh_ = false;
+    instant last_sent_at_ = long_ago;
     instant deadline_ = never;  // No read times out before this.
 };
 
@@ -131,14 +131,15 @@ void read_index_requests::serve_bounded(instant now, index_t applied, Serve&& se
     while (replies_.size() > 1 && replies_[1].at <= applied) replies_.erase(replies_.begin());
     const reply* fresh = !replies_.empty() && replies_[0].at <= applied ? &replies_[0] : nullptr;
     operation* served = nullptr;
-    while (bounded_ != nullptr) {
-        auto& asked = static_cast<any_member::read&>(*std::exchange(bounded_, bounded_->next));
+    while (bounded_reads_ != nullptr) {
+        auto& asked =
+            static_cast<any_member::read&>(*std::exchange(bounded_reads_, bounded_reads_->next));
         if (fresh == nullptr || now == never || now - fresh->sent_at > asked.staleness_max) {
-            push(collected_, asked);
+            push(collected_reads_, asked);
             continue;
         }
         asked.staleness = now - fresh->sent_at;
-        renews_ |= now - renewed_at_ >= asked.staleness_max / 2;
+        wants_refresh_ |= now - last_sent_at_ >= asked.staleness_max / 2;
         push(served, asked);
     }
     if (served != nullptr) serve(*served, fresh->at);
@@ -150,14 +151,14 @@ inline std::optional<u64> read_index_requests::next(node_id leader, instant now,
         if (each.to != leader || each.lost_at <= now) each.lost_at = long_ago;
         in_flight += each.lost_at != long_ago;
     }
-    const bool wanted =
-        std::exchange(renews_, false) || collected_ != nullptr || (in_flight == 0 && reads_wait());
+    const bool wanted = std::exchange(wants_refresh_, false) || collected_reads_ != nullptr ||
+                        (in_flight == 0 && has_waiting_reads());
     if (!wanted && in_flight == 0) open_.clear();
     if (!wanted || in_flight >= in_flight_max) return std::nullopt;
     if (open_.size() == remembered_max) forget_oldest();
     open_.push_back(
-        {next_number_, leader, now, now + timeout, true, std::exchange(collected_, nullptr)});
-    renewed_at_ = now;
+        {next_number_, leader, now, now + timeout, true, std::exchange(collected_reads_, nullptr)});
+    last_sent_at_ = now;
     return next_number_++;
 }
 
@@ -175,7 +176,7 @@ void read_index_requests::close(u64 number, index_t at, Take&& take) {
         open_.erase(open_.begin());
         if (first.chain != nullptr) take(*first.chain);
         last = first.number == number;
-        if (!last || !at || !first.dated) continue;
+        if (!last || !at || !first.sent_at_valid) continue;
         // Keep the oldest replies, because a lagging state machine reaches their indexes first.
         if (replies_.size() == remembered_max)
             replies_.erase(replies_.begin() + remembered_max / 2);
@@ -187,15 +188,15 @@ void read_index_requests::close(u64 number, index_t at, Take&& take) {
 template <class Take>
 void read_index_requests::close_all(Take&& take) {
     if (!open_.empty()) close(open_.back().number, {}, take);
-    if (operation* chain = std::exchange(collected_, nullptr)) take(*chain);
-    if (operation* chain = std::exchange(bounded_, nullptr)) take(*chain);
-    renews_ = false;
+    if (operation* chain = std::exchange(collected_reads_, nullptr)) take(*chain);
+    if (operation* chain = std::exchange(bounded_reads_, nullptr)) take(*chain);
+    wants_refresh_ = false;
 }
 
 inline instant read_index_requests::deadline() const noexcept {
     if (idle()) return never;
     instant due = deadline_;
-    if (collected_ == nullptr && !reads_wait()) return due;
+    if (collected_reads_ == nullptr && !has_waiting_reads()) return due;
     for (const request& each : open_) {
         if (each.lost_at != long_ago) due = earliest(due, each.lost_at);
     }
@@ -218,8 +219,8 @@ void read_index_requests::sweep(instant now, End&& end) {
             }
         }
     };
-    prune(bounded_);
-    prune(collected_);
+    prune(bounded_reads_);
+    prune(collected_reads_);
     for (request& each : open_) prune(each.chain);
 }
 

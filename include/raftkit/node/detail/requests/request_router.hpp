@@ -138,7 +138,7 @@ public:
     void complete_expired() noexcept {
         proposals.in_flight().expire(state_.now, state_.completer());
         waiting.expire(state_.now, state_.completer());
-        if (reads.outgoing.is_late(state_.now))
+        if (reads.outgoing.deadline_passed(state_.now))
             reads.outgoing.sweep(state_.now, state_.completer());
     }
     instant deadline() const noexcept {

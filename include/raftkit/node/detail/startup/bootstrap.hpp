@@ -59,7 +59,7 @@ public:
     /// Opens the log and the snapshot store, unless an import has already done so.
     error read_disk() {
         if (disk_) return {};
-        result<on_disk> found = startup_.read_disk();
+        result<disk_contents> found = startup_.read_disk();
         if (found) disk_ = std::move(*found);
         return found.why();
     }
@@ -69,7 +69,7 @@ public:
     /// stored snapshots. read_disk() must have succeeded before this call.
     result<std::vector<snapshot_manifest>> recover() {
         RAFTKIT_ASSERT(disk_.has_value());
-        on_disk found = std::move(*disk_);
+        disk_contents found = std::move(*disk_);
         disk_.reset();
         start_log_after_import(found);
         result<core::recovered> planned = startup_.plan(found);
@@ -123,7 +123,7 @@ private:
     }
 
     // The log of a cluster that starts from an imported snapshot begins after that snapshot.
-    void start_log_after_import(on_disk& found) {
+    void start_log_after_import(disk_contents& found) {
         if (!never_used(found.log) || found.listing.empty()) return;
         const snapshot_meta& newest = found.listing.front().meta;
         if (!newest.installing || newest.origin != snapshot_origin::imported) return;
@@ -135,7 +135,7 @@ private:
 
     Parts& parts_;
     startup<Parts> startup_;
-    std::optional<on_disk> disk_;
+    std::optional<disk_contents> disk_;
     std::optional<core::recovered> recovered_;
     error import_error_;
     bool after_import_ = false;

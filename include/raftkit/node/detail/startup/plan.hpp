@@ -78,7 +78,7 @@ result<bool> set_aside_first(Store& store, std::vector<snapshot_manifest>& listi
 template <class Store>
 [[gnu::cold]] result<chosen_start> choose_start(const recovered_log& log,
                                                 std::vector<snapshot_manifest>& listing,
-                                                const found_machine& machine, Store& store,
+                                                const machine_at_startup& machine, Store& store,
                                                 u32 chunk_bytes) {
     chosen_start made;
     std::vector<snapshot_manifest> left = listing;

@@ -21,7 +21,8 @@ namespace detail {
 // may have lost acknowledged entries. The newest snapshot in `found.listing`, if any, is then
 // readable.
 template <class Parts>
-error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& machine_applied) {
+error startup<Parts>::repair_log(disk_contents& found,
+                                 const std::optional<log_id>& machine_applied) {
     const identity& who = found.who;
     recovered_log& log = found.log;
     std::vector<snapshot_manifest>& listing = found.listing;
@@ -64,7 +65,7 @@ error startup<Parts>::repair_log(on_disk& found, const std::optional<log_id>& ma
         const bool can_install = keeping_store<typename Parts::store_type>;
         const index_t must_keep =
             machine_applied && !can_install ? machine_applied->index : index_t{};
-        if (must_keep && superseded(log, *machine_applied))
+        if (must_keep && log_conflicts_with(log, *machine_applied))
             return corruption_.reject(corruption, beyond_repair);
         result<recovered_log> repaired = parts_.storage.repair(
             who, parts_.port(), has_snapshot ? &intact_base : nullptr, must_keep);

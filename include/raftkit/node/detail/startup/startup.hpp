@@ -21,7 +21,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-struct on_disk {
+struct disk_contents {
     identity who;
     recovered_log log;
     store_report report;
@@ -41,16 +41,17 @@ public:
         : parts_(parts), corruption_(corruption) {}
 
     /// Opens the log and the snapshot store. Must be called only once.
-    result<on_disk> read_disk();
+    result<disk_contents> read_disk();
     /// Returns the state that the core starts with. On success, no corruption remains.
-    [[gnu::cold]] result<core::recovered> plan(on_disk& found);
+    [[gnu::cold]] result<core::recovered> plan(disk_contents& found);
 
 private:
     [[gnu::cold]] result<u64> cluster_id();
     [[gnu::cold]] void locate(damage& corruption, const store_report& report);
 
     // repair_log() and start_without_state() are defined in repair.hpp.
-    [[gnu::cold]] error repair_log(on_disk& found, const std::optional<log_id>& machine_applied);
+    [[gnu::cold]] error repair_log(disk_contents& found,
+                                   const std::optional<log_id>& machine_applied);
     result<bool> start_without_state(chosen_start& start, std::vector<snapshot_manifest>& listing);
 
     Parts& parts_;
@@ -58,7 +59,7 @@ private:
 };
 
 template <class Parts>
-result<on_disk> startup<Parts>::read_disk() {
+result<disk_contents> startup<Parts>::read_disk() {
     if (result<void> valid = parts_.check(parts_.options); !valid) return valid.why();
     auto& policies = parts_.policies;
     if (result<void> valid = validate_all(policies.trigger, policies.compaction, policies.retention,
@@ -66,7 +67,7 @@ result<on_disk> startup<Parts>::read_disk() {
         !valid) {
         return valid.why();
     }
-    on_disk found{parts_.options.who, {}, {}, {}};
+    disk_contents found{parts_.options.who, {}, {}, {}};
     if (found.who.cluster == 0) {
         result<u64> computed = cluster_id();
         if (!computed) return computed.why();
@@ -106,7 +107,7 @@ result<u64> startup<Parts>::cluster_id() {
 }
 
 template <class Parts>
-result<core::recovered> startup<Parts>::plan(on_disk& found) {
+result<core::recovered> startup<Parts>::plan(disk_contents& found) {
     recovered_log& log = found.log;
     std::vector<snapshot_manifest>& listing = found.listing;
     std::optional<log_id> machine_applied;
@@ -118,7 +119,7 @@ result<core::recovered> startup<Parts>::plan(on_disk& found) {
     // snapshot or the leader's snapshot must then replace its state.
     const bool machine_is_ahead =
         keeping_store<typename Parts::store_type> && machine_applied && log.fence &&
-        (machine_applied->index > log.last.index || superseded(log, *machine_applied));
+        (machine_applied->index > log.last.index || log_conflicts_with(log, *machine_applied));
     if (machine_is_ahead) machine_applied.reset();
     result<chosen_start> start =
         choose_start(log, listing, {machine_applied, cuts_log(parts_.machine)}, parts_.snapshots,
