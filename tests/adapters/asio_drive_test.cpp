@@ -27,14 +27,14 @@ struct counter {
     void restore(std::string&& copy) { value = std::stol(copy); }
 };
 // A state machine whose apply() fails for the command "fail".
-struct fallible : simple_adapter<counter> {
+struct failing_counter : simple_adapter<counter> {
     result<void> apply(const command& asked, reply_sink& replies) {
         if (as_text(asked.body) == "fail") return error{errc::io, EIO, "on purpose"};
         simple_adapter::apply(asked, replies);
         return {};
     }
 };
-using test_node = node<wal, tcp_transport, fallible, file_snapshots>;
+using test_node = node<wal, tcp_transport, failing_counter, file_snapshots>;
 
 template <class Request = proposal>
 struct request : Request {
@@ -50,8 +50,8 @@ struct request : Request {
     std::atomic<int> ends{0};
 };
 
-struct host {
-    explicit host(u64 self = 1) {
+struct node_host {
+    explicit node_host(u64 self = 1) {
         node_options options;
         options.who.self = {self};
         options.bootstrap.emplace().members = {{.id = {1}, .address = ""}};
@@ -64,10 +64,10 @@ struct host {
         here.emplace(
             options,
             wal({.directory = directory, .segment_bytes = 1u << 18, .sync = wal_sync::none_unsafe}),
-            tcp_transport(wire), fallible(), file_snapshots(directory + "/snap"));
+            tcp_transport(wire), failing_counter(), file_snapshots(directory + "/snap"));
         driver.emplace(io, *here);
     }
-    ~host() {
+    ~node_host() {
         destroy();
         std::filesystem::remove_all(directory);
     }
@@ -99,7 +99,7 @@ struct host {
 }  // namespace
 
 TEST_CASE("a proposal from a handler is executed, and after stop() the context runs out of work") {
-    host h;
+    node_host h;
     int closings = 0;
     h.start([&](error why) { closings += why ? 100 : 1; });
     request<> asked;
@@ -125,7 +125,7 @@ TEST_CASE("a proposal from a handler is executed, and after stop() the context r
 }
 
 TEST_CASE("an earlier deadline moves the timer") {
-    host h;
+    node_host h;
     h.start();
     request<applied_wait> waiting;
     waiting.at = {1000};
@@ -156,7 +156,7 @@ TEST_CASE("a wait completes for a descriptor that stayed readable, without a new
 }
 
 TEST_CASE("with several threads callbacks run on the host's strand, and any handler may submit") {
-    host h;
+    node_host h;
     const auto strand = net::make_strand(h.io);
     h.driver.emplace(strand, *h.here);
     h.start();
@@ -180,7 +180,7 @@ TEST_CASE("with several threads callbacks run on the host's strand, and any hand
 }
 
 TEST_CASE("between polls status() is the published copy, also on the thread that polled") {
-    host h;
+    node_host h;
     h.start();
     request<> asked;
     h.here->propose(as_bytes("a"), asked);
@@ -189,7 +189,7 @@ TEST_CASE("between polls status() is the published copy, also on the thread that
 }
 
 TEST_CASE("a failing node calls on_closed, which may destroy the node") {
-    host h;
+    node_host h;
     error cause;
     h.start([&](error why) {
         // This call schedules a handler that runs after the driver and the node have been
@@ -205,7 +205,7 @@ TEST_CASE("a failing node calls on_closed, which may destroy the node") {
 }
 
 TEST_CASE("a drive that failed to open leaves no work in the context") {
-    host h(2);
+    node_host h(2);
     CHECK(h.driver->open().why().code == errc::invalid_option);
     h.driver->stop(1s);
     h.io.run();
@@ -214,7 +214,7 @@ TEST_CASE("a drive that failed to open leaves no work in the context") {
 
 TEST_CASE("a drive may be destroyed while its handlers are pending") {
     request<> asked;
-    host h;
+    node_host h;
     bool told = false;
     h.start([&](error) { told = true; });
     asked.then = [&] { h.here->propose(asked); };

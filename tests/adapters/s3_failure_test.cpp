@@ -9,7 +9,7 @@ using detail::s3_retry;
 
 namespace {
 
-std::string because(const std::string& code) {
+std::string error_xml(const std::string& code) {
     return "<?xml version=\"1.0\"?>\n<Error><Code>" + code +
            "</Code><Message>No.</Message><Resource>/b/NoSuchKey</Resource></Error>";
 }
@@ -48,7 +48,7 @@ TEST_CASE("each S3 error maps to an error code and a retry decision") {
     };
     for (const row& each : rows) {
         CAPTURE(each.code);
-        const std::string text = because(each.code);
+        const std::string text = error_xml(each.code);
         const detail::s3_failure said = detail::classify_s3_response(each.status, text);
         CHECK(said.why.code == each.means);
         CHECK(said.why.detail == u64(each.status));
@@ -69,7 +69,7 @@ TEST_CASE("a response without a valid S3 error code is neither retried nor quote
     for (const std::string& code :
          {std::string("AKIA0123"), std::string("a b"), std::string("<i>"), std::string(65, 'a')}) {
         CAPTURE(code);
-        CHECK(detail::parse_s3_error_code(because(code)).empty());
+        CHECK(detail::parse_s3_error_code(error_xml(code)).empty());
     }
     CHECK_FALSE(detail::classify_s3_response(200, "<Code>InternalError</Code>").why);
 }

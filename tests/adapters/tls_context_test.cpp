@@ -11,7 +11,7 @@ using doctest::Contains;
 
 namespace {
 
-struct chain {
+struct certificate_chain {
     folder files;
     certificate root = issue({.to = 3650 * day, .subject = "root"}, nullptr);
     certificate intermediate = issue({.to = 5 * day, .subject = "between"}, &root);
@@ -46,7 +46,7 @@ certificate renewed(const certificate& old, i64 lifetime, const certificate& iss
 }  // namespace
 
 TEST_CASE("an intermediate CA that expires first counts for the certificate file, and is named") {
-    const chain given;
+    const certificate_chain given;
     const tls::credentials keys = given.load(given.intermediate.pem(), given.root.pem());
     CHECK(days_left(keys) == std::vector<i64>{5, 3650});
     REQUIRE(keys.warnings().size() == 1);
@@ -54,13 +54,13 @@ TEST_CASE("an intermediate CA that expires first counts for the certificate file
 }
 
 TEST_CASE("an intermediate CA in the CA file is not hidden by the root beside it") {
-    const chain given;
+    const certificate_chain given;
     const std::string both = given.root.pem() + given.intermediate.pem();
     CHECK(days_left(given.load(given.intermediate.pem(), both)) == std::vector<i64>{365, 5});
 }
 
 TEST_CASE("certificates outside the chain in use do not count") {
-    const chain given;
+    const certificate_chain given;
     const std::string unrelated = issue({.to = day, .subject = "other"}, &given.root).pem();
     const std::string old_root = renewed(given.root, day, given.root).pem();
     const std::string successor = renewed(given.intermediate, 100 * day, given.root).pem();
@@ -72,7 +72,7 @@ TEST_CASE("certificates outside the chain in use do not count") {
 }
 
 TEST_CASE("a port for clients reports its intermediate CA, also after it has expired") {
-    const chain given;
+    const certificate_chain given;
     const tls::credentials keys =
         given.load(given.intermediate.pem(), authority("clients").pem(), true);
     CHECK(days_left(keys) == std::vector<i64>{5, 90});

@@ -20,15 +20,15 @@ struct cluster : basic_network<tls::transport> {
     tls::files files_of(u64 id, const certificate& own, const std::string& trusted) {
         return in.put("node-" + std::to_string(id), own, trusted);
     }
-    certificate good(u64 id) { return issue({name_of_node(id)}, &ca); }
-    tcp_node& with(u64 id, const tls::files& from, tls::mode how = tls::mode::secure) {
+    certificate valid_certificate(u64 id) { return issue({name_of_node(id)}, &ca); }
+    tcp_node& add_node(u64 id, const tls::files& from, tls::mode how = tls::mode::secure) {
         tls::peers setup(keys[id] = keys_of(from), pattern, how);
         setup.records_a_key = 10;
         setup.try_again = try_again;
         return add(who(id), {}, setup);
     }
     tcp_node& node(u64 id, tls::mode how = tls::mode::secure) {
-        return with(id, files_of(id, good(id), ca.pem()), how);
+        return add_node(id, files_of(id, valid_certificate(id), ca.pem()), how);
     }
     void join(tcp_node& one, tcp_node& two) {
         connect(one, 2, two);
@@ -61,7 +61,7 @@ void check_rejected(const wanted& what, bool by_other_ca, tls::fault cause, cons
         CAPTURE(dials);
         cluster net;
         auto& good = net.node(1);
-        auto& bad = net.with(
+        auto& bad = net.add_node(
             2, net.files_of(2, issue(what, by_other_ca ? &net.other_ca : &net.ca), net.ca.pem()));
         dials ? net.connect(bad, 1, good) : net.connect(good, 2, bad);
         const bool needs_usage = what.usage == (dials ? "serverAuth" : "clientAuth");
@@ -79,7 +79,8 @@ void check_rejected(const wanted& what, bool by_other_ca, tls::fault cause, cons
 TEST_CASE("the transport conforms over TLS, with certificates and with a shared secret") {
     cluster net;
     check_conforms<tls::transport>([&](u64 id) {
-        return tls::peers(keys_of(net.files_of(id, net.good(id), net.ca.pem())), pattern);
+        return tls::peers(keys_of(net.files_of(id, net.valid_certificate(id), net.ca.pem())),
+                          pattern);
     });
     const auto keys = keys_of({.secret_file = net.in.put("secret", secret_a)});
     check_conforms<tls::transport>([&](u64) { return tls::peers(keys, ""); });
@@ -101,7 +102,7 @@ TEST_CASE("frames of 1 byte to 4 MiB cross record and block boundaries during ke
 
 TEST_CASE("the key is updated after records_a_key records, and no plaintext is sent") {
     cluster net;
-    const auto keys = keys_of(net.files_of(1, net.good(1), net.ca.pem()));
+    const auto keys = keys_of(net.files_of(1, net.valid_certificate(1), net.ca.pem()));
     const auto wire_bytes = [&](u64 records_a_key) {
         int ends[2];
         REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) == 0);
@@ -168,7 +169,7 @@ TEST_CASE("a chain through an intermediate CA is accepted, and an expired CA is 
     const tls::files two = net.files_of(2, leaf, net.ca.pem());
     // The file lists the intermediate CA before the leaf, which is the wrong order.
     net.in.put("node-2.pem", between.pem() + leaf.pem());
-    auto &a = net.node(1), &b = net.with(2, two);
+    auto &a = net.node(1), &b = net.add_node(2, two);
     net.join(a, b);
     CHECK(net.until([&] { return net.links(a) == "ss"; }));
 
@@ -215,7 +216,7 @@ TEST_CASE("mode::both falls back to plain TCP even if a host name has unreachabl
     named.resolve = [](const std::string&) {
         return std::vector<std::string>{"127.0.0.1", "127.0.0.2"};
     };
-    const auto keys = keys_of(net.files_of(1, net.good(1), net.ca.pem()));
+    const auto keys = keys_of(net.files_of(1, net.valid_certificate(1), net.ca.pem()));
     auto& one = net.add(who(1), named, tls::peers(keys, pattern, tls::mode::both));
     const std::string plain = net.add(who(2), {}, tls::peers()).address();
     one.transport.pin_address({2}, "two" + plain.substr(plain.rfind(':')));
@@ -228,13 +229,13 @@ TEST_CASE("mode::both falls back on an invalid certificate and returns to TLS on
         if (by_time) net.try_again = milliseconds(100);
         auto& one = net.node(1, tls::mode::both);
         auto& two =
-            net.with(2, net.files_of(2, issue({name_of_node(2)}, &net.other_ca), net.ca.pem()),
-                     tls::mode::both);
+            net.add_node(2, net.files_of(2, issue({name_of_node(2)}, &net.other_ca), net.ca.pem()),
+                         tls::mode::both);
         net.join(one, two);
         REQUIRE(net.until([&] { return net.links(one) == "pp" && net.links(two) == "pp"; }));
         CHECK(net.reports(one, "(falling back to plain TCP)"));
         check_arrives(net, one, 2, two, {100});
-        net.files_of(2, net.good(2), net.ca.pem());
+        net.files_of(2, net.valid_certificate(2), net.ca.pem());
         REQUIRE(net.keys[2].load() == "");
         // The certificate files of node 1 have not changed, so it retries TLS only after the
         // interval `tls::peers::try_again`.
@@ -261,7 +262,7 @@ TEST_CASE("connections survive certificate rotation until their original CA is r
     };
     renew(1, both);
     renew(2, both);
-    auto& three = net.with(3, net.files_of(3, issue({name_of_node(3)}, &next), both));
+    auto& three = net.add_node(3, net.files_of(3, issue({name_of_node(3)}, &next), both));
     net.connect(one, 3, three);
     REQUIRE(net.until([&] { return one.states == "2+3+"; }));
     check_arrives(net, one, 2, two, {100});
@@ -275,7 +276,7 @@ TEST_CASE("connections survive certificate rotation until their original CA is r
 
 TEST_CASE("an invalid TLS file is reported with a remedy, and a reload keeps the old credentials") {
     cluster net;
-    const certificate own = net.good(1), other = net.good(1);
+    const certificate own = net.valid_certificate(1), other = net.valid_certificate(1);
     const std::string pem = own.pem(), key = own.key_pem();
     struct row {
         std::string file, text;
@@ -323,9 +324,9 @@ TEST_CASE("a certificate that peers would reject warns at startup and is rejecte
          "node-1.pem expired"},
         {issue({.names = name_of_node(1), .from = day}, &net.ca), "node-1.pem is not valid until"}};
     for (const auto& [wrong, said] : rows) {
-        net.with(1, net.files_of(1, wrong, net.ca.pem()));
+        net.add_node(1, net.files_of(1, wrong, net.ca.pem()));
         CHECK(net.in.plain(net.keys[1].warnings().at(0)).c_str() == Contains(said));
-        net.files_of(1, net.good(1), net.ca.pem());
+        net.files_of(1, net.valid_certificate(1), net.ca.pem());
         CHECK(net.keys[1].load() == "");
         CHECK(net.keys[1].warnings().empty());
         net.files_of(1, wrong, net.ca.pem());
@@ -353,7 +354,7 @@ TEST_CASE("a warning is issued 30 days before a certificate or its CA expires") 
 
 TEST_CASE("credentials load despite editor artifacts, with a passphrase, and from a pipe") {
     cluster net;
-    const certificate own = net.good(1);
+    const certificate own = net.valid_certificate(1);
     const auto with_ends = [](const std::string& text, const std::string& end) {
         std::string made;
         for (const char each : text) each == '\n' ? made += end : made += each;
@@ -387,8 +388,8 @@ TEST_CASE("a shared secret admits only peers that have it, and can be rotated in
     const auto give = [&](u64 id, const std::string& text) {
         return tls::files{.secret_file = net.in.put("secret-" + std::to_string(id), text)};
     };
-    auto &one = net.with(1, give(1, secret_a)),
-         &two = net.with(2, give(2, "# ours\r\n" + secret_a));
+    auto &one = net.add_node(1, give(1, secret_a)),
+         &two = net.add_node(2, give(2, "# ours\r\n" + secret_a));
     net.join(one, two);
     REQUIRE(net.until([&] { return net.links(one) == "ss"; }));
     for (const std::string& text : {secret_a + secret_b, secret_b + secret_a, secret_b}) {
@@ -403,9 +404,9 @@ TEST_CASE("a shared secret admits only peers that have it, and can be rotated in
 
     u64 id = 3;
     for (const tls::files& wrong : {give(3, secret_a), give(4, "2026b:" + std::string(64, 'c')),
-                                    net.files_of(5, net.good(5), net.ca.pem())}) {
+                                    net.files_of(5, net.valid_certificate(5), net.ca.pem())}) {
         one.told.clear();
-        auto& stranger = net.with(id, wrong);
+        auto& stranger = net.add_node(id, wrong);
         net.connect(stranger, 1, one);
         CHECK(net.reports(one, "its shared secret is not in secret-1"));
         CHECK(net.reports(stranger, "rejected this node"));
@@ -445,7 +446,7 @@ TEST_CASE("partial or oversized ClientHello messages do not block members from c
 
 TEST_CASE("a transport fails to open without credentials or with an invalid name pattern") {
     cluster net;
-    const auto keys = keys_of(net.files_of(1, net.good(1), net.ca.pem()));
+    const auto keys = keys_of(net.files_of(1, net.valid_certificate(1), net.ca.pem()));
     for (const tls::peers& setup : {tls::peers({}, pattern), tls::peers(keys, ".orders"),
                                     tls::peers(keys, "node-{ID}.orders"), tls::peers(keys, "")}) {
         tls::transport wire({}, setup);

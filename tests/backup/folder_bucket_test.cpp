@@ -24,13 +24,13 @@ struct folder {
     ~folder() { std::filesystem::remove_all(name); }
 };
 
-bool going = false;
+bool folder_vanishes = false;
 
 }  // namespace
 
 // Intercepts the call with which std::filesystem opens subdirectories.
 extern "C" int openat(int in, const char* path, int flags, ...) {
-    if (going && std::string_view(path).ends_with("going")) return errno = ENOENT, -1;
+    if (folder_vanishes && std::string_view(path).ends_with("going")) return errno = ENOENT, -1;
     return static_cast<int>(::syscall(SYS_openat, in, path, flags, 0));
 }
 
@@ -45,9 +45,9 @@ TEST_CASE("listing fails if a subfolder disappears during the listing") {
     backup::folder_bucket bucket(where.name);
     for (const char* each : {"a/1", "going/1", "z/1"}) REQUIRE(bucket.put(each, as_bytes("x")));
     CHECK(bucket.list("", "")->size() == 3);
-    going = true;
+    folder_vanishes = true;
     CHECK(bucket.list("", "").why().code == errc::io);
-    going = false;
+    folder_vanishes = false;
 }
 
 TEST_CASE("an unreadable folder is an error rather than an empty listing") {

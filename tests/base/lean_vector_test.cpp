@@ -16,7 +16,7 @@ namespace {
 std::string text(std::size_t number) { return std::string(30, '.') + std::to_string(number); }
 
 template <class T>
-T made_of(std::size_t number) {
+T make_element(std::size_t number) {
     if constexpr (std::is_same_v<T, std::string>) {
         return text(number);
     } else {
@@ -25,14 +25,14 @@ T made_of(std::size_t number) {
 }
 
 template <class T>
-std::vector<T> plain(const lean_vector<T>& from) {
+std::vector<T> to_std_vector(const lean_vector<T>& from) {
     return {from.begin(), from.end()};
 }
 
 // Applies the same random operation to both vectors.
 template <class T>
-void change(lean_vector<T>& lean, std::vector<T>& real, raftkit::prng& random) {
-    const T value = made_of<T>(random.below(1000));
+void apply_random_edit(lean_vector<T>& lean, std::vector<T>& real, raftkit::prng& random) {
+    const T value = make_element<T>(random.below(1000));
     auto from = static_cast<std::ptrdiff_t>(random.below(real.size() + 1));
     auto end = static_cast<std::ptrdiff_t>(random.below(real.size() + 1));
     if (from > end) std::swap(from, end);
@@ -76,7 +76,7 @@ struct counted {
     ~counted() { --alive; }
 };
 
-struct alignas(32) wide {
+struct alignas(32) over_aligned {
     int value = 0;
 };
 
@@ -87,25 +87,25 @@ TEST_CASE_TEMPLATE("random operations give the same contents as std::vector", T,
     lean_vector<T> lean;
     std::vector<T> real;
     for (int step = 0; step < 5000; ++step) {
-        change(lean, real, random);
-        REQUIRE(plain(lean) == real);
+        apply_random_edit(lean, real, random);
+        REQUIRE(to_std_vector(lean) == real);
     }
 }
 
 TEST_CASE("copies are independent, and self-assignment keeps the contents") {
     lean_vector<std::string> one;
     for (std::size_t k = 0; k < 9; ++k) one.push_back(text(k));
-    const std::vector<std::string> before = plain(one);
+    const std::vector<std::string> before = to_std_vector(one);
     lean_vector<std::string> other(one);
     other[3] = "changed";
-    CHECK(plain(one) == before);
+    CHECK(to_std_vector(one) == before);
     const lean_vector<std::string>& same = one;
     one = same;
-    CHECK(plain(one) == before);
+    CHECK(to_std_vector(one) == before);
     lean_vector<std::string> moved(std::move(one));
-    CHECK(plain(moved) == before);
+    CHECK(to_std_vector(moved) == before);
     other = std::move(moved);
-    CHECK(plain(other) == before);
+    CHECK(to_std_vector(other) == before);
 }
 
 TEST_CASE("push_back of the vector's own element is safe during reallocation") {
@@ -138,7 +138,7 @@ TEST_CASE("a copy that throws leaks no elements") {
 }
 
 TEST_CASE("elements are correctly aligned, and clear() keeps the capacity") {
-    lean_vector<wide> all;
+    lean_vector<over_aligned> all;
     for (int k = 0; k < 9; ++k) {
         all.emplace_back().value = k;
         REQUIRE(reinterpret_cast<std::uintptr_t>(&all.back()) % 32 == 0);

@@ -18,35 +18,36 @@ struct counted {
     ~counted() { --alive; }
 };
 struct nothing {};
-using held = one_of<nothing, counted, std::string, std::unique_ptr<int>>;
-static_assert(!std::is_copy_constructible_v<held> && !std::is_constructible_v<held, int>);
-static_assert(std::is_nothrow_move_constructible_v<held> && sizeof(held) == 40);
+using variant_type = one_of<nothing, counted, std::string, std::unique_ptr<int>>;
+static_assert(!std::is_copy_constructible_v<variant_type> &&
+              !std::is_constructible_v<variant_type, int>);
+static_assert(std::is_nothrow_move_constructible_v<variant_type> && sizeof(variant_type) == 40);
 
 }  // namespace
 
 TEST_CASE("get_if returns the value only for the type that is held") {
-    held some(std::string("words"));
+    variant_type some(std::string("words"));
     CHECK(some.index() == 2);
     CHECK(some.is<std::string>());
     CHECK(*some.get_if<std::string>() == "words");
     CHECK(some.get_if<nothing>() == nullptr);
-    const held& seen = some;
+    const variant_type& seen = some;
     CHECK(*seen.get_if<std::string>() == "words");
     CHECK(seen.get_if<counted>() == nullptr);
 }
 
 TEST_CASE("a replaced value is destroyed, and a moved value arrives intact") {
     {
-        held some{nothing{}};
+        variant_type some{nothing{}};
         some.emplace<counted>().value = 7;
         CHECK(counted::alive == 1);
-        held other(std::move(some));
+        variant_type other(std::move(some));
         CHECK(other.get_if<counted>()->value == 7);
         CHECK(counted::alive == 2);
-        other = held(std::string(50, 'a'));
+        other = variant_type(std::string(50, 'a'));
         CHECK(*other.get_if<std::string>() == std::string(50, 'a'));
         CHECK(counted::alive == 1);
-        held& same = other;
+        variant_type& same = other;
         other = std::move(same);
         CHECK(*other.get_if<std::string>() == std::string(50, 'a'));
     }
@@ -54,7 +55,7 @@ TEST_CASE("a replaced value is destroyed, and a moved value arrives intact") {
 }
 
 TEST_CASE("visit calls the visitor once, even if the visitor replaces the value") {
-    held some{nothing{}};
+    variant_type some{nothing{}};
     int visits = 0;
     some.visit([&](auto& each) {
         ++visits;
@@ -66,7 +67,7 @@ TEST_CASE("visit calls the visitor once, even if the visitor replaces the value"
 }
 
 TEST_CASE("one_of values survive the reallocation of a vector") {
-    std::vector<held> all;
+    std::vector<variant_type> all;
     for (int i = 0; i < 20; ++i) all.emplace_back(std::make_unique<int>(i));
     for (int i = 0; i < 20; ++i) CHECK(**all[std::size_t(i)].get_if<std::unique_ptr<int>>() == i);
 }

@@ -28,80 +28,79 @@ using namespace raftkit;
 
 namespace {
 
-enum at_level_1 {
-    released_bytes,    // the same bytes as 0.1 (ac834ba)
-    released_at_rest,  // the same bytes as 0.1 after a clean shutdown
-    by_the_peer,       // the same bytes as 0.1, unless the peer announced a newer protocol version
-    nothing,
+enum format_at_level_1 {
+    same_as_0_1,          // the same bytes as 0.1 (ac834ba)
+    same_after_shutdown,  // the same bytes as 0.1 after a clean shutdown
+    depends_on_peer,  // the same bytes as 0.1, unless the peer announced a newer protocol version
+    never_written,
     no_format,  // the bytes are never stored or sent in this form
 };
 
 struct encoder_row {
     const char* header;
-    std::size_t writes;  // the number of encoding calls and functions, from writes_in()
-    at_level_1 what;
+    std::size_t writes;  // the number of encoding calls and functions, from count_encoding_calls()
+    format_at_level_1 what;
     const char* remark;
 };
 
 constexpr encoder_row encoder_rows[] = {
     {"adapters/detail/s3_checksum.hpp", 1, no_format, "the padding of a hash"},
-    {"adapters/zstd_codec.hpp", 1, released_bytes, "a compressed chunk"},
+    {"adapters/zstd_codec.hpp", 1, same_as_0_1, "a compressed chunk"},
     {"base/bytes.hpp", 15, no_format, "the tools of all others"},
-    {"base/checksum.hpp", 3, released_bytes, "a digest, as two numbers"},
-    {"core/configuration.hpp", 1, released_bytes, "declares that of lists"},
-    {"core/consensus/replicate.hpp", 2, released_bytes,
+    {"base/checksum.hpp", 3, same_as_0_1, "a digest, as two numbers"},
+    {"core/configuration.hpp", 1, same_as_0_1, "declares that of lists"},
+    {"core/consensus/replicate.hpp", 2, same_as_0_1,
      "records of the released kinds, and their stamps"},
-    {"core/detail/message_schema.hpp", 2, released_bytes, "joins the two byte strings of an offer"},
-    {"core/impl/configuration.hpp", 13, released_bytes,
+    {"core/detail/message_schema.hpp", 2, same_as_0_1, "joins the two byte strings of an offer"},
+    {"core/impl/configuration.hpp", 13, same_as_0_1,
      "a list of version 1; version 2 from level 2 on"},
-    {"core/record.hpp", 6, released_bytes, "a record's header"},
-    {"core/run.hpp", 2, released_bytes, "records and their stamps"},
-    {"core/snapshot_meta.hpp", 14, released_bytes,
-     "what names a snapshot, with a list of version 1"},
-    {"node/impl/options.hpp", 3, released_bytes, "what a cluster's id is the digest of"},
-    {"node/detail/requests/idempotent_requests.hpp", 1, nothing,
+    {"core/record.hpp", 6, same_as_0_1, "a record's header"},
+    {"core/run.hpp", 2, same_as_0_1, "records and their stamps"},
+    {"core/snapshot_meta.hpp", 14, same_as_0_1, "what names a snapshot, with a list of version 1"},
+    {"node/impl/options.hpp", 3, same_as_0_1, "what a cluster's id is the digest of"},
+    {"node/detail/requests/idempotent_requests.hpp", 1, never_written,
      "the name of a node's session, for frames of keys"},
-    {"node/state_digest.hpp", 4, released_bytes, "the claim of a digest"},
-    {"policy/codec/chain.hpp", 2, released_bytes, "what its codecs write"},
-    {"policy/codec/identity.hpp", 1, released_bytes, "a chunk as it is"},
-    {"policy/codec/sealed.hpp", 7, released_bytes, "an encrypted chunk, bound to its place"},
-    {"policy/codec/zero_runs.hpp", 6, released_bytes, "a chunk without its zeros"},
-    {"port/request_key.hpp", 5, nothing,
+    {"node/state_digest.hpp", 4, same_as_0_1, "the claim of a digest"},
+    {"policy/codec/chain.hpp", 2, same_as_0_1, "what its codecs write"},
+    {"policy/codec/identity.hpp", 1, same_as_0_1, "a chunk as it is"},
+    {"policy/codec/sealed.hpp", 7, same_as_0_1, "an encrypted chunk, bound to its place"},
+    {"policy/codec/zero_runs.hpp", 6, same_as_0_1, "a chunk without its zeros"},
+    {"port/request_key.hpp", 5, never_written,
      "commands get a frame behind a list with that trait, of level 2"},
-    {"session/table.hpp", 3, nothing, "declares that of the table of keys"},
-    {"session/table_bytes.hpp", 15, nothing,
+    {"session/table.hpp", 3, never_written, "declares that of the table of keys"},
+    {"session/table_bytes.hpp", 15, never_written,
      "the table of keys is in snapshots behind such a list"},
-    {"snapshot/archived_log.hpp", 5, released_bytes, "the summary of a piece of log"},
-    {"snapshot/capture/map_image.hpp", 12, released_bytes, "the stream of a map"},
-    {"snapshot/capture/map_merge.hpp", 12, released_bytes, "the same, made of a chain"},
-    {"snapshot/capture/persistent_map.hpp", 1, released_bytes, "what a map's digest is of"},
-    {"snapshot/manifest.hpp", 34, released_bytes, "a manifest, with a list of version 1"},
-    {"snapshot/offer.hpp", 2, released_bytes, "a manifest and who holds its snapshot"},
-    {"snapshot/replacement.hpp", 6, released_bytes, "parts of a state that comes through the log"},
-    {"snapshot/sender.hpp", 1, released_bytes, "the digests of chunks, in a piece"},
-    {"snapshot/store/coded/layout.hpp", 11, released_bytes,
+    {"snapshot/archived_log.hpp", 5, same_as_0_1, "the summary of a piece of log"},
+    {"snapshot/capture/map_image.hpp", 12, same_as_0_1, "the stream of a map"},
+    {"snapshot/capture/map_merge.hpp", 12, same_as_0_1, "the same, made of a chain"},
+    {"snapshot/capture/persistent_map.hpp", 1, same_as_0_1, "what a map's digest is of"},
+    {"snapshot/manifest.hpp", 34, same_as_0_1, "a manifest, with a list of version 1"},
+    {"snapshot/offer.hpp", 2, same_as_0_1, "a manifest and who holds its snapshot"},
+    {"snapshot/replacement.hpp", 6, same_as_0_1, "parts of a state that comes through the log"},
+    {"snapshot/sender.hpp", 1, same_as_0_1, "the digests of chunks, in a piece"},
+    {"snapshot/store/coded/layout.hpp", 11, same_as_0_1,
      "head, index and manifest of a coded snapshot"},
-    {"snapshot/store/coded/writer.hpp", 1, released_bytes, "the length of a slot of that index"},
-    {"snapshot/store/deduplicating/chunk_pack.hpp", 12, released_bytes, "the end of a pack"},
-    {"snapshot/store/deduplicating/chunk_pool/recover.hpp", 2, released_bytes, "a pool's key"},
-    {"snapshot/store/deduplicating/recipe.hpp", 4, released_bytes, "the chunks of a snapshot"},
-    {"snapshot/store/deduplicating/writer.hpp", 1, released_bytes, "the digests of its chunks"},
-    {"snapshot/store/frames.hpp", 7, released_bytes, "the tail of a stored chunk"},
-    {"snapshot/store/object/layout.hpp", 14, released_bytes, "where frames are in a bucket"},
-    {"storage/identity.hpp", 13, released_bytes, "node.identity"},
-    {"storage/wal/frame.hpp", 20, released_bytes, "a frame's header, and the fence"},
-    {"storage/wal/jobs.hpp", 1, released_bytes, "a base or a reset, with a list of version 1"},
-    {"storage/wal/segment.hpp", 8, released_at_rest,
+    {"snapshot/store/coded/writer.hpp", 1, same_as_0_1, "the length of a slot of that index"},
+    {"snapshot/store/deduplicating/chunk_pack.hpp", 12, same_as_0_1, "the end of a pack"},
+    {"snapshot/store/deduplicating/chunk_pool/recover.hpp", 2, same_as_0_1, "a pool's key"},
+    {"snapshot/store/deduplicating/recipe.hpp", 4, same_as_0_1, "the chunks of a snapshot"},
+    {"snapshot/store/deduplicating/writer.hpp", 1, same_as_0_1, "the digests of its chunks"},
+    {"snapshot/store/frames.hpp", 7, same_as_0_1, "the tail of a stored chunk"},
+    {"snapshot/store/object/layout.hpp", 14, same_as_0_1, "where frames are in a bucket"},
+    {"storage/identity.hpp", 13, same_as_0_1, "node.identity"},
+    {"storage/wal/frame.hpp", 20, same_as_0_1, "a frame's header, and the fence"},
+    {"storage/wal/jobs.hpp", 1, same_as_0_1, "a base or a reset, with a list of version 1"},
+    {"storage/wal/segment.hpp", 8, same_after_shutdown,
      "headers of version 1; a crash may leave a placeholder, which the first release refuses"},
-    {"transport/wire.hpp", 4, released_bytes, "declares those of wire 1"},
-    {"transport/wire/encode.hpp", 25, released_bytes,
+    {"transport/wire.hpp", 4, same_as_0_1, "declares those of wire 1"},
+    {"transport/wire/encode.hpp", 25, same_as_0_1,
      "wire 1, which wire_test.cpp compares byte by byte"},
-    {"transport/wire/notes.hpp", 5, by_the_peer,
+    {"transport/wire/notes.hpp", 5, depends_on_peer,
      "the marker is a frame of wire 1; notes go to who has sent one"},
 };
 
 // Counts the calls that serialize numbers, and the declarations of functions named encode*.
-std::size_t writes_in(const std::string& code) {
+std::size_t count_encoding_calls(const std::string& code) {
     const bool has_writer = !tidy::places_of(code, "byte_writer").empty();
     std::size_t count = 0;
     std::string_view before;
@@ -123,7 +122,7 @@ std::size_t writes_in(const std::string& code) {
     return count;
 }
 
-std::map<std::string, std::size_t> writing_headers() {
+std::map<std::string, std::size_t> encoding_calls_by_header() {
     namespace fs = std::filesystem;
     const fs::path root = RAFTKIT_SOURCE_DIRECTORY "/include/raftkit";
     std::map<std::string, std::size_t> found;
@@ -134,7 +133,8 @@ std::map<std::string, std::size_t> writing_headers() {
             continue;
         std::ifstream file(each.path(), std::ios::binary);
         const std::string text{std::istreambuf_iterator<char>(file), {}};
-        if (const std::size_t count = writes_in(tidy::code_of(text))) found[name] = count;
+        if (const std::size_t count = count_encoding_calls(tidy::code_of(text)))
+            found[name] = count;
     }
     return found;
 }
@@ -171,22 +171,22 @@ snapshot_manifest sample_manifest() {
 }
 
 // Uses a digest rather than a CRC. Most of these formats embed a CRC, which could cancel a change.
-u64 sum_of(byte_span bytes) { return digest_of(bytes)[0]; }
+u64 fingerprint(byte_span bytes) { return digest_of(bytes)[0]; }
 template <class Write>
-u64 sum_written(std::size_t room, Write write) {
+u64 fingerprint_written(std::size_t room, Write write) {
     std::vector<std::byte> bytes(room);
     write(bytes);
-    return sum_of(bytes);
+    return fingerprint(bytes);
 }
 template <class Value>
-u64 sum_encoded(const Value& of) {
-    return sum_written(0, [&](auto& into) { encode(of, into); });
+u64 fingerprint_encoded(const Value& of) {
+    return fingerprint_written(0, [&](auto& into) { encode(of, into); });
 }
 
 }  // namespace
 
 TEST_CASE("every encoder of the library is listed with what it writes at level 1") {
-    std::map<std::string, std::size_t> found = writing_headers();
+    std::map<std::string, std::size_t> found = encoding_calls_by_header();
     for (const encoder_row& row : encoder_rows) {
         CHECK_MESSAGE(found[row.header] == row.writes, std::string(row.header),
                       " has changed. Is this still so at level 1: ", std::string(row.remark), "?");
@@ -198,20 +198,20 @@ TEST_CASE("every encoder of the library is listed with what it writes at level 1
 
 // The expected digests were computed with the headers of 0.1 (ac834ba). Never change them.
 TEST_CASE("at feature level 1, configurations, logs and identities have the same bytes as in 0.1") {
-    CHECK(sum_encoded(sample_list()) == 0x593f78a32d32abb6u);
-    CHECK(sum_written(0, [](auto& into) {
+    CHECK(fingerprint_encoded(sample_list()) == 0x593f78a32d32abb6u);
+    CHECK(fingerprint_written(0, [](auto& into) {
               wal_disk::add_base_record(into, {sample_id.at, sample_list()},
                                         wal_disk::local_record::reset);
           }) == 0x2b4f8c0ff8fb32beu);
-    CHECK(sum_written(record_bytes(wal_disk::fence_payload_bytes), [](auto& into) {
+    CHECK(fingerprint_written(record_bytes(wal_disk::fence_payload_bytes), [](auto& into) {
               wal_disk::store_fence_record(into.data(), {true, {{1}, {2}}, {3}});
           }) == 0x95ab68686e01d67du);
-    CHECK(sum_written(wal_disk::frame_header_bytes, [](auto& into) {
+    CHECK(fingerprint_written(wal_disk::frame_header_bytes, [](auto& into) {
               wal_disk::frame_header header{0, 1, 128, 3,   4,   wal_disk::frame_kind::mark,
                                             0, 5, 6,   {7}, {8}, sample_id.at};
               wal_disk::store_frame_header(into.data(), header, 9, 4096);
           }) == 0xe87a7c031d74c61du);
-    CHECK(sum_written(wal_disk::segment_header_bytes, [](auto& into) {
+    CHECK(fingerprint_written(wal_disk::segment_header_bytes, [](auto& into) {
               wal_disk::segment_header header;
               header.owner = {1, 2, {3}, 0};
               header.seq = 4;
@@ -225,32 +225,33 @@ TEST_CASE("at feature level 1, configurations, logs and identities have the same
               header.filled = true;
               wal_disk::store_segment_header(into, header);
           }) == 0xf937e41902ff96a2u);
-    CHECK(sum_of(encode_identity({{1, 2, {3}, 4 << 16}, {true, {{{5}, 6}}}})) ==
+    CHECK(fingerprint(encode_identity({{1, 2, {3}, 4 << 16}, {true, {{{5}, 6}}}})) ==
           0x81f156cc1d44d28bu);
-    CHECK(sum_of(encode_claim({{1}, 2, {3}})) == 0xb50a97f8b297f541u);
-    CHECK(sum_encoded(replacement_part{replace_step::piece, true, false, 1, 2,
-                                       as_bytes("piece")}) == 0x5ad98beb0696fb63u);
+    CHECK(fingerprint(encode_claim({{1}, 2, {3}})) == 0xb50a97f8b297f541u);
+    CHECK(fingerprint_encoded(replacement_part{replace_step::piece, true, false, 1, 2,
+                                               as_bytes("piece")}) == 0x5ad98beb0696fb63u);
 }
 
 TEST_CASE("at feature level 1, snapshots have the same bytes as in 0.1") {
-    CHECK(sum_encoded(sample_manifest().meta) == 0xfcf4de694e5633bfu);
-    CHECK(sum_encoded(sample_manifest()) == 0x5a1fbde148118074u);
-    CHECK(sum_written(0, [](auto& into) {
+    CHECK(fingerprint_encoded(sample_manifest().meta) == 0xfcf4de694e5633bfu);
+    CHECK(fingerprint_encoded(sample_manifest()) == 0x5a1fbde148118074u);
+    CHECK(fingerprint_written(0, [](auto& into) {
               encode_offer(sample_manifest(), std::array{node_id{2}}, into);
           }) == 0x6412aa631784fb80u);
-    CHECK(sum_of(snapshot_disk::frame_tail(sample_id, 1, 2, as_bytes("frame"), {3, 4})) ==
+    CHECK(fingerprint(snapshot_disk::frame_tail(sample_id, 1, 2, as_bytes("frame"), {3, 4})) ==
           0x9826e922ce6346f1u);
-    CHECK(sum_of(detail::encode_summary({sample_id, {{24}, {25}}, 26, 27, 28})) ==
+    CHECK(fingerprint(detail::encode_summary({sample_id, {{24}, {25}}, 26, 27, 28})) ==
           0xa0696421781723edu);
-    CHECK(sum_of(chunk_pack::encode_end({{{1, 2}, 3, 4}}, 5)) == 0x3c42cfd805251755u);
-    CHECK(sum_of(raftkit::encode(std::vector<named_chunk>{{{1, 2}, 3}})) == 0x3a5b973ee6916c8au);
-    CHECK(sum_of(coded_snapshot::encode({1, 2})) == 0x5a65d0091451d405u);
-    CHECK(sum_written(coded_snapshot::entry_bytes, [](auto& into) {
+    CHECK(fingerprint(chunk_pack::encode_end({{{1, 2}, 3, 4}}, 5)) == 0x3c42cfd805251755u);
+    CHECK(fingerprint(raftkit::encode(std::vector<named_chunk>{{{1, 2}, 3}})) ==
+          0x3a5b973ee6916c8au);
+    CHECK(fingerprint(coded_snapshot::encode({1, 2})) == 0x5a65d0091451d405u);
+    CHECK(fingerprint_written(coded_snapshot::entry_bytes, [](auto& into) {
               coded_snapshot::put({1, 2, {3, 4}}, into.data());
           }) == 0x96d781cc0b29c354u);
     snapshot_objects::frame_places places;
     places.draw = 1;
     places.objects = 2;
     places.runs = {{3, 1, 4, 5, 6}};
-    CHECK(sum_encoded(places) == 0x4fe7ca6f1a947a48u);
+    CHECK(fingerprint_encoded(places) == 0x4fe7ca6f1a947a48u);
 }

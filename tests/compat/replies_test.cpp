@@ -13,7 +13,7 @@ using namespace raftkit;
 
 namespace {
 
-using office = compat::replica<compat::ticket_dispenser>;
+using ticket_replica = compat::replica<compat::ticket_dispenser>;
 using reply = result<compat::ticket>;
 
 std::string contents_of(const std::string& path) {
@@ -41,7 +41,7 @@ reply decoded(const result<std::string>& bytes) {
 
 // A state machine whose reply contains views. The reply has the same size as that of
 // ticket_dispenser, so both state machines can read the same snapshots.
-struct office_with_views : compat::ticket_dispenser {
+struct dispenser_with_views : compat::ticket_dispenser {
     struct texts {
         std::string_view first, second;
     };
@@ -55,20 +55,20 @@ TEST_CASE("beside a 0.2 member, a table fills up at the same requests as that me
     REQUIRE(expected.find("busy busy") != std::string::npos);
     REQUIRE(expected.find("ok reply_lost") != std::string::npos);
 
-    office mixed;
+    ticket_replica mixed;
     mixed.agree_on(core::trait_keyed);
     CHECK(mixed.fill_table() == expected);
 
     // The portable form of a reply (without padding or pointers) can differ in size from the form
     // that 0.2 stores. All members must therefore agree before the table uses it.
-    office upgraded;
+    ticket_replica upgraded;
     upgraded.agree_on(core::traits_of_exactly_once);
     CHECK(upgraded.fill_table() != expected);
     CHECK(upgraded.machine.requests().bytes() <= compat::small_table.table_bytes);
 }
 
 TEST_CASE("a table of 0.2 answers retries, before and after the agreement") {
-    office one;
+    ticket_replica one;
     restore_from_0_2(one, "1");
     const u64 executed = one.machine->last;
     for (const u32 traits : {core::trait_keyed, core::traits_of_exactly_once}) {
@@ -82,7 +82,7 @@ TEST_CASE("a table of 0.2 answers retries, before and after the agreement") {
 }
 
 TEST_CASE("tables of 0.2 that differ in padding and pointers become equal at the agreement") {
-    office one, two;
+    ticket_replica one, two;
     restore_from_0_2(one, "1");
     restore_from_0_2(two, "2");
     REQUIRE(one.machine.digest() != two.machine.digest());
@@ -96,12 +96,12 @@ TEST_CASE("tables of 0.2 that differ in padding and pointers become equal at the
 TEST_CASE("a member that restores a snapshot uses the encoding of the snapshot's configuration") {
     for (const u32 traits : {core::trait_keyed, core::traits_of_exactly_once}) {
         const bool agreed = traits != core::trait_keyed;
-        office one, restored;
+        ticket_replica one, restored;
         one.agree_on(traits);
         restored.agree_on(core::traits_of_exactly_once ^
                           (agreed ? core::trait_portable_replies : 0));
         restored.restore(one.save(), traits);
-        for (office* each : {&one, &restored}) {
+        for (ticket_replica* each : {&one, &restored}) {
             CHECK(std::string_view(decoded(each->request(1, 2)).why().where) ==
                   "the office is closed");
             CHECK(std::string_view(decoded(each->request(1, 2)).why().where) ==
@@ -113,7 +113,7 @@ TEST_CASE("a member that restores a snapshot uses the encoding of the snapshot's
 
 TEST_CASE(
     "replies with views in a table of 0.2 are never returned, and are dropped at the agreement") {
-    compat::replica<office_with_views> one;
+    compat::replica<dispenser_with_views> one;
     restore_from_0_2(one, "1");
     CHECK(one.request(3, 1).why().code == errc::reply_lost);
     one.agree_on(core::traits_of_exactly_once);

@@ -14,14 +14,14 @@ using namespace raftkit;
 
 namespace {
 
-struct recorded {
+struct recorded_frame {
     std::string words;
     std::vector<std::byte> bytes;
 };
 
-std::vector<recorded> frames_of(const std::string& release) {
+std::vector<recorded_frame> load_recorded_frames(const std::string& release) {
     std::ifstream file(RAFTKIT_SOURCE_DIRECTORY "/tests/compat/wire/frames-" + release + ".txt");
-    std::vector<recorded> all;
+    std::vector<recorded_frame> all;
     for (std::string line; std::getline(file, line);) {
         if (!line.starts_with("  ")) {
             all.push_back({line, {}});
@@ -61,7 +61,7 @@ std::string decode_and_describe_v2(const buffer& frame) {
 }  // namespace
 
 TEST_CASE("nodes encode and decode the frames of 0.1 unchanged") {
-    const std::vector<recorded> before = frames_of("ac834ba");
+    const std::vector<recorded_frame> before = load_recorded_frames("ac834ba");
     const compat::known_frames now;
     REQUIRE(before.size() >= 32);
     REQUIRE(before.size() == now.all().size());
@@ -74,7 +74,7 @@ TEST_CASE("nodes encode and decode the frames of 0.1 unchanged") {
 }
 
 TEST_CASE("nodes send and understand the frames of 0.2, including its extension messages") {
-    const std::vector<recorded> before = frames_of("c5f929ca");
+    const std::vector<recorded_frame> before = load_recorded_frames("c5f929ca");
     const compat::known_frames of_0_1;
     const compat::v2::known_frames added;
     std::vector<compat::v2::sample> now;
@@ -95,7 +95,8 @@ TEST_CASE("nodes send and understand the frames of 0.2, including its extension 
 
 TEST_CASE("the recording contains a frame of every kind") {
     std::vector<int> kinds;
-    for (const recorded& each : frames_of("c5f929ca")) kinds.push_back(int(each.bytes.at(9)));
+    for (const recorded_frame& each : load_recorded_frames("c5f929ca"))
+        kinds.push_back(int(each.bytes.at(9)));
     for (int kind = int(frame_kind::hello); kind <= int(frame_kind::snapshot_piece); ++kind)
         CHECK(std::count(kinds.begin(), kinds.end(), kind) > 0);
     for (int kind = int(detail::note_kind::about); kind <= int(detail::note_kind::pass_tell);

@@ -9,7 +9,7 @@ using namespace lone_tests;
 
 namespace {
 
-std::vector<std::byte> bytes_of_list(const configuration& list) {
+std::vector<std::byte> encode_configuration(const configuration& list) {
     std::vector<std::byte> made;
     encode(list, made);
     CHECK(made.size() == encoded_bytes(list));
@@ -27,8 +27,8 @@ configuration at_level_2() {
 }  // namespace
 
 TEST_CASE("a configuration uses the encoding of 0.1 at level 1 and a new version at level 2") {
-    const std::vector<std::byte> first = bytes_of_list(voters(1)),
-                                 second = bytes_of_list(at_level_2());
+    const std::vector<std::byte> first = encode_configuration(voters(1)),
+                                 second = encode_configuration(at_level_2());
     CHECK(first.size() == 16 + 20);
     CHECK(load_le<u64>(first.data()) == 0x00000000'01'00'0001);
     CHECK(second.size() == 24 + 20);
@@ -40,7 +40,7 @@ TEST_CASE("a configuration uses the encoding of 0.1 at level 1 and a new version
 
 TEST_CASE("an unknown feature level is incompatible, and each level has exactly one encoding") {
     const auto with = [](std::size_t at, u8 value) {
-        std::vector<std::byte> bytes = bytes_of_list(at_level_2());
+        std::vector<std::byte> bytes = encode_configuration(at_level_2());
         bytes[at] = std::byte{value};
         return decode_configuration(bytes).why().code;
     };
@@ -75,7 +75,7 @@ TEST_CASE("the reply of 0.1 to a version marker does not depose the leader") {
 TEST_CASE("pending voters are encoded after the members and require feature level 2") {
     configuration list = at_level_2();
     list.away.push_back({{7}, member_role::voter, {}, 0x18000, "a:1"});
-    const std::vector<std::byte> bytes = bytes_of_list(list);
+    const std::vector<std::byte> bytes = encode_configuration(list);
     CHECK(bytes.size() == 24 + 20 + 23);
     CHECK(load_le<u64>(bytes.data() + 16) == 0x00000001'01020304);
     CHECK(load_le<u64>(bytes.data() + 44) == 7);

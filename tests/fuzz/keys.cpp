@@ -12,7 +12,7 @@ constexpr const char* hex_digits = "0123456789abcdefABCDEF";
 
 // Returns true if the message `said` contains eight hex digits in a row. No word or line number
 // does, so such digits must be leaked key material.
-bool shows_digits(const std::string& said) {
+bool contains_hex_run(const std::string& said) {
     for (std::size_t at = 0; at + 8 <= said.size(); ++at) {
         if (said.substr(at, 8).find_first_not_of(hex_digits) == std::string::npos) return true;
     }
@@ -26,7 +26,7 @@ void run_keys(byte_span input) {
     if (!read) {
         FUZZ_PROPERTY(read.why().code == errc::invalid_option);
         const std::string said = to_string(read.why());
-        FUZZ_PROPERTY(said.find("keys") != std::string::npos && !shows_digits(said));
+        FUZZ_PROPERTY(said.find("keys") != std::string::npos && !contains_hex_run(said));
         return;
     }
     FUZZ_PROPERTY(!read->empty());

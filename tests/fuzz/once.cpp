@@ -9,11 +9,12 @@ namespace once = any_member::once;
 
 namespace {
 
-constexpr once::bounds small{.table_bytes = 8192, .replies_a_session = 4, .window = seconds(3)};
+constexpr once::bounds small_bounds{
+    .table_bytes = 8192, .replies_a_session = 4, .window = seconds(3)};
 
 // Applies `entries` to `table`. Each entry is a u8 length followed by a command that is prefixed
 // with its request id. Each entry advances the log time by one second.
-void feed(once::table& table, byte_reader entries) {
+void apply_entries(once::table& table, byte_reader entries) {
     for (i64 stamp = 0; entries.ok() && !entries.at_end();) {
         const fuzz::exact_copy held(entries.take_bytes(entries.take_u8()));
         once::request_key key;
@@ -29,7 +30,7 @@ void feed(once::table& table, byte_reader entries) {
         FUZZ_PROPERTY(executes || !forecast);
         if (executes) table.executed(key, command);
         FUZZ_PROPERTY(!executes || table.judge(key).what != once::verdict::execute);
-        FUZZ_PROPERTY(table.bytes() <= small.table_bytes);
+        FUZZ_PROPERTY(table.bytes() <= small_bounds.table_bytes);
     }
 }
 
@@ -37,13 +38,14 @@ void feed(once::table& table, byte_reader entries) {
 void run_once(byte_span input) {
     byte_reader from(input);
     const fuzz::exact_copy held(from.take_bytes(from.take_u16()));
-    result<once::table> table =
-        held.bytes().empty() ? once::table(small) : once::table::decode(held.bytes(), small);
+    result<once::table> table = held.bytes().empty()
+                                    ? once::table(small_bounds)
+                                    : once::table::decode(held.bytes(), small_bounds);
     if (!table) return;
     FUZZ_PROPERTY(held.bytes().empty() || table->encode().size() == held.bytes().size());
-    feed(*table, from);
+    apply_entries(*table, from);
     const fuzz::bytes encoded = table->encode();
-    const result<once::table> again = once::table::decode(encoded, small);
+    const result<once::table> again = once::table::decode(encoded, small_bounds);
     FUZZ_PROPERTY(again && again->encode() == encoded && again->bytes() == table->bytes());
 }
 
@@ -57,8 +59,8 @@ std::vector<fuzz::seed> once_seeds() {
         fuzz::append(entries, frame.bytes());
         entries.resize(entries.size() + step, std::byte{'x'});
     }
-    once::table table(small);
-    feed(table, byte_reader(byte_span(entries).first(entries.size() / 2)));
+    once::table table(small_bounds);
+    apply_entries(table, byte_reader(byte_span(entries).first(entries.size() / 2)));
     std::vector<fuzz::seed> made;
     for (const fuzz::bytes& stored : {fuzz::bytes(), table.encode()}) {
         fuzz::bytes input{std::byte(stored.size()), std::byte(stored.size() >> 8)};

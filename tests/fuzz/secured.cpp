@@ -43,7 +43,7 @@ void begin(Stream& one, u8 seed) {
 // Sends `bytes` to a connection over `Stream`, and returns the network frames that the connection
 // decoded, encoded again. One extra byte is appended if the connection fails on invalid input.
 template <class Stream>
-fuzz::bytes frames_through(byte_span bytes, u8 seed) {
+fuzz::bytes receive_frames(byte_span bytes, u8 seed) {
     static poller loop;
     FUZZ_PROPERTY(loop.open());
     sockets ends;
@@ -101,7 +101,7 @@ fuzz::bytes changed_client_hello(byte_span changes) {
 
 // Prerecorded bytes must never complete a TLS handshake. A connection that is accepted as plaintext
 // must deliver all its bytes.
-void call(byte_span bytes, u8 step, tls::mode how) {
+void accept_connection(byte_span bytes, u8 step, tls::mode how) {
     const tls::peers all(keys(), "", how);
     tls::stream called;
     called.begin(all, {}, {});
@@ -158,13 +158,13 @@ void run_secured(byte_span input) {
     const auto step = static_cast<u8>(input[1]);
     const byte_span rest = input.subspan(2);
     if (kind == 0) {
-        FUZZ_PROPERTY(frames_through<stream_support::irregular_stream>(rest, step) ==
-                      frames_through<tcp_streams::plain_stream>(rest, step));
+        FUZZ_PROPERTY(receive_frames<stream_support::irregular_stream>(rest, step) ==
+                      receive_frames<tcp_streams::plain_stream>(rest, step));
     }
 #if defined(RAFTKIT_FUZZ_OPENSSL)
-    if (kind == 1) call(rest, step, tls::mode::secure);
-    if (kind == 2) call(rest, step, tls::mode::both);
-    if (kind == 3) call(changed_client_hello(rest), step, tls::mode::both);
+    if (kind == 1) accept_connection(rest, step, tls::mode::secure);
+    if (kind == 2) accept_connection(rest, step, tls::mode::both);
+    if (kind == 3) accept_connection(changed_client_hello(rest), step, tls::mode::both);
     if (kind == 4) read_secrets(as_text(rest));
     if (kind == 5) read_pem(as_text(rest));
 #endif

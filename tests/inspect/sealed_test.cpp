@@ -19,7 +19,7 @@ using backup_tests::shell;
 namespace {
 
 // Tampers with encrypted chunks before the store computes its checksums, so the checksums match.
-struct forger : codec::sealed<codec::sodium_cipher> {
+struct tampering_codec : codec::sealed<codec::sodium_cipher> {
     using sealed::sealed;
     result<u32> encode(const chunk_place& at, byte_span plain, mutable_byte_span into) noexcept {
         const result<u32> size = sealed::encode(at, plain, into);
@@ -35,9 +35,9 @@ void save(shell& here, u64 index, u64 key, bool forged) {
                    std::to_string(key) + " >> keys");
     const auto cipher = codec::sodium_cipher::from_file(here.place / "keys");
     REQUIRE(cipher);
-    forger seal(*cipher);
+    tampering_codec seal(*cipher);
     seal.forges = forged;
-    using both = codec::chain<codec::zero_runs, forger>;
+    using both = codec::chain<codec::zero_runs, tampering_codec>;
     coded<file_snapshots, both> store(file_snapshots(here.place / "store"), both({}, seal));
     REQUIRE(store.recover({}));
     const std::string text = "the state at " + std::to_string(index);

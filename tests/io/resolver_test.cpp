@@ -31,7 +31,7 @@ std::vector<std::string> hosts(const std::string& name) {
     return {"10.0.0.1", "fd00::1", "no address"};
 }
 
-auto answers_of(resolver& of) {
+auto wait_for_answers(resolver& of) {
     pollfd one{of.fd(), POLLIN, 0};
     REQUIRE(::poll(&one, 1, testing_support::hang_timeout_ms) == 1);
     return of.take();
@@ -44,7 +44,7 @@ TEST_CASE("a lookup returns every address with its port, or an error that names 
     CHECK(names.fd() < 0);
     CHECK(names.take().empty());
     REQUIRE(names.ask(7, "db1:7001"));
-    auto got = answers_of(names);
+    auto got = wait_for_answers(names);
     REQUIRE(got.size() == 1);
     CHECK(got[0]->key == 7);
     CHECK(got[0]->address == "db1:7001");
@@ -52,7 +52,7 @@ TEST_CASE("a lookup returns every address with its port, or an error that names 
     CHECK(text_of(got[0]->found[0]) == "10.0.0.1:7001");
     CHECK(text_of(got[0]->found[1]) == "[fd00::1]:7001");
     REQUIRE(names.ask(8, "nobody:1"));
-    got = answers_of(names);
+    got = wait_for_answers(names);
     REQUIRE(got.size() == 1);
     CHECK(got[0]->why.code == errc::not_found);
     CHECK(detail::subject_of(got[0]->why) == "nobody:1");
@@ -61,7 +61,7 @@ TEST_CASE("a lookup returns every address with its port, or an error that names 
 TEST_CASE("the system resolver is used by default") {
     resolver names;
     REQUIRE(names.ask(1, "name.invalid:7001"));
-    const auto got = answers_of(names);
+    const auto got = wait_for_answers(names);
     REQUIRE(got.size() == 1);
     CHECK(got[0]->found.empty());
     CHECK(got[0]->why.code == errc::not_found);

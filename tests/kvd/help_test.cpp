@@ -14,13 +14,13 @@ using namespace kvd;
 
 namespace {
 
-std::string answer_to(const std::vector<std::string_view>& args) {
+std::string error_reply_for(const std::vector<std::string_view>& args) {
     const command_row* row = find_command(args[0]);
     return row == nullptr ? unknown_command(args) : subcommand_error(*row, args);
 }
 
 // Returns the upper-case words of `text`, which are taken to be command names.
-std::vector<std::string> names_in(std::string_view text) {
+std::vector<std::string> command_names_in(std::string_view text) {
     std::vector<std::string> found;
     std::string word;
     for (const char c : std::string(text) + " ") {
@@ -38,19 +38,20 @@ std::vector<std::string> names_in(std::string_view text) {
 }  // namespace
 
 TEST_CASE("a misspelled command gets a suggestion") {
-    CHECK(answer_to({"gte", "a"}) ==
+    CHECK(error_reply_for({"gte", "a"}) ==
           "ERR unknown command 'gte', with args beginning with: 'a' (did you mean GET?)");
-    CHECK(answer_to({"EXIST", "a"}).ends_with("(did you mean EXISTS?)"));
-    CHECK(answer_to({"snapshto"}).ends_with("(did you mean SNAPSHOT?)"));
-    CHECK(answer_to({"FOO", "a"}) == "ERR unknown command 'FOO', with args beginning with: 'a' ");
-    CHECK(answer_to({""}) == "ERR unknown command '', with args beginning with: ");
-    CHECK(answer_to({std::string(1000, 'x')}).size() < 200);
+    CHECK(error_reply_for({"EXIST", "a"}).ends_with("(did you mean EXISTS?)"));
+    CHECK(error_reply_for({"snapshto"}).ends_with("(did you mean SNAPSHOT?)"));
+    CHECK(error_reply_for({"FOO", "a"}) ==
+          "ERR unknown command 'FOO', with args beginning with: 'a' ");
+    CHECK(error_reply_for({""}) == "ERR unknown command '', with args beginning with: ");
+    CHECK(error_reply_for({std::string(1000, 'x')}).size() < 200);
 }
 
 TEST_CASE("an unsupported Redis command gets a hint that names only supported commands") {
-    CHECK(answer_to({"KEYS", "*"}) ==
+    CHECK(error_reply_for({"KEYS", "*"}) ==
           "ERR unknown command 'KEYS', with args beginning with: '*' (use SCAN)");
-    CHECK(answer_to({"hget", "a", "b"})
+    CHECK(error_reply_for({"hget", "a", "b"})
               .ends_with("(kvd supports only string values: use SET and GET)"));
     for (const char* each :
          {"expire", "hset",     "type",      "getrange",    "keys",   "flushdb", "unlink",
@@ -61,7 +62,7 @@ TEST_CASE("an unsupported Redis command gets a hint that names only supported co
         const std::string said = unknown_command(std::vector<std::string_view>{each});
         CHECK(said.ends_with(")"));
         CHECK(said.find("did you mean") == said.npos);
-        for (const std::string& name : names_in(said.substr(said.find('(')))) {
+        for (const std::string& name : command_names_in(said.substr(said.find('(')))) {
             CAPTURE(name);
             const command_row* raft = find_command("raft");
             const bool there = find_command(name) != nullptr ||
@@ -86,9 +87,9 @@ TEST_CASE("every command with subcommands supports HELP and suggests a close sub
         CHECK(text.starts_with("*" + std::to_string(lines) + "\r\n"));
     }
     CHECK(help_of(*find_command("info"), std::vector<std::string_view>{"info", "help"}, 2).empty());
-    CHECK(answer_to({"config", "help", "x"}) ==
+    CHECK(error_reply_for({"config", "help", "x"}) ==
           "ERR wrong number of arguments for 'config|help' command");
-    CHECK(answer_to({"cluster", "nodez"}) ==
+    CHECK(error_reply_for({"cluster", "nodez"}) ==
           "ERR unknown subcommand 'nodez'. Did you mean NODES? Try CLUSTER HELP.");
-    CHECK(answer_to({"CLIENT", "FOO"}) == "ERR unknown subcommand 'FOO'. Try CLIENT HELP.");
+    CHECK(error_reply_for({"CLIENT", "FOO"}) == "ERR unknown subcommand 'FOO'. Try CLIENT HELP.");
 }

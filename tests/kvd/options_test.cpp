@@ -31,16 +31,16 @@ kvd::parsed from_file(const std::string& text) {
     return parse({"--config", path});
 }
 
-const std::string node = "id = 1\ncluster = 1=127.0.0.1:7101,2=127.0.0.1:7102\n";
-const std::string rest = "client = 127.0.0.1:6101\n";
+const std::string node_lines = "id = 1\ncluster = 1=127.0.0.1:7101,2=127.0.0.1:7102\n";
+const std::string client_line = "client = 127.0.0.1:6101\n";
 
 // Returns the data directory parsed from a file that ends with `line`, or the error.
-std::string data_of(const std::string& line) {
-    const kvd::parsed seen = from_file(node + rest + line);
+std::string parse_data_directory(const std::string& line) {
+    const kvd::parsed seen = from_file(node_lines + client_line + line);
     return seen.want == kvd::wish::run ? seen.values.data : "refused: " + seen.message;
 }
 
-void check_refused(const kvd::parsed& seen, const std::string& why) {
+void check_rejected(const kvd::parsed& seen, const std::string& why) {
     CHECK(seen.want == kvd::wish::wrong);
     CHECK_MESSAGE(seen.message.find(why) != std::string::npos, seen.message);
     CHECK(seen.message.size() < 600);
@@ -55,7 +55,7 @@ std::string replaced(std::string text, const std::string& old, const std::string
 }  // namespace
 
 TEST_CASE("a configuration file parses the same despite editor and typing variations") {
-    const std::string clean = node + rest + "data = data1\nelection-ms = 700-900\n";
+    const std::string clean = node_lines + client_line + "data = data1\nelection-ms = 700-900\n";
     const std::string saved[] = {clean,
                                  "\xef\xbb\xbf" + clean,
                                  replaced(clean, "\n", "\r\n"),
@@ -93,29 +93,30 @@ TEST_CASE("a configuration file parses the same despite editor and typing variat
 }
 
 TEST_CASE("quotes are removed, and the text between them is taken literally") {
-    CHECK(data_of("data = \"data1\"") == "data1");
-    CHECK(data_of("data = 'data1'   # why") == "data1");
-    CHECK(data_of("data = \u201cdata1\u201d") == "data1");
-    CHECK(data_of("data = \u201edata1\u201c") == "data1");
-    CHECK(data_of("data = \"data1\u201d") == "data1");
-    CHECK(data_of("data = \u2018data1\u2019") == "data1");
-    CHECK(data_of("data = \"a #1; b\u00a0c \" # why") == "a #1; b\u00a0c ");
-    CHECK(data_of("data = \"it's\"") == "it's");
-    CHECK(data_of("data = 'it's'") == "it's");
-    CHECK(data_of("data = /my data/a#1") == "/my data/a#1");
-    CHECK(data_of("data = /my\u00a0data") == "/my data");
-    CHECK(data_of("data = /caf\u00e9\u2013bar") == "/caf\u00e9\u2013bar");
-    CHECK(data_of("\"data = \"\"a, b\"\"\"") == "a, b");
-    CHECK(from_file(node + rest + "data = d\ncluster-name = \"\"").want == kvd::wish::wrong);
+    CHECK(parse_data_directory("data = \"data1\"") == "data1");
+    CHECK(parse_data_directory("data = 'data1'   # why") == "data1");
+    CHECK(parse_data_directory("data = \u201cdata1\u201d") == "data1");
+    CHECK(parse_data_directory("data = \u201edata1\u201c") == "data1");
+    CHECK(parse_data_directory("data = \"data1\u201d") == "data1");
+    CHECK(parse_data_directory("data = \u2018data1\u2019") == "data1");
+    CHECK(parse_data_directory("data = \"a #1; b\u00a0c \" # why") == "a #1; b\u00a0c ");
+    CHECK(parse_data_directory("data = \"it's\"") == "it's");
+    CHECK(parse_data_directory("data = 'it's'") == "it's");
+    CHECK(parse_data_directory("data = /my data/a#1") == "/my data/a#1");
+    CHECK(parse_data_directory("data = /my\u00a0data") == "/my data");
+    CHECK(parse_data_directory("data = /caf\u00e9\u2013bar") == "/caf\u00e9\u2013bar");
+    CHECK(parse_data_directory("\"data = \"\"a, b\"\"\"") == "a, b");
+    CHECK(from_file(node_lines + client_line + "data = d\ncluster-name = \"\"").want ==
+          kvd::wish::wrong);
 }
 
 TEST_CASE("a malformed line is rejected with its line number, the cause and a remedy") {
     const std::string at_4 = path + ":4: ";
     const auto refused = [&](const std::string& line, const std::string& why) {
         CAPTURE(line);
-        const kvd::parsed seen = from_file(node + rest + line);
-        check_refused(seen, at_4);
-        check_refused(seen, why);
+        const kvd::parsed seen = from_file(node_lines + client_line + line);
+        check_rejected(seen, at_4);
+        check_rejected(seen, why);
     };
     refused("data = ~/kvd", "write the full path");
     refused("data = \"$HOME/kvd\"", "write the full path");
@@ -141,16 +142,17 @@ TEST_CASE("a malformed line is rejected with its line number, the cause and a re
 
 TEST_CASE("a file that is not UTF-8 text, too large or unreadable is rejected") {
     std::string wide;
-    for (const char each : node + rest + "data = d\n") wide += {each, '\0'};
-    check_refused(from_file("\xff\xfe" + wide),
-                  path + ":1: the file is encoded as UTF-16: save the file as UTF-8");
-    check_refused(from_file(wide), "UTF-16");
-    check_refused(from_file('\0' + wide), "UTF-16");
-    check_refused(from_file(node + rest + "data = d\n#" + std::string(300'000, 'x')), "KiB");
-    check_refused(parse({"--config", "/dev/zero"}), "KiB");
-    check_refused(parse({"--config", folder}), "Is a directory");
-    check_refused(parse({"--config", folder + "/none"}), "No such file");
-    check_refused(from_file(""), "--id is missing");
+    for (const char each : node_lines + client_line + "data = d\n") wide += {each, '\0'};
+    check_rejected(from_file("\xff\xfe" + wide),
+                   path + ":1: the file is encoded as UTF-16: save the file as UTF-8");
+    check_rejected(from_file(wide), "UTF-16");
+    check_rejected(from_file('\0' + wide), "UTF-16");
+    check_rejected(from_file(node_lines + client_line + "data = d\n#" + std::string(300'000, 'x')),
+                   "KiB");
+    check_rejected(parse({"--config", "/dev/zero"}), "KiB");
+    check_rejected(parse({"--config", folder}), "Is a directory");
+    check_rejected(parse({"--config", folder + "/none"}), "No such file");
+    check_rejected(from_file(""), "--id is missing");
 }
 
 TEST_CASE("a data directory that an older version created with quotes in its name stays in use") {
@@ -165,33 +167,33 @@ TEST_CASE("a data directory that an older version created with quotes in its nam
     };
     make_node("\"data1\"");
     std::filesystem::create_directories("data1");  // an empty mount point, for example
-    const kvd::parsed seen = from_file(node + rest + "data = \"data1\"  # mine\n");
+    const kvd::parsed seen = from_file(node_lines + client_line + "data = \"data1\"  # mine\n");
     CHECK(seen.values.data == "\"data1\"");
     CHECK(seen.values.advice.find("rename the directory to data1") != std::string::npos);
     const kvd::parsed other = parse({"--config", path, "--data", "data2"});
     CHECK(other.values.data == "data2");
     CHECK(other.values.advice.empty());
     make_node("data1");
-    check_refused(parse({"--config", path}),
-                  "Rename the directory that does not belong to this node");
+    check_rejected(parse({"--config", path}),
+                   "Rename the directory that does not belong to this node");
     make_node("data3\u00a0");  // a no-break space pasted from a web page
-    CHECK(data_of("data = data3\u00a0\n") == "data3\u00a0");
-    CHECK(data_of("data=#4") == "#4");
+    CHECK(parse_data_directory("data = data3\u00a0\n") == "data3\u00a0");
+    CHECK(parse_data_directory("data=#4") == "#4");
     std::filesystem::create_directories("~");
-    CHECK(data_of("data = ~") == "~");
+    CHECK(parse_data_directory("data = ~") == "~");
     std::filesystem::current_path(before);
     std::filesystem::remove_all(there);
 }
 
 TEST_CASE("the command line overrides the file, and a later line overrides an earlier one") {
     const kvd::parsed twice =
-        from_file(node + rest + "data = ~/d\ndata = d1\nClient = 127.0.0.1:6102");
+        from_file(node_lines + client_line + "data = ~/d\ndata = d1\nClient = 127.0.0.1:6102");
     REQUIRE_MESSAGE(twice.want == kvd::wish::run, twice.message);
     CHECK(twice.values.client == "127.0.0.1:6102");
     CHECK(twice.values.data == "d1");
     CHECK(twice.values.advice.find("client appears twice; line 6 overrides line 3") !=
           std::string::npos);
-    from_file(node + rest + "data = $DATA\n");
+    from_file(node_lines + client_line + "data = $DATA\n");
     CHECK(parse({"--config", path, "--data", "d2"}).values.data == "d2");
 }
 
@@ -201,7 +203,7 @@ TEST_CASE("an invalid cluster name is rejected unless the cluster was created wi
         CAPTURE(name);
         std::filesystem::remove_all(folder + "/named");
         const std::string line = "cluster-name = " + name + "\n";
-        CHECK((from_file(node + rest + data + line).want == kvd::wish::run) ==
+        CHECK((from_file(node_lines + client_line + data + line).want == kvd::wish::run) ==
               (name == "\"prod\""));
         raftkit::posix_files files;
         std::filesystem::create_directories(folder + "/named");
@@ -209,7 +211,7 @@ TEST_CASE("an invalid cluster name is rejected unless the cluster was created wi
         made.self = {raftkit::cluster_id_of(name, {}), 1, {1}, 1u << 16};
         REQUIRE(raftkit::identity_store<raftkit::posix_files>(files, folder + "/named", 0600)
                     .write(made));
-        const kvd::parsed seen = from_file(node + rest + data + line);
+        const kvd::parsed seen = from_file(node_lines + client_line + data + line);
         REQUIRE_MESSAGE(seen.want == kvd::wish::run, seen.message);
         CHECK(seen.values.cluster_name == name);
     }
@@ -225,15 +227,15 @@ TEST_CASE("command-line values with look-alike or invisible characters are rejec
     };
     CHECK(with({"--data", "my data"}).values.data == "my data");
     CHECK(with({"--data", "d", "--election-ms", "700\u2013900"}).want == kvd::wish::run);
-    check_refused(with({"--data", "d\r"}), "--data: the value 'd\\r' contains a carriage return");
-    check_refused(with({"--data", "\u201cd\u201d"}), "leave them out");
-    check_refused(with({"--data", "d\u00a0"}), "a no-break space");
-    check_refused(with({"--data=~/d"}), "write the full path");
-    check_refused(with({"--data", "$HOME/d"}), "write the full path");
-    check_refused(with({"\u2014data", "d"}), "a typographic dash");
-    check_refused(with({"--data\u00a0d", "d"}), "a no-break space");
-    check_refused(with({"--data", "d", "--trailing", "1\r"}),
-                  "--trailing: the value '1\\r' contains a carriage");
+    check_rejected(with({"--data", "d\r"}), "--data: the value 'd\\r' contains a carriage return");
+    check_rejected(with({"--data", "\u201cd\u201d"}), "leave them out");
+    check_rejected(with({"--data", "d\u00a0"}), "a no-break space");
+    check_rejected(with({"--data=~/d"}), "write the full path");
+    check_rejected(with({"--data", "$HOME/d"}), "write the full path");
+    check_rejected(with({"\u2014data", "d"}), "a typographic dash");
+    check_rejected(with({"--data\u00a0d", "d"}), "a no-break space");
+    check_rejected(with({"--data", "d", "--trailing", "1\r"}),
+                   "--trailing: the value '1\\r' contains a carriage");
 }
 
 TEST_CASE("every accepted option value is valid for all components of a node") {

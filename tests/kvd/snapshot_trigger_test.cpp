@@ -7,7 +7,7 @@ namespace {
 
 using namespace raftkit;
 
-growth grown(u64 entries, u64 bytes, u64 snapshot_bytes = 0) {
+growth make_growth(u64 entries, u64 bytes, u64 snapshot_bytes = 0) {
     growth made;
     made.entries = entries;
     made.bytes = bytes;
@@ -24,24 +24,25 @@ TEST_CASE("a server snapshots after the configured entry count, or earlier if th
     rule.by_entries.count = 1000;
     rule.by_growth.interval.period = minutes(60 * 24 * 365);
     REQUIRE(rule.validate());
-    CHECK(!rule.due(grown(999, 1 << 20), now));
+    CHECK(!rule.due(make_growth(999, 1 << 20), now));
     // The entry count makes a snapshot due even though the log is small.
-    CHECK(rule.due(grown(1000, 1 << 20), now));
-    CHECK(rule.due(grown(70, 70u << 20), now));
-    CHECK(!rule.due(grown(70, 70u << 20, 100u << 20), now));  // the log is smaller than the state
-    CHECK(rule.due(grown(500, 500u << 20, 100u << 20), now));
-    growth closing = grown(500, 500u << 20);
+    CHECK(rule.due(make_growth(1000, 1 << 20), now));
+    CHECK(rule.due(make_growth(70, 70u << 20), now));
+    CHECK(!rule.due(make_growth(70, 70u << 20, 100u << 20),
+                    now));  // the log is smaller than the state
+    CHECK(rule.due(make_growth(500, 500u << 20, 100u << 20), now));
+    growth closing = make_growth(500, 500u << 20);
     closing.closing = true;
     CHECK(!rule.due(closing, now));
 }
 
 TEST_CASE("a server snapshots an old log, unless snapshots are manual only") {
     serving::snapshot_trigger rule;
-    const growth little = grown(1, 100);
+    const growth little = make_growth(1, 100);
     CHECK(rule.wake_at(little) < now + minutes(61));
     CHECK(rule.due(little, now + minutes(61)));
     rule.by_entries.count = trigger::by_hand;
     REQUIRE(rule.validate());
-    CHECK(!rule.due(grown(1'000'000, u64{1} << 40), now + minutes(61)));
+    CHECK(!rule.due(make_growth(1'000'000, u64{1} << 40), now + minutes(61)));
     CHECK(rule.wake_at(little) == never);
 }

@@ -14,7 +14,7 @@ using models::identity::stuck_member;
 
 namespace {
 
-rules without(bool rules::*rule) {
+rules rules_without(bool rules::*rule) {
     rules rest;
     rest.*rule = false;
     return rest;
@@ -58,17 +58,18 @@ TEST_CASE("with all rules, every leader is complete and a quorum of intact voter
 }
 
 TEST_CASE("M1: a node that votes by its id alone elects itself while it catches up") {
-    must_break(model(founder_is_wiped(), without(&rules::votes_only_when_named)),
+    must_break(model(founder_is_wiped(), rules_without(&rules::votes_only_when_named)),
                incomplete_leader);
 }
 
 TEST_CASE("M2: a node that founds a cluster from a replayed configuration elects itself") {
-    must_break(model(founder_is_wiped(), without(&rules::history_founds_nothing)),
+    must_break(model(founder_is_wiped(), rules_without(&rules::history_founds_nothing)),
                incomplete_leader);
 }
 
 TEST_CASE("M2: answers from a majority let two wiped nodes found a second cluster") {
-    must_break(model(two_are_replaced(), without(&rules::all_founders_answer)), incomplete_leader);
+    must_break(model(two_are_replaced(), rules_without(&rules::all_founders_answer)),
+               incomplete_leader);
 }
 
 TEST_CASE("M2: if all founders are wiped, only founding on request prevents a second cluster") {
@@ -82,31 +83,33 @@ TEST_CASE("M2: if all founders are wiped, only founding on request prevents a se
 }
 
 TEST_CASE("M3: a leader that counts acknowledgements by id loses a committed entry") {
-    must_break(model(two_are_replaced(), without(&rules::counts_by_directory)), incomplete_leader);
+    must_break(model(two_are_replaced(), rules_without(&rules::counts_by_directory)),
+               incomplete_leader);
 }
 
 TEST_CASE("M4: a node that trusts an outdated configuration rejects every replacement") {
-    const rules strict = without(&rules::listens_to_newer_logs);
+    const rules strict = rules_without(&rules::listens_to_newer_logs);
     must_break(model(one_of_five_is_replaced(), strict), no_election);
     must_break(model(every_voter_in_turn(), strict), stuck_member);
 }
 
 TEST_CASE("M5: a member that registers non-voters lets them found a second cluster") {
-    must_break(model(two_are_replaced(), without(&rules::registers_only_voters)),
+    must_break(model(two_are_replaced(), rules_without(&rules::registers_only_voters)),
                incomplete_leader);
 }
 
 TEST_CASE("M5: a node that waits to be added must not register founders") {
-    must_break(model(every_voter_in_turn(), without(&rules::newcomers_register_nobody)),
+    must_break(model(every_voter_in_turn(), rules_without(&rules::newcomers_register_nobody)),
                incomplete_leader);
 }
 
 TEST_CASE("M6: a learner that is promoted too early counts as a voter but cannot vote") {
-    must_break(model(two_are_replaced(), without(&rules::promotes_after_catching_up)), no_election);
+    must_break(model(two_are_replaced(), rules_without(&rules::promotes_after_catching_up)),
+               no_election);
 }
 
 TEST_CASE("M7: a wiped node that keeps its bootstrap list never catches up") {
-    must_break(model(two_are_replaced(), without(&rules::gives_up_its_list)), stuck_member);
+    must_break(model(two_are_replaced(), rules_without(&rules::gives_up_its_list)), stuck_member);
 }
 
 TEST_CASE("one intact founder with the new rules protects a cluster that has members of 0.2") {

@@ -17,11 +17,11 @@ namespace once = any_member::once;
 
 namespace {
 
-constexpr const char* twice = "a request is executed at most once";
-constexpr const char* after_all = "what never will be is not executed";
+constexpr const char* at_most_once = "a request is executed at most once";
+constexpr const char* rejection_is_final = "what never will be is not executed";
 constexpr const char* denied = "what was executed is not said never to be";
 
-enum class wrong { nothing, evicts_when_full, renews_until, raw_stamps };
+enum class injected_bug { nothing, evicts_when_full, renews_until, raw_stamps };
 
 struct once_model {
     static constexpr i64 window = 2, time_max = 7;  // seconds
@@ -41,24 +41,25 @@ struct once_model {
         u8 time = 0, went_back = 0;
     };
 
-    wrong variant = wrong::nothing;
+    injected_bug variant = injected_bug::nothing;
 
     std::vector<state> starts() const { return {state{}}; }
     const char* broken(const state& now) const {
         for (const client& each : now.clients) {
-            if (each.executed > 1) return twice;
-            if (each.executed_late != 0) return after_all;
+            if (each.executed > 1) return at_most_once;
+            if (each.executed_late != 0) return rejection_is_final;
             if (each.denied != 0) return denied;
         }
         return nullptr;
     }
     template <class Visit>
     void steps(const state& now, Visit&& visit) const {
-        if (now.time < time_max) visit(later(now), [] { return std::string("a second passes"); });
+        if (now.time < time_max)
+            visit(after_one_second(now), [] { return std::string("a second passes"); });
         // The clock goes back only while the table is empty. Otherwise the table could not be
         // rebuilt, because its log time never decreases.
         const bool empty = now.clients[0].record == 0 && now.clients[1].record == 0;
-        if (variant == wrong::raw_stamps && empty && now.went_back == 0) {
+        if (variant == injected_bug::raw_stamps && empty && now.went_back == 0) {
             state next = now;
             next.time = 0;
             next.went_back = 1;
@@ -73,9 +74,10 @@ struct once_model {
             next.clients[who].until = static_cast<u8>(now.time + window);
             if (one.until == 0) visit(next, says("begins"));
             if (one.until == 0) continue;
-            if (one.copies < 3) visit(arrives(now, who, false), says("has a copy in the log"));
-            if (one.settles < 1) visit(arrives(now, who, true), says("settles"));
-            if (variant == wrong::renews_until) visit(next, says("renews its `until`"));
+            if (one.copies < 3)
+                visit(after_applying(now, who, false), says("has a copy in the log"));
+            if (one.settles < 1) visit(after_applying(now, who, true), says("settles"));
+            if (variant == injected_bug::renews_until) visit(next, says("renews its `until`"));
         }
     }
 
@@ -99,20 +101,20 @@ struct once_model {
         auto tight = once::table::decode(made.encode(), one_session);
         return std::move(*tight);
     }
-    static state later(state now) {
+    static state after_one_second(state now) {
         ++now.time;
         const u64 kept = table_of(now).sessions();
         for (client& each : now.clients) each.record = kept != 0 ? each.record : u8{0};
         for (client& each : now.clients) each.record_until = kept != 0 ? each.record_until : u8{0};
         return now;
     }
-    state arrives(state now, u8 who, bool settles) const {
+    state after_applying(state now, u8 who, bool settles) const {
         client& one = now.clients[who];
         ++(settles ? one.settles : one.copies);
         const once::request_key key = key_of(who, one.until, settles);
         once::table table = table_of(now);
         once::verdict what = table.judge(key).what;
-        if (what == once::verdict::full && variant == wrong::evicts_when_full) {
+        if (what == once::verdict::full && variant == injected_bug::evicts_when_full) {
             now.clients[1 - who].record = now.clients[1 - who].record_until = 0;
             table = table_of(now);
             what = table.judge(key).what;
@@ -142,13 +144,13 @@ TEST_CASE("duplicates are executed at most once, and never after the verdict `ne
 }
 
 TEST_CASE("a table that evicts sessions when it is full executes a request twice") {
-    must_break(once_model{wrong::evicts_when_full}, twice);
+    must_break(once_model{injected_bug::evicts_when_full}, at_most_once);
 }
 
 TEST_CASE("a retry that renews its `until` is executed after a final rejection") {
-    must_break(once_model{wrong::renews_until}, after_all);
+    must_break(once_model{injected_bug::renews_until}, rejection_is_final);
 }
 
 TEST_CASE("log time that follows a leader's clock backwards lets a late duplicate execute") {
-    must_break(once_model{wrong::raw_stamps}, after_all);
+    must_break(once_model{injected_bug::raw_stamps}, rejection_is_final);
 }

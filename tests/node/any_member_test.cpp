@@ -38,7 +38,7 @@ errc wait_for(cluster& c, recording_read& asked) {
 }
 
 template <class Body>
-std::vector<Body> sent_by(cluster& c, u64 id) {
+std::vector<Body> messages_sent_by(cluster& c, u64 id) {
     std::vector<Body> all;
     for (const core::note_envelope& each : c.at(id).heard.notes) {
         if (const Body* body = std::get_if<Body>(&each.body)) all.push_back(*body);
@@ -135,8 +135,8 @@ TEST_CASE("one ReadIndex request covers all earlier reads, and at most two are i
         for (int k = 0; k < 10; ++k) reads.push_back(std::make_unique<recording_read>(c, c.other));
         c.run(milliseconds(3));
     }
-    CHECK(sent_by<core::read_ask>(c, c.other).size() == 2);
-    const auto answers = sent_by<core::read_tell>(c, c.lead);
+    CHECK(messages_sent_by<core::read_ask>(c, c.other).size() == 2);
+    const auto answers = messages_sent_by<core::read_tell>(c, c.lead);
     REQUIRE(answers.size() == 2);
     const auto served = [&] {
         c.run(milliseconds(3));
@@ -147,7 +147,7 @@ TEST_CASE("one ReadIndex request covers all earlier reads, and at most two are i
     CHECK(served() == 10);
     send_as(c, c.lead, c.other, answers[0]);
     CHECK(served() == 10);
-    send_as(c, c.lead, c.other, sent_by<core::read_tell>(c, c.lead).back());
+    send_as(c, c.lead, c.other, messages_sent_by<core::read_tell>(c, c.lead).back());
     CHECK(served() == 50);
 }
 
@@ -158,10 +158,10 @@ TEST_CASE(
     c.at(c.lead).heard.drops_extension_messages = true;
     recording_read early(c, c.other);
     c.run(milliseconds(250));
-    const auto requests = sent_by<core::read_ask>(c, c.other);
+    const auto requests = messages_sent_by<core::read_ask>(c, c.other);
     REQUIRE(requests.size() == 2);
     CHECK(requests[0].number != requests[1].number);
-    const core::read_tell late = sent_by<core::read_tell>(c, c.lead)[0];
+    const core::read_tell late = messages_sent_by<core::read_tell>(c, c.lead)[0];
     recording_read later(c, c.other);
     c.poll();
     send_as(c, c.lead, c.other, late);
@@ -180,7 +180,7 @@ TEST_CASE("a ReadIndex reply from before a restart does not confirm a read after
         c.run(milliseconds(5));
         c.crash(c.other);
     }
-    const core::read_tell old = sent_by<core::read_tell>(c, c.lead).at(0);
+    const core::read_tell old = messages_sent_by<core::read_tell>(c, c.lead).at(0);
     ++c.at(c.other).options.seed;
     REQUIRE(c.start(c.other));
     c.run(milliseconds(300));
@@ -199,7 +199,7 @@ TEST_CASE("scylla #10578: a ReadIndex reply does not advance the follower's comm
     recording_read asked(c, c.other);
     c.run(milliseconds(5));
     const index_t commit = c.status(c.other).commit;
-    core::read_tell ahead = sent_by<core::read_tell>(c, c.lead).at(0);
+    core::read_tell ahead = messages_sent_by<core::read_tell>(c, c.lead).at(0);
     ahead.index = commit.next();
     send_as(c, c.lead, c.other, ahead);
     c.run(milliseconds(300));
@@ -220,17 +220,17 @@ TEST_CASE(
     send_as(c, 4, other, core::read_ask{7});
     send_as(c, 4, lead, core::read_ask{8});
     c.run(milliseconds(5));
-    CHECK(sent_by<core::read_tell>(c, other).at(0) ==
+    CHECK(messages_sent_by<core::read_tell>(c, other).at(0) ==
           core::read_tell{7, {}, {lead}, errc::not_leader});
-    CHECK(sent_by<core::read_tell>(c, lead).at(0).status == errc::not_member);
+    CHECK(messages_sent_by<core::read_tell>(c, lead).at(0).status == errc::not_member);
     // Without a quorum the requests wait, but both their number and their waiting time are limited.
     for (u64 id = 1; id <= 3; ++id) c.hub.cut({lead}, {id});
     for (u64 number = 100; number < 140; ++number) send_as(c, other, lead, core::read_ask{number});
     c.run(milliseconds(5));
-    CHECK(sent_by<core::read_tell>(c, lead).size() == 1 + 8);
-    CHECK(sent_by<core::read_tell>(c, lead).back().status == errc::busy);
+    CHECK(messages_sent_by<core::read_tell>(c, lead).size() == 1 + 8);
+    CHECK(messages_sent_by<core::read_tell>(c, lead).back().status == errc::busy);
     c.run(seconds(3));
-    CHECK(sent_by<core::read_tell>(c, lead).size() == 1 + 40);
+    CHECK(messages_sent_by<core::read_tell>(c, lead).size() == 1 + 40);
 }
 
 TEST_CASE("tikv #9239: a deposed leader does not confirm its own reads") {
@@ -264,7 +264,7 @@ TEST_CASE("openraft #1747: a leader does not use its lease during a leadership t
     for (u64 id = 1; id <= 3; ++id) c.hub.cut({c.lead}, {id});
     send_as(c, c.other, c.lead, core::read_ask{1, true});
     c.run(milliseconds(50));
-    CHECK(sent_by<core::read_tell>(c, c.lead).empty());
+    CHECK(messages_sent_by<core::read_tell>(c, c.lead).empty());
     c.crash(c.lead);
 }
 
@@ -322,7 +322,7 @@ TEST_CASE("a read within its staleness bound needs no message, and any other rea
         CHECK(polls_until_done(c, next) == 1);
         CHECK(next.staleness <= milliseconds(220));
     }
-    CHECK(sent_by<core::read_ask>(c, c.other).size() == 1 + 5);
+    CHECK(messages_sent_by<core::read_ask>(c, c.other).size() == 1 + 5);
     c.run(milliseconds(20));
     c.cut_off(c.other);
     REQUIRE(c.set(1, 2).code == errc::ok);
@@ -348,7 +348,7 @@ TEST_CASE(
     c.at(c.lead).heard.drops_extension_messages = true;
     recording_read waiting(c, c.other);
     c.run(milliseconds(5));
-    core::read_tell ahead = sent_by<core::read_tell>(c, c.lead).back();
+    core::read_tell ahead = messages_sent_by<core::read_tell>(c, c.lead).back();
     ahead.index = ahead.index.next();
     send_as(c, c.lead, c.other, ahead);
     c.run(milliseconds(5));
@@ -372,7 +372,7 @@ TEST_CASE(
     recording_read asked(c, c.other);
     const instant from = c.now;
     REQUIRE(c.run_until([&] {
-        const u64 number = sent_by<core::read_ask>(c, c.other).back().number;
+        const u64 number = messages_sent_by<core::read_ask>(c, c.other).back().number;
         send_as(c, c.lead, c.other, core::read_tell{number, {}, {9}, errc::not_leader});
         return asked.ends != 0;
     }));
@@ -395,7 +395,7 @@ TEST_CASE(
     c.at(lead).heard.drops_extension_messages = true;
     recording_read first(c, other, seconds(10));
     c.run(milliseconds(150));
-    send_as(c, lead, other, sent_by<core::read_tell>(c, lead).at(0));
+    send_as(c, lead, other, messages_sent_by<core::read_tell>(c, lead).at(0));
     CHECK(wait_for(c, first) == errc::ok);
     recording_read second(c, other, seconds(10));
     CHECK(wait_for(c, second) == errc::ok);

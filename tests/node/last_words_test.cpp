@@ -22,13 +22,13 @@ using child_process::run_in_child_process;
 
 namespace {
 
-std::string throws_in;  // The name of the member function that throws.
+std::string throwing_member;  // The name of the member function that throws.
 
 void may_throw(const char* member) {
-    if (throws_in == member) throw std::runtime_error("boom");
+    if (throwing_member == member) throw std::runtime_error("boom");
 }
 
-struct thrower {
+struct throwing_machine {
     struct image {
         result<image_step> next(std::span<std::byte>) {
             may_throw("next");
@@ -59,10 +59,10 @@ struct thrower {
         return writer{};
     }
 };
-struct batch_thrower : thrower {
+struct throwing_batch_machine : throwing_machine {
     void apply(command_range batch, reply_sink& replies) {
         for (const command each : batch) {
-            (void)thrower::apply(each, replies);
+            (void)throwing_machine::apply(each, replies);
             replies.reply(each.at.index, {});
         }
     }
@@ -103,25 +103,25 @@ exit_report apply_all(std::initializer_list<const char*> commands) {
 }  // namespace
 
 TEST_CASE("when apply throws, the last line of output names the entry, its size and a remedy") {
-    const exit_report seen = apply_all<thrower>({"a", "b", "bad", "c"});
+    const exit_report seen = apply_all<throwing_machine>({"a", "b", "bad", "c"});
     CAPTURE(seen.error_output);
     CHECK(seen.aborted);
     CHECK(has(seen.last_line(), "apply threw at entry 3 (3 bytes): boom. "));
     CHECK(has(seen.last_line(), "Deploy a version on all members whose apply"));
-    const exit_report odd = apply_all<thrower>({"number"});
+    const exit_report odd = apply_all<throwing_machine>({"number"});
     CHECK(odd.aborted);
     CHECK(has(odd.last_line(), "apply threw at entry 1 (6 bytes): "));
 }
 
 TEST_CASE("when apply throws bad_alloc, the message first suggests that memory ran out") {
-    const exit_report seen = apply_all<thrower>({"a", "large"});
+    const exit_report seen = apply_all<throwing_machine>({"a", "large"});
     CAPTURE(seen.error_output);
     CHECK(seen.aborted);
     CHECK(has(seen.last_line(), "at entry 2 (5 bytes): std::bad_alloc. If the process ran out"));
 }
 
 TEST_CASE("when a batch apply throws, the message names the last entry that got a reply") {
-    const exit_report seen = apply_all<batch_thrower>({"a", "b", "bad", "c"});
+    const exit_report seen = apply_all<throwing_batch_machine>({"a", "b", "bad", "c"});
     CAPTURE(seen.error_output);
     CHECK(seen.aborted);
     CHECK(has(seen.last_line(), "in entries 1 to 4 (6 bytes), after the reply to 2: boom. "));
@@ -129,7 +129,7 @@ TEST_CASE("when a batch apply throws, the message names the last entry that got 
 
 TEST_CASE(
     "when apply returns an error, the message names the entry and the process does not abort") {
-    const exit_report seen = apply_all<thrower>({"a", "wrong"});
+    const exit_report seen = apply_all<throwing_machine>({"a", "wrong"});
     CAPTURE(seen.error_output);
     CHECK_FALSE(seen.aborted);
     CHECK(has(seen.last_line(), "apply failed at entry 2 (5 bytes): no such table. "));
@@ -140,9 +140,9 @@ TEST_CASE(
     const auto ends_with = [](const char* member, const char* words,
                               const std::function<void()>& work) {
         CAPTURE(member);
-        throws_in = member;
+        throwing_member = member;
         const exit_report seen = run_in_child_process(work);
-        throws_in.clear();
+        throwing_member.clear();
         CAPTURE(seen.error_output);
         CHECK(seen.aborted);
         CHECK(has(seen.last_line(), words));
@@ -152,8 +152,8 @@ TEST_CASE(
     meta.id = {{{7}, {1}}, 1};
     const auto queue_action = [&](const auto& what) {
         return [&meta, what] {
-            thrower machine;
-            applier<thrower> queue(machine);
+            throwing_machine machine;
+            applier<throwing_machine> queue(machine);
             queue.starts_at({7});
             what(queue, meta);
             (void)queue.step(nullptr, {});
@@ -184,14 +184,14 @@ TEST_CASE(
         snapshot_manifest wanted;
         wanted.meta.id = snapshot_jobs::id_of(9);
         wanted.chunk_bytes = 64;
-        save_job<thrower::image, snapshot_jobs::planned_store> job(store, {}, std::move(wanted),
-                                                                   options, work.port);
+        save_job<throwing_machine::image, snapshot_jobs::planned_store> job(
+            store, {}, std::move(wanted), options, work.port);
         work.run(job);
     });
     ends_with("write", "restore_writer.write threw at entry 7: ", [&] {
         snapshot_jobs::bench work;
-        restore_job<thrower::writer, snapshot_jobs::planned_store> job(store, meta.id, {}, {},
-                                                                       work.port);
+        restore_job<throwing_machine::writer, snapshot_jobs::planned_store> job(store, meta.id, {},
+                                                                                {}, work.port);
         work.run(job);
     });
     ends_with("restore", "restore threw: ", [&] {

@@ -12,13 +12,13 @@ using namespace raftkit;
 
 namespace {
 
-core::about supporting(u32 commands, u64 process = 1) {
+core::about capabilities_with(u32 commands, u64 process = 1) {
     return {.speaks_max = 2, .level_max = 2, .commands_max = commands, .process = process};
 }
 
 // Node 1 leads a cluster of three, and both followers acknowledge its whole log.
 struct leader_of_three : lone_tests::lone_node {
-    explicit leader_of_three(u32 commands) : own(supporting(commands)) {
+    explicit leader_of_three(u32 commands) : own(capabilities_with(commands)) {
         become_leader();
         options.level_after = seconds(10);
         core->programs_are(others);
@@ -59,20 +59,20 @@ TEST_CASE(
     "arcadedb #4798, camunda #34690: the command version rises to the members' minimum after an "
     "uninterrupted wait") {
     leader_of_three c(5);
-    c.announce(2, supporting(4));
+    c.announce(2, capabilities_with(4));
     CHECK(c.commands_after(seconds(20)) == 0);
     c.announce(3, {});
     CHECK(c.commands_after(seconds(20)) == 0);
-    c.announce(3, supporting(3));
+    c.announce(3, capabilities_with(3));
     CHECK(c.commands_after(seconds(9)) == 0);
-    c.announce(3, supporting(3, 2));  // Node 3 has restarted.
+    c.announce(3, capabilities_with(3, 2));  // Node 3 has restarted.
     CHECK(c.commands_after(seconds(9)) == 0);
     c.others.disconnected({2});
-    c.announce(2, supporting(4));
+    c.announce(2, capabilities_with(4));
     CHECK(c.commands_after(seconds(9)) == 0);
     CHECK(c.commands_after(seconds(2)) == 3);
     CHECK(c.core->members().level == 2);
-    c.announce(3, supporting(9, 3));
+    c.announce(3, capabilities_with(9, 3));
     CHECK(c.commands_after(seconds(11)) == 4);
     CHECK(c.events.size() == 2);
 }
@@ -80,8 +80,8 @@ TEST_CASE(
 TEST_CASE(
     "ra #493, #663: a minority with an older command version holds it back until it is removed") {
     leader_of_three c(5);
-    c.announce(2, supporting(5));
-    c.announce(3, supporting(3));
+    c.announce(2, capabilities_with(5));
+    c.announce(3, capabilities_with(3));
     CHECK(c.commands_after(seconds(60)) == 3);
     configuration next = c.core->members();
     next.members.pop_back();
@@ -93,10 +93,10 @@ TEST_CASE(
     "etcd #11716, #13405: the command version never falls, and a member below it is not a spare "
     "voter") {
     leader_of_three c(2);
-    for (const u64 peer : {2U, 3U}) c.announce(peer, supporting(2));
+    for (const u64 peer : {2U, 3U}) c.announce(peer, capabilities_with(2));
     REQUIRE(c.commands_after(seconds(11)) == 2);
     CHECK(c.core->status().spare_voters == 1);
-    c.announce(3, supporting(1, 2));
+    c.announce(3, capabilities_with(1, 2));
     CHECK(c.commands_after(seconds(20)) == 2);
     CHECK(c.core->status().spare_voters == 0);
     CHECK_FALSE(c.keeper.check_supported(c.core->members()));
@@ -109,8 +109,8 @@ TEST_CASE("a new cluster raises its command version at once, and a witness does 
         leader_of_three c(3);
         c.founded_here = true;
         CHECK(c.commands_after(young ? seconds(1) : seconds(61)) == 0);
-        c.announce(2, supporting(3));
-        c.announce(3, supporting(~u32{0}));
+        c.announce(2, capabilities_with(3));
+        c.announce(3, capabilities_with(~u32{0}));
         CHECK(c.commands_after(seconds(1)) == (young ? 3 : 0));
     }
 }
@@ -123,22 +123,22 @@ TEST_CASE(
     configuration next = c.core->members();
     next.members[2].address = "elsewhere";
     REQUIRE(c.core->change_members(next));
-    for (const u64 peer : {2U, 3U}) c.announce(peer, supporting(3));
+    for (const u64 peer : {2U, 3U}) c.announce(peer, capabilities_with(3));
     CHECK(c.commands_after(seconds(5)) == 0);
 }
 
 TEST_CASE("a witness that leads raises the command version to the one that the others support") {
     leader_of_three c(~u32{0});
-    for (const u64 peer : {2U, 3U}) c.announce(peer, supporting(0));
+    for (const u64 peer : {2U, 3U}) c.announce(peer, capabilities_with(0));
     CHECK(c.commands_after(seconds(20)) == 0);
     CHECK(c.core->members().level == 1);
-    for (const u64 peer : {2U, 3U}) c.announce(peer, supporting(2, 2));
+    for (const u64 peer : {2U, 3U}) c.announce(peer, capabilities_with(2, 2));
     CHECK(c.commands_after(seconds(11)) == 2);
 }
 
 TEST_CASE("portable replies are agreed after the last 0.2 node is upgraded, and only if needed") {
     const auto with_traits = [](u16 traits, u64 process) {
-        core::about program = supporting(0, process);
+        core::about program = capabilities_with(0, process);
         program.traits = traits;
         return program;
     };

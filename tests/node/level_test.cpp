@@ -17,14 +17,14 @@ void restart_with_version(cluster& c, u64 id, bool version_1_only) {
     ++c.at(id).options.seed;
     REQUIRE(c.start(id));
 }
-error raise(cluster& c) {
+error request_level_raise(cluster& c) {
     c.run(milliseconds(200));
     asked<operation> request;
     c.node(c.elect()).raise_level(request);
     REQUIRE(c.run_until([&] { return request.done(); }));
     return request.how;
 }
-error change(cluster& c, void (*edit)(configuration&)) {
+error change_membership(cluster& c, void (*edit)(configuration&)) {
     asked<membership_change> request;
     REQUIRE(c.run_until([&] {
         const configuration& now = *c.node(c.elect()).members();
@@ -59,18 +59,18 @@ TEST_CASE(
     CHECK(c.status(lead).level_waits_for_count == 0);
     asked<operation> elsewhere;
     c.node(c.follower()).raise_level(elsewhere);
-    CHECK(raise(c).code == errc::ok);
+    CHECK(request_level_raise(c).code == errc::ok);
     CHECK(elsewhere.how.code == errc::not_leader);
     CHECK(elsewhere.how.detail == lead);
     const index_t last = c.status(lead).last;
-    CHECK(raise(c).code == errc::ok);
+    CHECK(request_level_raise(c).code == errc::ok);
     CHECK(c.status(lead).last == last);
     for (u64 id = 1; id <= 3; ++id) {
         CHECK(c.status(id).level == 2);
         CHECK(c.at(id).heard.levels.size() == 1);
     }
     // The feature level survives a manual configuration change, compaction and a restart.
-    CHECK(change(c, [](configuration& list) {
+    CHECK(change_membership(c, [](configuration& list) {
               add_learner_4(list);
               list.level = 1;
           }).code == errc::ok);
@@ -87,8 +87,9 @@ TEST_CASE(
 TEST_CASE("change_members() ignores the feature level in the caller's configuration") {
     cluster c(3);
     c.start_all();
-    CHECK(change(c, [](configuration& list) { list.level = 2; }).code == errc::invalid_change);
-    CHECK(change(c, [](configuration& list) {
+    CHECK(change_membership(c, [](configuration& list) { list.level = 2; }).code ==
+          errc::invalid_change);
+    CHECK(change_membership(c, [](configuration& list) {
               add_learner_4(list);
               list.level = 2;
               list.commands = 9;
@@ -102,8 +103,8 @@ TEST_CASE(
     cluster c(4, three_voters_and_joiner);
     c.at(4).heard.announces_version_1 = true;
     c.start_all();
-    REQUIRE(change(c, add_learner_4).code == errc::ok);
-    const error old = raise(c);
+    REQUIRE(change_membership(c, add_learner_4).code == errc::ok);
+    const error old = request_level_raise(c);
     CHECK(old.code == errc::invalid_change);
     CHECK(to_string(old).find("node 4 runs a software version that does not support") !=
           std::string::npos);
@@ -112,11 +113,12 @@ TEST_CASE(
     restart_with_version(c, 4, false);
     c.run(milliseconds(200));
     c.crash(4);
-    const error away = raise(c);
+    const error away = request_level_raise(c);
     CHECK(away.code == errc::busy);
     CHECK(to_string(away).find("node 4 is not connected") != std::string::npos);
-    REQUIRE(change(c, [](configuration& list) { list.members.pop_back(); }).code == errc::ok);
-    CHECK(raise(c).code == errc::ok);
+    REQUIRE(change_membership(c, [](configuration& list) { list.members.pop_back(); }).code ==
+            errc::ok);
+    CHECK(request_level_raise(c).code == errc::ok);
 }
 
 TEST_CASE(
@@ -124,8 +126,8 @@ TEST_CASE(
     cluster c(4, three_voters_and_joiner);
     c.at(4).heard.announces_version_1 = true;
     c.start_all();
-    REQUIRE(raise(c).code == errc::ok);
-    REQUIRE(change(c, add_learner_4).code == errc::ok);
+    REQUIRE(request_level_raise(c).code == errc::ok);
+    REQUIRE(change_membership(c, add_learner_4).code == errc::ok);
     REQUIRE(c.set(1, 1).code == errc::ok);
     c.run(seconds(3));
     CHECK(c.status(4).leader == node_id{c.leader()});
@@ -254,7 +256,7 @@ TEST_CASE("a node announces its priority only while it is serving") {
     CHECK(c.at(1).heard.program.priority == 0);
     c.elect();
     CHECK(c.at(1).heard.program.priority == 70);
-    CHECK(raise(c).code == errc::ok);
+    CHECK(request_level_raise(c).code == errc::ok);
     CHECK(c.at(1).heard.program.level_min == 2);
 }
 

@@ -17,7 +17,7 @@ using namespace raftkit;
 
 namespace {
 
-struct recording_post : custom::post {
+struct recording_transport : custom::post {
     using post::post;
     void expect_frames(need::frame_sizes sizes) noexcept { announced = sizes; }
     result<void> open(const identity& who, completion_port port) {
@@ -41,7 +41,8 @@ struct two_nodes {
         nodes.clear();
         for (const u64 id : {1u, 2u}) {
             nodes.emplace_back(options_of(id), custom::ledger(disks[id - 1]),
-                               recording_post(office), testing::register_map(), no_snapshots());
+                               recording_transport(office), testing::register_map(),
+                               no_snapshots());
             REQUIRE(nodes.back().inbox().open());
             REQUIRE(nodes.back().open());
         }
@@ -54,8 +55,8 @@ struct two_nodes {
     instant now;
     custom::post_office office;
     std::array<custom::database, 2> disks;
-    std::deque<
-        node<custom::ledger, recording_post, testing::register_map, no_snapshots, manual_policies>>
+    std::deque<node<custom::ledger, recording_transport, testing::register_map, no_snapshots,
+                    manual_policies>>
         nodes;
 };
 
@@ -84,7 +85,7 @@ TEST_CASE("wake() makes the descriptor readable, and keeps the node awake until 
 
 TEST_CASE("a transport is given the frame sizes before it opens and when the options change") {
     two_nodes both;
-    const recording_post& wire = both.nodes[0].transport();
+    const recording_transport& wire = both.nodes[0].transport();
     CHECK(wire.announced_at_open.usual_bytes_max == (4u << 20) + (128u << 10));
     CHECK(wire.announced_at_open.bytes_max == detail::frame_body_max);
     node_options larger = two_nodes::options_of(1);

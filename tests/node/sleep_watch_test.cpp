@@ -9,15 +9,16 @@ using namespace node_tests;
 namespace {
 
 // The values that the fake clocks return.
-const instant* shown;
-duration slept, between;  // `between` is the delay between the two clock calls of a reading.
+const instant* fake_now;
+duration slept,
+    reading_delay;  // `reading_delay` is the delay between the two clock calls of a reading.
 u32 readings;
 
 suspension::reading fake_sleep() noexcept {
     ++readings;
-    return {slept, slept + between};
+    return {slept, slept + reading_delay};
 }
-instant fake_clock() noexcept { return *shown; }
+instant fake_clock() noexcept { return *fake_now; }
 
 void with_leases(node_options& each) { each.lease_reads = true; }
 
@@ -33,7 +34,7 @@ bool served_from_lease(test_node& leader, instant now) {
 }  // namespace
 
 TEST_CASE("a suspension is reported once, and an ambiguous reading counts as a suspension") {
-    slept = seconds(100), between = {};
+    slept = seconds(100), reading_delay = {};
     suspension::watch watch;
     // The first call reports a suspension, because it has no earlier clock reading to compare with.
     CHECK(watch.slept(&fake_sleep));
@@ -41,13 +42,13 @@ TEST_CASE("a suspension is reported once, and an ambiguous reading counts as a s
     slept = slept + milliseconds(1);
     CHECK(watch.slept(&fake_sleep));
     CHECK_FALSE(watch.slept(&fake_sleep));
-    between = microseconds(1);  // Some time always passes between two clock calls.
+    reading_delay = microseconds(1);  // Some time always passes between two clock calls.
     for (int k = 0; k < 1000; ++k) CHECK_FALSE(watch.slept(&fake_sleep));
-    between = seconds(2);
+    reading_delay = seconds(2);
     CHECK(watch.slept(&fake_sleep));
     // This suspension is shorter than the 2 s of uncertainty in the previous clock reading.
     slept = slept + seconds(1);
-    between = {};
+    reading_delay = {};
     CHECK(watch.slept(&fake_sleep));
     CHECK_FALSE(watch.slept(&fake_sleep));
 }
@@ -68,7 +69,7 @@ TEST_CASE(
 }
 
 TEST_CASE("a leader that was replaced while its host was suspended serves no read from its lease") {
-    slept = between = {};
+    slept = reading_delay = {};
     cluster c(3, with_leases);
     c.prepare = [](test_node& each) { each.use_clocks({.slept = &fake_sleep}); };
     c.start_all();
@@ -105,7 +106,7 @@ TEST_CASE("a node with a clock or a manual drive checks whether its host was sus
     for (const bool has_clock : {true, false}) {
         cluster custom(2, with_leases);
         custom.opens_through_drive = false;
-        shown = &custom.now;
+        fake_now = &custom.now;
         if (has_clock)
             custom.prepare = [](test_node& each) { each.use_clocks({.monotonic = &fake_clock}); };
         custom.start_all();

@@ -8,7 +8,7 @@
 
 using namespace node_tests;
 using core::care_step;
-using waits = member_care::wait;
+using wait_reason = member_care::wait;
 
 namespace {
 
@@ -73,7 +73,7 @@ struct autopilot_cluster : cluster {
         return request.how;
     }
     // Returns the autopilot steps that nodes 1 to `count` have reported, ordered by node id.
-    std::vector<care_step> steps(u64 count = 3) {
+    std::vector<care_step> reported_steps(u64 count = 3) {
         std::vector<care_step> all;
         for (u64 id = 1; id <= count; ++id) {
             for (const core::member_cared& each : at(id).heard.autopilot_steps) {
@@ -96,36 +96,38 @@ struct autopilot_cluster : cluster {
             },
             seconds(60));
     }
-    waits waits_for() { return status(elect()).care.waits_for; }
+    wait_reason current_wait_reason() { return status(elect()).care.waits_for; }
 
     // The id of a node that runs somewhere other than at its configured address.
     node_id elsewhere;
 };
 
-constexpr member_care::options heals{.takes_back = true};
-constexpr member_care::options replaces{.replaces_after = seconds(10), .stands_by = true};
+constexpr member_care::options readd_wiped_voters{.takes_back = true};
+constexpr member_care::options replace_dead_voters{.replaces_after = seconds(10),
+                                                   .stands_by = true};
 
 }  // namespace
 
 TEST_CASE("a wiped voter is removed, added and promoted, and the status reports each wait") {
-    autopilot_cluster c(heals);
+    autopilot_cluster c(readd_wiped_voters);
     const u64 wiped = c.follower();
     c.wipe_and_restart(wiped);
     c.run(seconds(2));
-    CHECK(c.waits_for() == waits::silence);
+    CHECK(c.current_wait_reason() == wait_reason::silence);
     CHECK(c.status(c.leader()).care.id == node_id{wiped});
-    CHECK(c.status(wiped).care.waits_for == waits::taken_back);
+    CHECK(c.status(wiped).care.waits_for == wait_reason::taken_back);
     CHECK(core::asks_to_return(c.at(wiped).disk.who.incarnation));
-    CHECK(c.steps().empty());
-    REQUIRE(c.run_until([&] { return c.waits_for() == waits::catching_up; }));
+    CHECK(c.reported_steps().empty());
+    REQUIRE(c.run_until([&] { return c.current_wait_reason() == wait_reason::catching_up; }));
     CHECK(c.status(c.leader()).voters_away == 1);
     CHECK(c.voter_count() == 2);
     CHECK(c.set(2, 2).code == errc::ok);
     REQUIRE(c.becomes_voter(wiped));
-    CHECK(c.steps() == std::vector{care_step::removed, care_step::added, care_step::promoted});
+    CHECK(c.reported_steps() ==
+          std::vector{care_step::removed, care_step::added, care_step::promoted});
     c.run(seconds(1));
     CHECK(c.members().away.empty());
-    CHECK(c.waits_for() == waits::nothing);
+    CHECK(c.current_wait_reason() == wait_reason::nothing);
     CHECK(c.values(wiped).size() == 2);
     // The wiped node counts towards the quorum again.
     c.crash(6 - wiped - c.leader());
@@ -133,42 +135,42 @@ TEST_CASE("a wiped voter is removed, added and promoted, and the status reports 
 }
 
 TEST_CASE("a voter that starts without its disk and is then switched off stays a member") {
-    autopilot_cluster nodes(heals);
+    autopilot_cluster nodes(readd_wiped_voters);
     const u64 unmounted = nodes.follower();
     nodes.crash(unmounted);
     plain_disk original = std::exchange(nodes.at(unmounted).disk, {});
     nodes.at(unmounted).disk.drawn = original.drawn + 100;
     REQUIRE(nodes.start(unmounted));
-    REQUIRE(nodes.run_until([&] { return nodes.waits_for() == waits::silence; }));
+    REQUIRE(nodes.run_until([&] { return nodes.current_wait_reason() == wait_reason::silence; }));
     nodes.crash(unmounted);
     nodes.run(seconds(20));
-    CHECK(nodes.steps().empty());
+    CHECK(nodes.reported_steps().empty());
     nodes.at(unmounted).disk = std::move(original);
     REQUIRE(nodes.start(unmounted));
     CHECK(nodes.becomes_voter(unmounted));
-    CHECK(nodes.steps().empty());
+    CHECK(nodes.reported_steps().empty());
 }
 
 TEST_CASE("an outdated request to return does not delay the healing of another voter") {
-    autopilot_cluster nodes(heals, 5, voters({1, 2, 3, 4, 5}));
+    autopilot_cluster nodes(readd_wiped_voters, 5, voters({1, 2, 3, 4, 5}));
     const u64 switched_off = nodes.leader() == 1 ? 2 : 1;
     const u64 wiped = nodes.leader() == 5 ? 4 : 5;
     nodes.wipe_and_restart(switched_off);
-    REQUIRE(nodes.run_until([&] { return nodes.waits_for() == waits::silence; }));
+    REQUIRE(nodes.run_until([&] { return nodes.current_wait_reason() == wait_reason::silence; }));
     nodes.crash(switched_off);
     nodes.wipe_and_restart(wiped);
     nodes.run(seconds(10));
-    CHECK_FALSE(nodes.steps().empty());
+    CHECK_FALSE(nodes.reported_steps().empty());
     CHECK(nodes.becomes_voter(wiped));
     CHECK(nodes.members().votes({switched_off}));
 }
 
 TEST_CASE("healing a wiped voter continues after the leader and that voter restart") {
-    autopilot_cluster c(heals);
+    autopilot_cluster c(readd_wiped_voters);
     const u64 wiped = c.follower();
     c.wipe_and_restart(wiped);
     for (const std::size_t step : {0u, 1u, 2u}) {
-        REQUIRE(c.run_until([&] { return c.steps().size() >= step; }));
+        REQUIRE(c.run_until([&] { return c.reported_steps().size() >= step; }));
         c.run(milliseconds(500));
         for (const u64 id : {c.elect(), wiped}) {
             c.crash(id);
@@ -179,7 +181,7 @@ TEST_CASE("healing a wiped voter continues after the leader and that voter resta
 }
 
 TEST_CASE("a wiped node is added back even if it has already stored a term") {
-    autopilot_cluster c(heals);
+    autopilot_cluster c(readd_wiped_voters);
     const u64 wiped = c.follower();
     c.wipe_and_restart(wiped);
     c.crash(wiped);
@@ -190,20 +192,20 @@ TEST_CASE("a wiped node is added back even if it has already stored a term") {
 
 TEST_CASE("a wiped node is added back only if both the leader's options and its own allow it") {
     for (const bool asks : {true, false}) {
-        autopilot_cluster c(asks ? member_care::options{} : heals);
+        autopilot_cluster c(asks ? member_care::options{} : readd_wiped_voters);
         const u64 wiped = c.follower();
         if (!asks) c.at(wiped).options.first_start = start_rule::all;
         c.wipe_and_restart(wiped);
         c.run(seconds(20));
-        CHECK(c.steps().empty());
-        CHECK(c.waits_for() == (asks ? waits::option : waits::nothing));
+        CHECK(c.reported_steps().empty());
+        CHECK(c.current_wait_reason() == (asks ? wait_reason::option : wait_reason::nothing));
         CHECK(c.values(wiped).empty());
     }
 }
 
 TEST_CASE(
     "talos #3715: a second process with a member's id at another address does not get it removed") {
-    autopilot_cluster c(heals);
+    autopilot_cluster c(readd_wiped_voters);
     const u64 wiped = c.follower();
     c.wipe_and_restart(wiped);
     c.run(seconds(1));
@@ -220,17 +222,17 @@ TEST_CASE(
         c.at(c.leader())
             .heard.refusals.push_back({{wiped}, refusal_reason::other_incarnation, false});
     }
-    CHECK(c.steps().empty());
+    CHECK(c.reported_steps().empty());
 }
 
 TEST_CASE(
     "a manually removed member is not added back, and autopilot does nothing if a majority is "
     "wiped") {
-    autopilot_cluster c(heals);
+    autopilot_cluster c(readd_wiped_voters);
     const u64 wiped = c.follower();
     SUBCASE("removed") {
         c.wipe_and_restart(wiped);
-        REQUIRE(c.run_until([&] { return !c.steps().empty(); }));
+        REQUIRE(c.run_until([&] { return !c.reported_steps().empty(); }));
         REQUIRE(c.change([](configuration& next) { next.away.clear(); }).code == errc::ok);
         c.run(seconds(30));
         CHECK(c.members().find({wiped}) == nullptr);
@@ -239,20 +241,20 @@ TEST_CASE(
         c.wipe_and_restart(6 - wiped - c.leader());
         c.wipe_and_restart(wiped);
         c.run(seconds(30));
-        CHECK(c.steps().empty());
+        CHECK(c.reported_steps().empty());
         CHECK(c.leader() == 0);
     }
 }
 
 TEST_CASE("k3s #2329: a stuck learner does not block the promotion of another") {
-    autopilot_cluster c(heals, 6);
+    autopilot_cluster c(readd_wiped_voters, 6);
     c.crash(4);
     c.add_learner(4, true);
     c.add_learner(5, true);
     c.add_learner(6);
     CHECK(c.becomes_voter(5));
     c.run(seconds(10));
-    CHECK(c.waits_for() == waits::catching_up);
+    CHECK(c.current_wait_reason() == wait_reason::catching_up);
     CHECK(c.status(c.leader()).care.id == node_id{4});
     CHECK(!c.members().votes({4}));
     REQUIRE(c.start(4));
@@ -261,21 +263,21 @@ TEST_CASE("k3s #2329: a stuck learner does not block the promotion of another") 
 }
 
 TEST_CASE("consul #5922: a dead voter is not removed until a standby is available") {
-    autopilot_cluster c(replaces, 4);
+    autopilot_cluster c(replace_dead_voters, 4);
     c.at(4).options.care.stands_by = false;
     c.crash(4);
     REQUIRE(c.start(4));
     c.add_learner(4);
     c.crash(c.follower());
     c.run(seconds(60));
-    CHECK(c.steps().empty());
+    CHECK(c.reported_steps().empty());
     CHECK(c.voter_count() == 3);
-    CHECK(c.waits_for() == waits::stand_by);
+    CHECK(c.current_wait_reason() == wait_reason::stand_by);
 }
 
 TEST_CASE(
     "vault #18004: a standby replaces a dead voter in one change, and not before replaces_after") {
-    autopilot_cluster c(replaces, 5);
+    autopilot_cluster c(replace_dead_voters, 5);
     c.add_learner(4);
     c.add_learner(5);
     const u64 dead = c.follower();
@@ -285,9 +287,9 @@ TEST_CASE(
         CHECK(c.voter_count() == 3);
         return c.members().find({dead}) == nullptr;
     }));
-    CHECK(c.now - died >= replaces.replaces_after);
+    CHECK(c.now - died >= replace_dead_voters.replaces_after);
     c.run(seconds(30));
-    CHECK(c.steps(5) == std::vector{care_step::replaced});
+    CHECK(c.reported_steps(5) == std::vector{care_step::replaced});
     CHECK(c.members().votes({4}) != c.members().votes({5}));
     CHECK(c.voter_count() == 3);
 }
@@ -297,7 +299,7 @@ TEST_CASE("a standby replaces a wiped voter that does not catch up") {
     c.add_learner(4);
     const u64 wiped = c.follower();
     c.wipe_and_restart(wiped);
-    REQUIRE(c.run_until([&] { return !c.steps().empty(); }));
+    REQUIRE(c.run_until([&] { return !c.reported_steps().empty(); }));
     c.crash(wiped);
     CHECK(c.becomes_voter(4));
     CHECK(c.members().away.empty());
@@ -335,7 +337,7 @@ TEST_CASE("a replacement removes no member while the new node is down, and resum
 }
 
 TEST_CASE("leadership settles on a voter that a long-offline member accepts") {
-    autopilot_cluster c(heals, 5, voters({1, 2, 3, 4, 5}));
+    autopilot_cluster c(readd_wiped_voters, 5, voters({1, 2, 3, 4, 5}));
     c.crash(5);
     for (const u64 id : {1u, 2u}) {
         c.wipe_and_restart(id);
@@ -372,7 +374,7 @@ TEST_CASE("leadership settles on a voter that a long-offline member accepts") {
 
 TEST_CASE(
     "a manually replaced leader transfers leadership when a long-offline 0.2 member rejects it") {
-    autopilot_cluster c(heals, 5, voters({1, 2, 3, 4, 5}));
+    autopilot_cluster c(readd_wiped_voters, 5, voters({1, 2, 3, 4, 5}));
     c.crash(5);
     c.crash(1);
     c.elect();
@@ -396,14 +398,14 @@ TEST_CASE(
 }
 
 TEST_CASE("a node that replaces a pending voter becomes a voter") {
-    autopilot_cluster c(heals, 4);
+    autopilot_cluster c(readd_wiped_voters, 4);
     const u64 wiped = c.follower();
     c.add_learner(4);
     c.wipe_and_restart(wiped);
     std::size_t steps = 0;
     SUBCASE("while the voter is not a member") { steps = 1; }
     SUBCASE("while the voter is a learner") { steps = 2; }
-    REQUIRE(c.run_until([&] { return c.steps().size() == steps; }));
+    REQUIRE(c.run_until([&] { return c.reported_steps().size() == steps; }));
     c.crash(wiped);
     c.run(milliseconds(500));
     CHECK(c.replace(wiped, 4).code == errc::ok);
@@ -438,7 +440,7 @@ TEST_CASE("a replacement corrects the new node's address only if that node has n
 }
 
 TEST_CASE("a healed data directory that is restored in place of its successor is healed again") {
-    autopilot_cluster c(heals);
+    autopilot_cluster c(readd_wiped_voters);
     const u64 id = c.follower();
     c.wipe_and_restart(id);
     REQUIRE(c.becomes_voter(id));

@@ -18,26 +18,26 @@ struct counts_commits {
     int seen = 0;
     void on(const committed&) noexcept { ++seen; }
 };
-struct some_archive {
+struct stub_archive {
     int store = 0;
     duration every{};
     u64 piece_bytes = 0;
 };
 
 template <class T, class Base = default_policies>
-struct extra : Base {
+struct with_extra_members : Base {
     int before = 0;
     T other{};
     std::string after{};
 };
-struct overrides : default_policies {
+struct overrides_trigger : default_policies {
     trigger::entries spare{}, trigger{};
 };
-struct refers : default_policies {
+struct observer_by_reference : default_policies {
     counts_commits kept{};
     counts_commits& observer = kept;
 };
-struct inherits_typo : extra<retention::newest> {};
+struct inherits_typo : with_extra_members<retention::newest> {};
 
 template <class Policies>
 constexpr bool misspelt = raftkit::detail::has_misspelt_policy<Policies>();
@@ -47,7 +47,7 @@ constexpr bool misspelt = raftkit::detail::has_misspelt_policy<Policies>();
 TEST_CASE("with() assigns each policy to the member for its kind and keeps the other defaults") {
     const auto mine = presets::with(retention::newest{7}, counts_commits{3}, trigger::entries{11},
                                     throttle::none{}, compaction::to_snapshot{}, inline_executor{},
-                                    corruption::repair{}, some_archive{5}, snapshot_quota{});
+                                    corruption::repair{}, stub_archive{5}, snapshot_quota{});
     CHECK(policies<std::remove_const_t<decltype(mine)>>);
     CHECK(mine.retention.count == 7);
     CHECK(mine.trigger.count == 11);
@@ -64,27 +64,27 @@ TEST_CASE("with() assigns each policy to the member for its kind and keeps the o
 }
 
 TEST_CASE("a policy under a wrong member name is detected for every kind and in base classes") {
-    CHECK(misspelt<extra<trigger::standard>>);
-    CHECK(misspelt<extra<compaction::trailing, manual_policies>>);
-    CHECK(misspelt<extra<throttle::none>>);
-    CHECK(misspelt<extra<conflict::install_cancels_save>>);
-    CHECK(misspelt<extra<corruption::repair>>);
-    CHECK(misspelt<extra<counts_commits>>);
-    CHECK(misspelt<extra<snapshot_quota>>);
-    CHECK(misspelt<extra<some_archive>>);
-    CHECK(misspelt<extra<trigger::entries, overrides>>);
+    CHECK(misspelt<with_extra_members<trigger::standard>>);
+    CHECK(misspelt<with_extra_members<compaction::trailing, manual_policies>>);
+    CHECK(misspelt<with_extra_members<throttle::none>>);
+    CHECK(misspelt<with_extra_members<conflict::install_cancels_save>>);
+    CHECK(misspelt<with_extra_members<corruption::repair>>);
+    CHECK(misspelt<with_extra_members<counts_commits>>);
+    CHECK(misspelt<with_extra_members<snapshot_quota>>);
+    CHECK(misspelt<with_extra_members<stub_archive>>);
+    CHECK(misspelt<with_extra_members<trigger::entries, overrides_trigger>>);
     CHECK(misspelt<inherits_typo>);
 }
 
 TEST_CASE("members that are not policies are not reported as misspelled") {
     CHECK_FALSE(misspelt<manual_policies>);
-    CHECK_FALSE(misspelt<overrides>);
-    CHECK_FALSE(misspelt<refers>);
-    CHECK_FALSE(misspelt<extra<thread_executor>>);
-    CHECK_FALSE(misspelt<extra<counts_commits*>>);
-    CHECK_FALSE(misspelt<extra<std::shared_ptr<counts_commits>>>);
-    CHECK_FALSE(misspelt<extra<std::optional<int>>>);
-    CHECK_FALSE(misspelt<extra<std::function<void()>>>);
-    CHECK_FALSE(misspelt<extra<std::atomic<int>>>);
-    CHECK_FALSE(misspelt<extra<char[100]>>);
+    CHECK_FALSE(misspelt<overrides_trigger>);
+    CHECK_FALSE(misspelt<observer_by_reference>);
+    CHECK_FALSE(misspelt<with_extra_members<thread_executor>>);
+    CHECK_FALSE(misspelt<with_extra_members<counts_commits*>>);
+    CHECK_FALSE(misspelt<with_extra_members<std::shared_ptr<counts_commits>>>);
+    CHECK_FALSE(misspelt<with_extra_members<std::optional<int>>>);
+    CHECK_FALSE(misspelt<with_extra_members<std::function<void()>>>);
+    CHECK_FALSE(misspelt<with_extra_members<std::atomic<int>>>);
+    CHECK_FALSE(misspelt<with_extra_members<char[100]>>);
 }

@@ -18,7 +18,7 @@ namespace logins_test {
 using namespace serving;
 using raftkit::seconds;
 
-std::string line_of(const std::string& name, const char* password, const char* role_name) {
+std::string users_file_line(const std::string& name, const char* password, const char* role_name) {
     return name + ":" + hash_password(secret(password), new_hash_setting(hash_cost::quick)) + ":" +
            role_name + "\n";
 }
@@ -30,9 +30,9 @@ struct login_fixture : auth_state {
             return bool(loop.add(who, events));
         };
         REQUIRE(passwords.open(calls));
-        use(text);
+        load_users(text);
     }
-    void use(const std::string& text) {
+    void load_users(const std::string& text) {
         const auto people = std::make_shared<users>();
         REQUIRE(people->parse(text) == "");
         passwords.set_users(people);
@@ -46,7 +46,7 @@ struct login_fixture : auth_state {
                    [this, name](bool right) { said += name + (right ? "+" : "-"); });
         return who;
     }
-    void turn() {
+    void run_loop_once() {
         // A signal can end the wait before any event has arrived.
         const raftkit::instant deadline = raftkit::monotonic_now() + testing_support::hang_timeout;
         for (;;) {
@@ -60,9 +60,10 @@ struct login_fixture : auth_state {
     // Runs until no login is pending, and returns the number of event-loop iterations. Each
     // password hash takes one iteration, and so does each group of clients that are accepted
     // together.
-    int settle() {
+    int finish_password_checks() {
         int turns = 0;
-        for (; std::ranges::any_of(all, &client_auth::is_checking_password); ++turns) turn();
+        for (; std::ranges::any_of(all, &client_auth::is_checking_password); ++turns)
+            run_loop_once();
         return turns;
     }
 
@@ -73,15 +74,15 @@ struct login_fixture : auth_state {
 };
 
 TEST_CASE("an invalid users file is rejected with the line number but without the line's text") {
-    const std::string good = line_of("app", "pw", "write");
+    const std::string good = users_file_line("app", "pw", "write");
     const std::pair<std::string, const char*> rows[] = {
         {"app:hunter2:write", "line 1: HASH is not a complete"},
         {"# ours\n\nhunter2", "line 3: expected NAME:HASH:ROLE"},
         {"app:hunter2", "append :read, :write or :admin"},
         {good.substr(0, 30) + ":read", "HASH is not a complete"},
         {"app:$1$salt$" + std::string(22, 'a') + ":read", "HASH is not a complete"},
-        {line_of("app", "pw", "hunter2"), "expected a role"},
-        {line_of("a b", "pw", "read"), "a user name must consist of 1 to 64"},
+        {users_file_line("app", "pw", "hunter2"), "expected a role"},
+        {users_file_line("a b", "pw", "read"), "a user name must consist of 1 to 64"},
         {good + good, "line 2: the user app appears twice"},
         {std::string("a\0p\0", 4), "UTF-16"},
         {"# nobody\n", "the file contains no users"}};
@@ -93,7 +94,8 @@ TEST_CASE("an invalid users file is rejected with the line number but without th
 }
 
 TEST_CASE("the digest of a users file depends on its users and roles, not on its formatting") {
-    const std::string one = line_of("a", "1", "read"), two = line_of("b", "2", "write");
+    const std::string one = users_file_line("a", "1", "read"),
+                      two = users_file_line("b", "2", "write");
     const auto digest = [](const std::string& text) {
         users people;
         REQUIRE(people.parse(text) == "");
@@ -118,11 +120,12 @@ TEST_CASE("the Authorization header accepts Basic and Bearer in any letter case"
 }
 
 TEST_CASE("only the user's exact password is accepted, even after a successful login") {
-    login_fixture here(line_of("app", "right", "write") + line_of("ops", "other", "admin"));
+    login_fixture here(users_file_line("app", "right", "write") +
+                       users_file_line("ops", "other", "admin"));
     for (int round = 0; round < 2; ++round) {
         here.said.clear();
         CHECK(here.connect("app", "right").current_role() == role::none);
-        here.settle();
+        here.finish_password_checks();
         CHECK(here.all.back().current_role() == role::write);
         for (const std::string& wrong :
              {std::string("righ"), std::string("right\0x", 7), std::string(), std::string("other"),
@@ -131,7 +134,7 @@ TEST_CASE("only the user's exact password is accepted, even after a successful l
         here.connect("ops", "right");
         here.connect("nobody", "right");
         here.connect("nobody", "other");
-        here.settle();
+        here.finish_password_checks();
         CHECK(here.said == "app+app-app-app-app-app-ops-nobody-nobody-");
     }
     CHECK(here.passwords.failures == 16);
@@ -141,73 +144,74 @@ TEST_CASE("a remembered password is checked first, and many equal logins need fe
     // The clock is stopped to fix the order of the password checks. In real time, a slow hash would
     // run first whenever the quick hashes of cached passwords had taken more than 20 ms.
     const testing_support::manual_clock stopped;
-    login_fixture here(line_of("app", "right", "write"));
+    login_fixture here(users_file_line("app", "right", "write"));
     here.connect("app", "right");
-    CHECK(here.settle() == 2);
+    CHECK(here.finish_password_checks() == 2);
     here.connect("nobody", "x");
-    CHECK(here.settle() == 2);  // an unknown user costs as much as a wrong password
+    CHECK(here.finish_password_checks() == 2);  // an unknown user costs as much as a wrong password
     here.said.clear();
     here.connect("app", "wrong");
     for (int each = 0; each < 4; ++each) here.connect("app", "right");
-    CHECK(here.settle() == 3);
+    CHECK(here.finish_password_checks() == 3);
     CHECK(here.said == "app+app+app+app+app-");
     for (int each = 0; each < 100; ++each) here.connect("app", "right");
     // One hash serves all 100 logins. Each event-loop iteration accepts four of them, including the
     // iteration that completes the hash.
-    CHECK(here.settle() == 100 / 4);
+    CHECK(here.finish_password_checks() == 100 / 4);
 }
 
 TEST_CASE("many waiting logins are admitted in small groups, using the current users file") {
-    login_fixture here(line_of("app", "right", "write"));
+    login_fixture here(users_file_line("app", "right", "write"));
     for (int each = 0; each < 100; ++each) here.connect("app", "right");
-    while (here.said.empty()) here.turn();
+    while (here.said.empty()) here.run_loop_once();
     CHECK(std::ranges::count(here.said, '+') == 4);
-    here.turn();
+    here.run_loop_once();
     CHECK(std::ranges::count(here.said, '+') == 8);
-    here.use(line_of("app", "changed", "write"));
-    here.settle();
+    here.load_users(users_file_line("app", "changed", "write"));
+    here.finish_password_checks();
     CHECK(std::ranges::count(here.said, '+') == 8);
     CHECK(std::ranges::count(here.said, '-') == 92);
 }
 
 TEST_CASE("a host that guesses passwords waits behind other hosts but is not locked out") {
-    login_fixture here(line_of("app", "right", "write") + line_of("ops", "other", "admin"));
+    login_fixture here(users_file_line("app", "right", "write") +
+                       users_file_line("ops", "other", "admin"));
     for (std::size_t each = 1; each < unauthenticated_slots::count_max; ++each)
         here.connect("app", "wrong");
     const client_auth& is_listed = here.connect("ops", "other");
-    while (here.passwords.failures < failed_logins::failures_max) here.turn();
+    while (here.passwords.failures < failed_logins::failures_max) here.run_loop_once();
     here.host = "10.0.0.2";
     const client_auth& first = here.connect("app", "right");
-    while (first.is_checking_password()) here.turn();
+    while (first.is_checking_password()) here.run_loop_once();
     CHECK(first.current_role() == role::write);
     CHECK(is_listed.is_checking_password());
-    here.settle();
+    here.finish_password_checks();
     CHECK(is_listed.current_role() == role::admin);
 }
 
 TEST_CASE("a deprioritized login can be evicted to admit a new connection") {
-    login_fixture here(line_of("app", "right", "write"));
+    login_fixture here(users_file_line("app", "right", "write"));
     for (raftkit::u32 each = 0; each < failed_logins::failures_max; ++each)
         here.connect("app", "wrong");
-    here.settle();
+    here.finish_password_checks();
     for (client_auth& each : here.all) each.on_disconnect();
     const client_auth& guess = here.connect("app", "wrong");
     for (std::size_t each = 1; each < unauthenticated_slots::count_max; ++each) here.connect();
     CHECK_FALSE(here.slots.can_admit(raftkit::instant{}));
-    here.turn();
+    here.run_loop_once();
     CHECK(guess.is_checking_password());
     CHECK(here.slots.can_admit(raftkit::instant{}));
 }
 
 TEST_CASE("a correct password is remembered even if its client is evicted during the hash") {
-    login_fixture here(line_of("app", "right", "write"));
+    login_fixture here(users_file_line("app", "right", "write"));
     client_auth& evicted = here.connect("app", "right");
     // This iteration completes the cache lookup (a quick hash) and starts the full password hash.
-    here.turn();
+    here.run_loop_once();
     evicted.on_disconnect();
-    here.turn();
+    here.run_loop_once();
     const client_auth& again = here.connect("app", "right");
-    CHECK(here.settle() == 1);
+    CHECK(here.finish_password_checks() == 1);
     CHECK(again.current_role() == role::write);
     CHECK(here.passwords.failures == 0);
 }
@@ -227,12 +231,12 @@ TEST_CASE("a host counts as guessing from its eighth wrong password until it is 
 }
 
 TEST_CASE("a stream of failing logins does not starve a first login, and the failures count") {
-    login_fixture here(line_of("app", "right", "write"));
+    login_fixture here(users_file_line("app", "right", "write"));
     const client_auth& first = here.connect("app", "right");
     for (int turns = 0; first.is_checking_password(); ++turns) {
         REQUIRE(turns < 2000);
         for (int each = 0; each < 2; ++each) here.connect("x", "y");
-        here.turn();
+        here.run_loop_once();
     }
     CHECK(first.current_role() == role::write);
     for (client_auth& each : here.all) each.on_disconnect();
@@ -241,26 +245,26 @@ TEST_CASE("a stream of failing logins does not starve a first login, and the fai
 }
 
 TEST_CASE("a changed password is rejected at once, and its connections lose their user") {
-    const std::string stays = line_of("ops", "same", "admin");
-    login_fixture here(line_of("app", "old", "write") + stays);
+    const std::string stays = users_file_line("ops", "same", "admin");
+    login_fixture here(users_file_line("app", "old", "write") + stays);
     const client_auth &app = here.connect("app", "old"), &ops = here.connect("ops", "same");
-    here.settle();
+    here.finish_password_checks();
     here.connect("app", "old");  // this login is pending during the change
-    here.use(line_of("app", "new", "write") + stays);
-    here.settle();
+    here.load_users(users_file_line("app", "new", "write") + stays);
+    here.finish_password_checks();
     CHECK(here.said == "app+ops+app-");
     CHECK_FALSE(app.is_user_still_valid());
     CHECK(ops.is_user_still_valid());
 }
 
 TEST_CASE("each HTTP request gets the role of its own Authorization header") {
-    login_fixture here(line_of("ci", "0f", "read"));
+    login_fixture here(users_file_line("ci", "0f", "read"));
     client_auth& who = here.connect();
     CHECK_FALSE(who.log_in_with_header("Bearer ci.0f", [] {}));
-    here.settle();
+    here.finish_password_checks();
     CHECK((who.log_in_with_header("", [] {}) && who.current_role() == role::none));
     CHECK_FALSE(who.log_in_with_header("Bearer ci.0e", [] {}));
-    here.settle();
+    here.finish_password_checks();
     CHECK(who.current_role() == role::none);
     CHECK((who.log_in_with_header("Bearer ci.0f", [] {}) && who.current_role() == role::read));
 }

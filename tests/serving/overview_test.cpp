@@ -16,10 +16,10 @@ using namespace serving;
 
 namespace {
 
-constexpr const char* hostile = "<script>alert(1)</script>\"'&\\\x1b\n\xff\xc3\x28ü";
+constexpr const char* hostile_text = "<script>alert(1)</script>\"'&\\\x1b\n\xff\xc3\x28ü";
 
 // Returns the overview of node 1, the leader of a healthy cluster of three.
-overview healthy() {
+overview healthy_overview() {
     overview made;
     made.program = made.cluster_name = "kvd";
     made.directory = "/srv/kvd";
@@ -58,7 +58,7 @@ bool has(const std::string& text, const std::string& part) {
 }  // namespace
 
 TEST_CASE("a healthy leader reports each member's progress and how many voters may fail") {
-    overview now = healthy();
+    overview now = healthy_overview();
     now.add_progress({});
     CHECK(assess_health(now).severity == health::ok);
     const std::string summary =
@@ -77,7 +77,7 @@ TEST_CASE("a healthy leader reports each member's progress and how many voters m
 }
 
 TEST_CASE("a follower reports no lag and links to the leader's page") {
-    overview now = healthy();
+    overview now = healthy_overview();
     now.status.self = {2};
     now.status.role = raftkit::role_kind::follower;
     now.status.peer_count = 0;
@@ -89,7 +89,7 @@ TEST_CASE("a follower reports no lag and links to the leader's page") {
 }
 
 TEST_CASE("the summary reports the most severe condition and its consequence") {
-    overview now = healthy();
+    overview now = healthy_overview();
     now.members[2].unresponsive = true;
     now.status.spare_voters = 0;
     CHECK(assess_health(now).severity == health::warning);
@@ -109,7 +109,7 @@ TEST_CASE("the summary reports the most severe condition and its consequence") {
 
 TEST_CASE("for a member that the autopilot handles, the page shows the autopilot's state instead") {
     using enum raftkit::member_care::wait;
-    overview now = healthy();
+    overview now = healthy_overview();
     now.members[2].unresponsive = true;
     for (const auto what : {option, level, silence, removal, stand_by}) {
         now.status.care = {what, {3}};
@@ -120,7 +120,7 @@ TEST_CASE("for a member that the autopilot handles, the page shows the autopilot
 }
 
 TEST_CASE("an unresponsive pending voter is reported as both unresponsive and catching up") {
-    overview now = healthy();
+    overview now = healthy_overview();
     now.members[2].unresponsive = true;
     now.status.care = {raftkit::member_care::wait::catching_up, {3}};
     CHECK(has(assess_health(now).text, "Node 3 is not responding. Check that it is running."));
@@ -128,7 +128,7 @@ TEST_CASE("an unresponsive pending voter is reported as both unresponsive and ca
 }
 
 TEST_CASE("a snapshot transfer is shown with its receiver and its progress") {
-    overview now = healthy();
+    overview now = healthy_overview();
     now.status.peers[1].mode = raftkit::core::peer_mode::snapshotting;
     snapshot_sends sends;
     sends.on(raftkit::snapshot_progress{raftkit::bulk_use::receive, {}, {3}, 9, 9, {}});
@@ -162,10 +162,10 @@ TEST_CASE("a snapshot transfer is shown with its receiver and its progress") {
 }
 
 TEST_CASE("names, addresses, paths and log lines are escaped in JSON and in HTML") {
-    overview now = healthy();
+    overview now = healthy_overview();
     now.cluster_name = now.directory = now.members[1].address = now.members[1].client_address =
-        hostile;
-    now.warnings = {hostile};
+        hostile_text;
+    now.warnings = {hostile_text};
     const std::string json = overview_json(now), page = overview_page(now, "n");
     const std::string in_json =
         R"("\u003cscript>alert(1)\u003c/script>\"'&\\\u001b\u000a\ufffd\ufffd(ü")";
@@ -183,13 +183,14 @@ TEST_CASE("names, addresses, paths and log lines are escaped in JSON and in HTML
 }
 
 TEST_CASE("the content security policy allows only the page's own script") {
-    const web_response one = overview_response(healthy(), overview_path);
+    const web_response one = overview_response(healthy_overview(), overview_path);
     const std::string found = one.headers.substr(one.headers.find("script-src 'nonce-") + 18);
     const std::string nonce = found.substr(0, found.find('\''));
     CHECK(has(one.body, "<script nonce=\"" + nonce + "\">"));
     CHECK(has(one.headers, "default-src 'none'"));
-    CHECK(overview_response(healthy(), overview_path).headers != one.headers);
-    CHECK(overview_response(healthy(), overview_data_path).type == std::string("application/json"));
+    CHECK(overview_response(healthy_overview(), overview_path).headers != one.headers);
+    CHECK(overview_response(healthy_overview(), overview_data_path).type ==
+          std::string("application/json"));
 }
 
 TEST_CASE("a long snapshot transfer is logged every ten seconds and when it completes") {
@@ -244,14 +245,14 @@ TEST_CASE("a node that receives no entries and is not in its configuration count
     CHECK(!removed_at(112));
     CHECK(!removed_at(200));
 
-    overview seen = healthy();
+    overview seen = healthy_overview();
     seen.removed = true;
     CHECK(assess_health(seen).severity == health::problem);
     CHECK(has(assess_health(seen).text, "Node 1 was removed from the cluster"));
 }
 
 TEST_CASE("at the first start, the page names missing members and those with a different list") {
-    overview seen = healthy();
+    overview seen = healthy_overview();
     seen.status.role = raftkit::role_kind::follower;
     seen.status.leader = {};
     seen.status.waits_for_count = 2;
@@ -274,7 +275,7 @@ TEST_CASE("at the first start, the page names missing members and those with a d
 
 TEST_CASE("the page of a node that is not ready is not ok, and gives the reason") {
     using enum raftkit::node_readiness::state;
-    overview seen = healthy();
+    overview seen = healthy_overview();
     for (const auto why : {not_added, not_member, no_leader, catching_up, not_voting}) {
         seen.status.readiness = why;
         CHECK(assess_health(seen).severity != health::ok);
@@ -285,14 +286,14 @@ TEST_CASE("the page of a node that is not ready is not ok, and gives the reason"
 }
 
 TEST_CASE("a follower's page warns while another member is a pending voter") {
-    overview seen = healthy();
+    overview seen = healthy_overview();
     seen.status.role = raftkit::role_kind::follower;
     seen.status.voters_away = 1;
     CHECK(assess_health(seen).severity == health::warning);
 }
 
 TEST_CASE("a pre-candidate is shown as a candidate in its own row of the page") {
-    overview seen = healthy();
+    overview seen = healthy_overview();
     seen.status.role = raftkit::role_kind::pre_candidate;
     seen.status.leader = {};
     CHECK(has(overview_page(seen, "n"), "node 1 (this node)</td><td>up</td><td>candidate</td>"));

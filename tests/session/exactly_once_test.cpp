@@ -17,13 +17,13 @@ using once::request_key;
 
 namespace {
 
-struct words {
+struct word_list {
     std::string all;
     std::string apply(std::string_view word) { return all += word; }
     std::string snapshot() const { return all; }
     void restore(std::string&& copy) { all = std::move(copy); }
 };
-struct batched_words {
+struct batched_word_list {
     std::string all;
     u64 batches = 0;
     void apply(command_range batch, reply_sink& replies) {
@@ -56,7 +56,7 @@ struct batched_echo : stateless {
     }
 };
 
-configuration keyed_list() {
+configuration config_with_request_ids() {
     configuration made;
     made.level = 2;
     made.traits = core::trait_keyed;
@@ -66,7 +66,7 @@ configuration keyed_list() {
 // A state machine together with the log that feeds it.
 template <class Machine>
 struct machine_with_log {
-    void enable_request_ids() { machine.on_membership({{++last}, {1}}, keyed_list()); }
+    void enable_request_ids() { machine.on_membership({{++last}, {1}}, config_with_request_ids()); }
     request_key key(u64 number) const { return {"client", number, 0, machine.latest_until()}; }
     void add(const request_key& of, std::string_view text) {
         const detail::command_frame frame(of);
@@ -95,7 +95,7 @@ struct machine_with_log {
         }
         return ends;
     }
-    std::string ask(const request_key& of, std::string_view text) {
+    std::string execute_request(const request_key& of, std::string_view text) {
         return add(of, text), apply().back();
     }
     conform::image_bytes save() {
@@ -122,26 +122,26 @@ struct machine_with_log {
     u64 last = 0;
     i64 stamp = 0;
 };
-using once_words = machine_with_log<exactly_once<words>>;
+using exactly_once_word_list = machine_with_log<exactly_once<word_list>>;
 
 }  // namespace
 
 TEST_CASE("commands before the enabling configuration are plain, even if they look framed") {
-    once_words one;
+    exactly_once_word_list one;
     const detail::command_frame frame(one.key(1));
     const std::string alike(as_text(frame.bytes()));
-    CHECK(one.ask({}, alike) == alike);
+    CHECK(one.execute_request({}, alike) == alike);
     CHECK(one.save().size() == 1);
     one.enable_request_ids();
-    CHECK(one.ask({}, "a") == alike + "a");
-    CHECK(one.ask({}, "a") == alike + "aa");
-    CHECK(one.ask(one.key(1), "b") == alike + "aab");
-    CHECK(one.ask(one.key(1), "b") == alike + "aab");
+    CHECK(one.execute_request({}, "a") == alike + "a");
+    CHECK(one.execute_request({}, "a") == alike + "aa");
+    CHECK(one.execute_request(one.key(1), "b") == alike + "aab");
+    CHECK(one.execute_request(one.key(1), "b") == alike + "aab");
     CHECK(one.machine->all == alike + "aab");
 }
 
 TEST_CASE("camunda #34690: a command with an unknown frame version makes apply() fail") {
-    once_words one;
+    exactly_once_word_list one;
     one.enable_request_ids();
     reply_sink replies;
     CHECK(one.machine.apply({{{2}, {1}}, as_bytes("once\x02...text")}, replies).why().code ==
@@ -150,7 +150,7 @@ TEST_CASE("camunda #34690: a command with an unknown frame version makes apply()
 }
 
 TEST_CASE("a batch is split only at entries that are not executed") {
-    machine_with_log<exactly_once<batched_words>> many;
+    machine_with_log<exactly_once<batched_word_list>> many;
     many.enable_request_ids();
     for (u64 number = 1; number <= 3; ++number) many.add(many.key(number), "x");
     many.add({}, "y");
@@ -177,8 +177,8 @@ TEST_CASE("replies and session tables do not depend on batch boundaries") {
     for (u64 seed = 1; seed <= 30; ++seed) {
         CAPTURE(seed);
         prng dice(seed);
-        machine_with_log<exactly_once<words, tight>> single;
-        machine_with_log<exactly_once<batched_words, tight>> many;
+        machine_with_log<exactly_once<word_list, tight>> single;
+        machine_with_log<exactly_once<batched_word_list, tight>> many;
         single.enable_request_ids();
         many.enable_request_ids();
         std::vector<std::string> expected;
@@ -190,7 +190,7 @@ TEST_CASE("replies and session tables do not depend on batch boundaries") {
                                   {single.stamp + 1000 * i64(dice.below(44))},
                                   dice.below(5) == 0,
                                   !session.empty() && dice.below(20) == 0};
-            expected.push_back(single.ask(session.empty() ? request_key{} : key, "w"));
+            expected.push_back(single.execute_request(session.empty() ? request_key{} : key, "w"));
             many.add(session.empty() ? request_key{} : key, "w");
             if (dice.below(12) != 0) continue;
             REQUIRE(many.apply() == std::exchange(expected, {}));
@@ -221,7 +221,7 @@ TEST_CASE("batch boundaries do not matter with equal replies, rejections and idl
             const request_key key{sessions[who], number,
                                   seed % 2 == 0 ? 0 : number - std::min(number, dice.below(4)),
                                   single.machine.latest_until(), seed % 3 == 0};
-            expected.push_back(single.ask(who == 0 ? request_key{} : key, texts[text]));
+            expected.push_back(single.execute_request(who == 0 ? request_key{} : key, texts[text]));
             many.add(who == 0 ? request_key{} : key, texts[text]);
             if (dice.below(100) != 0) continue;
             REQUIRE(many.apply() == std::exchange(expected, {}));
@@ -237,38 +237,38 @@ TEST_CASE_TEMPLATE("a retry of a command that the inner state machine rejected n
     machine_with_log<exactly_once<Machine>> one;
     one.enable_request_ids();
     const request_key first = one.key(1), second = one.key(2);
-    CHECK(one.ask(first, "").empty());
-    CHECK(one.ask(second, "no") == "echo: no");
-    CHECK(one.ask(second, "no") == "once: its reply was not kept");
+    CHECK(one.execute_request(first, "").empty());
+    CHECK(one.execute_request(second, "no") == "echo: no");
+    CHECK(one.execute_request(second, "no") == "once: its reply was not kept");
 }
 
 TEST_CASE("a snapshot restores the table and log time, even if empty, with any chunk size") {
-    once_words one;
+    exactly_once_word_list one;
     one.enable_request_ids();
-    one.ask({}, "a");
+    one.execute_request({}, "a");
     for (const bool with_record : {false, true}) {
         const request_key key = one.key(1);
-        if (with_record) one.ask(key, "b");
+        if (with_record) one.execute_request(key, "b");
         const conform::image_bytes saved = one.save();
         REQUIRE(saved.size() == 2);
         CHECK(as_text(saved[1]) == one.machine->all);
         for (const u64 piece : {u64{1}, u64{7}, u64{4096}}) {
-            once_words other;
-            REQUIRE(other.restore(saved, keyed_list(), piece).code == errc::ok);
+            exactly_once_word_list other;
+            REQUIRE(other.restore(saved, config_with_request_ids(), piece).code == errc::ok);
             CHECK(other.machine.latest_until() == one.machine.latest_until());
-            CHECK(other.ask(key, "b") == "ab");
+            CHECK(other.execute_request(key, "b") == "ab");
             CHECK(other.machine->all == "ab");
         }
     }
 }
 
 TEST_CASE("a snapshot needs a session table only if idempotent requests were enabled") {
-    once_words plain, keyed;
-    plain.ask({}, "old");
+    exactly_once_word_list plain, keyed;
+    plain.execute_request({}, "old");
     keyed.enable_request_ids();
-    keyed.ask(keyed.key(1), "new");
-    CHECK(keyed.restore(plain.save(), keyed_list()).code == errc::corrupt);
-    CHECK(keyed.restore({keyed.save()[0], {}}, keyed_list()).code == errc::ok);
+    keyed.execute_request(keyed.key(1), "new");
+    CHECK(keyed.restore(plain.save(), config_with_request_ids()).code == errc::corrupt);
+    CHECK(keyed.restore({keyed.save()[0], {}}, config_with_request_ids()).code == errc::ok);
     REQUIRE(keyed.restore(plain.save(), {}).code == errc::ok);
     CHECK(keyed.machine->all == "old");
     CHECK(!keyed.machine.takes_keys_now());
@@ -276,37 +276,38 @@ TEST_CASE("a snapshot needs a session table only if idempotent requests were ena
 }
 
 TEST_CASE("importing another cluster's state keeps the session table and the log time") {
-    once_words ours, theirs;
+    exactly_once_word_list ours, theirs;
     ours.enable_request_ids();
     theirs.enable_request_ids();
     const request_key key = ours.key(1);
-    ours.ask(key, "ours");
+    ours.execute_request(key, "ours");
     theirs.stamp = seconds(5).ns;
-    theirs.ask({"stranger", 1, 0, theirs.machine.latest_until()}, "theirs");
+    theirs.execute_request({"stranger", 1, 0, theirs.machine.latest_until()}, "theirs");
     const std::vector<std::byte> table = ours.machine.requests().encode();
-    REQUIRE(ours.restore(theirs.save(), keyed_list(), 5, snapshot_origin::imported, true).code ==
-            errc::ok);
+    REQUIRE(
+        ours.restore(theirs.save(), config_with_request_ids(), 5, snapshot_origin::imported, true)
+            .code == errc::ok);
     CHECK(ours.machine.requests().encode() == table);
-    CHECK(ours.ask(key, "ours") == "ours");
+    CHECK(ours.execute_request(key, "ours") == "ours");
     CHECK(ours.machine->all == "theirs");
 }
 
 TEST_CASE("a snapshot copied by recovery or archiving restores the table and enables framing") {
-    once_words before, after;
+    exactly_once_word_list before, after;
     before.enable_request_ids();
     const request_key key = before.key(1);
-    before.ask(key, "a");
-    REQUIRE(after.restore(before.save(), keyed_list(), 4096, snapshot_origin::imported).code ==
-            errc::ok);
+    before.execute_request(key, "a");
+    REQUIRE(after.restore(before.save(), config_with_request_ids(), 4096, snapshot_origin::imported)
+                .code == errc::ok);
     CHECK(after.machine.takes_keys_now());
-    CHECK(after.ask(key, "a") == "a");
+    CHECK(after.execute_request(key, "a") == "a");
 }
 
 TEST_CASE("a delta chain restores its newest session table, and the digest covers the table") {
     using registers = machine_with_log<exactly_once<testing::register_map>>;
     const auto set = [](registers& in, u32 number) {
         const auto bytes = testing::register_command(testing::register_op::add, number, 1);
-        return in.ask(in.key(number), as_text(bytes));
+        return in.execute_request(in.key(number), as_text(bytes));
     };
     registers one, other;
     one.enable_request_ids();
@@ -318,7 +319,7 @@ TEST_CASE("a delta chain restores its newest session table, and the digest cover
     CHECK(delta->section().origin == section_origin::delta);
     const conform::image_bytes changes = *conform::read_image(*delta, 16);
     chain.insert(chain.end(), changes.begin(), changes.end());
-    REQUIRE(other.restore(chain, keyed_list(), 9).code == errc::ok);
+    REQUIRE(other.restore(chain, config_with_request_ids(), 9).code == errc::ok);
     CHECK(other.machine.digest() == one.machine.digest());
     set(one, 2);  // a duplicate, which changes only the log time
     CHECK(other.machine->state() == one.machine->state());
@@ -326,8 +327,8 @@ TEST_CASE("a delta chain restores its newest session table, and the digest cover
 }
 
 TEST_CASE("a log with portable replies can be replayed offline, but only with exactly_once") {
-    configuration agreed = keyed_list();
+    configuration agreed = config_with_request_ids();
     agreed.traits = core::traits_of_exactly_once;
-    CHECK(detail::check_commands<exactly_once<words>>(agreed).code == errc::ok);
-    CHECK(detail::check_commands<simple_adapter<words>>(agreed).code == errc::incompatible);
+    CHECK(detail::check_commands<exactly_once<word_list>>(agreed).code == errc::ok);
+    CHECK(detail::check_commands<simple_adapter<word_list>>(agreed).code == errc::incompatible);
 }

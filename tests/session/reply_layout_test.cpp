@@ -18,7 +18,7 @@ using detail::known_layout;
 namespace {
 
 template <class T>
-struct holding {
+struct struct_with {
     bool first;
     T value;
     u64 last;
@@ -30,7 +30,7 @@ struct padded {
 struct derived : padded {
     char more;
 };
-struct derived_from_view : holding<std::string_view> {
+struct derived_from_view : struct_with<std::string_view> {
     int more;
 };
 struct with_reference {
@@ -125,14 +125,14 @@ struct cyclic {
 
 template <class... Each>
 constexpr bool all_contain_pointers =
-    ((contains_pointer<Each>() && contains_pointer<holding<Each>>()) && ...);
+    ((contains_pointer<Each>() && contains_pointer<struct_with<Each>>()) && ...);
 template <class... Each>
 constexpr bool none_contains_pointers =
-    ((!contains_pointer<Each>() && !contains_pointer<holding<Each>>()) && ...);
+    ((!contains_pointer<Each>() && !contains_pointer<struct_with<Each>>()) && ...);
 
 // Returns 'x' for each byte that clear_padding() keeps and '.' for each byte that it clears.
 template <class T>
-std::string kept_bytes() {
+std::string non_padding_mask() {
     std::string bytes(sizeof(T), '\xff');
     detail::clear_padding<T>(bytes.data());
     for (char& each : bytes) each = each == 0 ? '.' : 'x';
@@ -147,9 +147,9 @@ TEST_CASE("pointers and views are found at any depth of an aggregate") {
     CHECK(all_contain_pointers<with_reference, with_mutable_reference>);
     CHECK(contains_pointer<std::optional<std::reference_wrapper<int>>>());
     CHECK(all_contain_pointers<std::optional<std::string_view>, std::variant<int, const char*>>);
-    CHECK(all_contain_pointers<std::array<holding<int*>, 3>, derived_from_view>);
+    CHECK(all_contain_pointers<std::array<struct_with<int*>, 3>, derived_from_view>);
     CHECK(all_contain_pointers<with_arrays, bit_fields_and_pointer>);
-    CHECK(all_contain_pointers<std::optional<holding<std::optional<const char*>>>>);
+    CHECK(all_contain_pointers<std::optional<struct_with<std::optional<const char*>>>>);
 }
 
 TEST_CASE("inspecting a type does not instantiate the default constructors of its members") {
@@ -177,21 +177,21 @@ TEST_CASE("no pointer is reported for a type that has none or cannot be inspecte
 }
 
 TEST_CASE("clear_padding clears exactly the padding bytes") {
-    CHECK(kept_bytes<padded>() == "x.......xxxxxxxx");
-    CHECK(kept_bytes<derived>() == "x.......xxxxxxxxx.......");
-    CHECK(kept_bytes<std::array<private_members, 2>>() == "x...xxxxx...xxxx");
-    CHECK(kept_bytes<holding<float>>() == "x...xxxxxxxxxxxx");
-    CHECK(kept_bytes<reuses_padding>() == "xxxxxx..");
-    CHECK(kept_bytes<packed>() == "xxxxxxxxx");
-    CHECK(kept_bytes<aligned>() == "x...x...");
-    CHECK(kept_bytes<empty>() == ".");
+    CHECK(non_padding_mask<padded>() == "x.......xxxxxxxx");
+    CHECK(non_padding_mask<derived>() == "x.......xxxxxxxxx.......");
+    CHECK(non_padding_mask<std::array<private_members, 2>>() == "x...xxxxx...xxxx");
+    CHECK(non_padding_mask<struct_with<float>>() == "x...xxxxxxxxxxxx");
+    CHECK(non_padding_mask<reuses_padding>() == "xxxxxx..");
+    CHECK(non_padding_mask<packed>() == "xxxxxxxxx");
+    CHECK(non_padding_mask<aligned>() == "x...x...");
+    CHECK(non_padding_mask<empty>() == ".");
 }
 
 TEST_CASE("a byte that a bit-field partly fills is never cleared") {
     const auto check = []<class T>(T) {
-        if constexpr (known_layout<T>) CHECK(kept_bytes<T>() == "x.......xxxxxxxx");
+        if constexpr (known_layout<T>) CHECK(non_padding_mask<T>() == "x.......xxxxxxxx");
     };
     check(with_bit_fields{});
     CHECK(!known_layout<with_anonymous_union>);
-    CHECK(!known_layout<holding<std::optional<int>>>);
+    CHECK(!known_layout<struct_with<std::optional<int>>>);
 }

@@ -16,31 +16,33 @@ using once::verdict;
 
 namespace {
 
-constexpr once::bounds small{
+constexpr once::bounds small_bounds{
     .table_bytes = 16'384, .reply_bytes = 64, .replies_a_session = 4, .window = seconds(10)};
 
 // A session table fed by a log whose leader has an accurate clock.
 struct table_fixture {
-    explicit table_fixture(const once::bounds& of = small) : table(of) { table.pass_time(stamp); }
-    void pass(duration time) {
+    explicit table_fixture(const once::bounds& of = small_bounds) : table(of) {
+        table.pass_time(stamp);
+    }
+    void advance_time(duration time) {
         for (; time.ns > 0; time = time - seconds(1))
             table.pass_time(stamp += std::min(time, seconds(1)).ns);
     }
     request_key key(std::string_view session, u64 number) const {
         return {session, number, 0, table.latest_until()};
     }
-    verdict ask(const request_key& of, std::string_view answer = "OK") {
+    verdict submit(const request_key& of, std::string_view answer = "OK") {
         table.pass_time(stamp);
         const once::decision made = table.judge(of);
         reply = as_text(made.reply);
         if (made.what == verdict::execute) table.executed(of, as_bytes(answer));
         return made.what;
     }
-    verdict settle(request_key of) { return of.settles = true, ask(of); }
+    verdict cancel(request_key of) { return of.settles = true, submit(of); }
     // Adds sessions until one is rejected, and returns how many were added.
-    u64 fill() {
+    u64 fill_with_sessions() {
         u64 count = 0;
-        while (ask(key("filler-" + std::to_string(count), 1)) == verdict::execute) ++count;
+        while (submit(key("filler-" + std::to_string(count), 1)) == verdict::execute) ++count;
         return count;
     }
 
@@ -54,58 +56,58 @@ struct table_fixture {
 TEST_CASE("tigerbeetle #2153: a session needs no registration that could be duplicated") {
     table_fixture log;
     const request_key first = log.key("a", 1), second = log.key("a", 2);
-    CHECK(log.ask(second, "two") == verdict::execute);
-    CHECK(log.ask(first, "one") == verdict::execute);
-    CHECK(log.ask(first, "other") == verdict::same_reply);
+    CHECK(log.submit(second, "two") == verdict::execute);
+    CHECK(log.submit(first, "one") == verdict::execute);
+    CHECK(log.submit(first, "other") == verdict::same_reply);
     CHECK(log.reply == "one");
-    CHECK(log.ask(second) == verdict::same_reply);
+    CHECK(log.submit(second) == verdict::same_reply);
     CHECK(log.reply == "two");
-    CHECK(log.ask(log.key("b", 1)) == verdict::execute);
+    CHECK(log.submit(log.key("b", 1)) == verdict::execute);
     CHECK(log.table.sessions() == 2);
 }
 
 TEST_CASE("settling a request returns its reply, or guarantees that it is never executed") {
     table_fixture log;
     const request_key done = log.key("a", 1), late = log.key("a", 2);
-    REQUIRE(log.ask(done, "41") == verdict::execute);
-    CHECK(log.settle(done) == verdict::same_reply);
+    REQUIRE(log.submit(done, "41") == verdict::execute);
+    CHECK(log.cancel(done) == verdict::same_reply);
     CHECK(log.reply == "41");
-    CHECK(log.settle(late) == verdict::never);
-    CHECK(log.ask(late) == verdict::never);
-    CHECK(log.ask(log.key("a", 3)) == verdict::execute);
+    CHECK(log.cancel(late) == verdict::never);
+    CHECK(log.submit(late) == verdict::never);
+    CHECK(log.submit(log.key("a", 3)) == verdict::execute);
 }
 
 TEST_CASE("a late duplicate is rejected for one window, after which its outcome is unknown") {
     table_fixture log;
     const request_key done = log.key("a", 1), late = log.key("b", 1), just = log.key("c", 1);
-    REQUIRE(log.ask(done) == verdict::execute);
-    log.pass(small.window);
-    CHECK(log.ask(just) == verdict::execute);
-    log.pass(duration{1});
-    CHECK(log.ask(late) == verdict::never);
-    log.pass(small.window - duration{1});
-    CHECK(log.ask(late) == verdict::never);
-    CHECK(log.ask(done) == verdict::same_reply);
-    log.pass(seconds(1));
+    REQUIRE(log.submit(done) == verdict::execute);
+    log.advance_time(small_bounds.window);
+    CHECK(log.submit(just) == verdict::execute);
+    log.advance_time(duration{1});
+    CHECK(log.submit(late) == verdict::never);
+    log.advance_time(small_bounds.window - duration{1});
+    CHECK(log.submit(late) == verdict::never);
+    CHECK(log.submit(done) == verdict::same_reply);
+    log.advance_time(seconds(1));
     CHECK(log.table.sessions() == 0);
     CHECK(log.table.bytes() == 0);
-    CHECK(log.ask(done) == verdict::forgotten);
-    CHECK(log.ask(late) == verdict::forgotten);
+    CHECK(log.submit(done) == verdict::forgotten);
+    CHECK(log.submit(late) == verdict::forgotten);
     request_key ahead = log.key("d", 1);
     ahead.until = ahead.until + duration{1};
-    CHECK(log.ask(ahead) == verdict::too_early);
+    CHECK(log.submit(ahead) == verdict::too_early);
 }
 
 TEST_CASE("an acknowledged request is freed and never executed again") {
     table_fixture log;
     const std::string large(60, 'x');
-    REQUIRE(log.ask(log.key("a", 1), large) == verdict::execute);
+    REQUIRE(log.submit(log.key("a", 1), large) == verdict::execute);
     const u64 with_reply = log.table.bytes();
     request_key next = log.key("a", 2);
     next.answered = 2;
-    REQUIRE(log.ask(next) == verdict::execute);
+    REQUIRE(log.submit(next) == verdict::execute);
     CHECK(log.table.bytes() == with_reply - large.size());
-    CHECK(log.ask(log.key("a", 1)) == verdict::forgotten);
+    CHECK(log.submit(log.key("a", 1)) == verdict::forgotten);
 }
 
 TEST_CASE("an in_order request waits until its predecessor is executed, settled or abandoned") {
@@ -114,53 +116,53 @@ TEST_CASE("an in_order request waits until its predecessor is executed, settled 
         request_key made = log.key("a", number);
         return made.in_order = true, made;
     };
-    CHECK(log.ask(ordered(2)) == verdict::out_of_order);
-    CHECK(log.ask(ordered(1)) == verdict::execute);
-    CHECK(log.ask(ordered(3)) == verdict::out_of_order);
-    CHECK(log.settle(ordered(2)) == verdict::never);
-    CHECK(log.ask(ordered(3)) == verdict::execute);
+    CHECK(log.submit(ordered(2)) == verdict::out_of_order);
+    CHECK(log.submit(ordered(1)) == verdict::execute);
+    CHECK(log.submit(ordered(3)) == verdict::out_of_order);
+    CHECK(log.cancel(ordered(2)) == verdict::never);
+    CHECK(log.submit(ordered(3)) == verdict::execute);
     request_key given_up = ordered(9);
-    CHECK(log.ask(given_up) == verdict::out_of_order);
+    CHECK(log.submit(given_up) == verdict::out_of_order);
     given_up.answered = 9;
-    CHECK(log.ask(given_up) == verdict::execute);
+    CHECK(log.submit(given_up) == verdict::execute);
 }
 
 TEST_CASE("replies beyond the size or count limit are dropped, but their execution is remembered") {
     table_fixture log;
-    REQUIRE(log.ask(log.key("a", 1), std::string(65, 'x')) == verdict::execute);
-    CHECK(log.ask(log.key("a", 1)) == verdict::reply_lost);
+    REQUIRE(log.submit(log.key("a", 1), std::string(65, 'x')) == verdict::execute);
+    CHECK(log.submit(log.key("a", 1)) == verdict::reply_lost);
     for (u64 number = 2; number <= 1000; ++number)
-        REQUIRE(log.ask(log.key("a", number), std::to_string(number)) == verdict::execute);
+        REQUIRE(log.submit(log.key("a", number), std::to_string(number)) == verdict::execute);
     CHECK(log.table.bytes() < 1024);
-    CHECK(log.ask(log.key("a", 996)) == verdict::reply_lost);
-    CHECK(log.ask(log.key("a", 997)) == verdict::same_reply);
+    CHECK(log.submit(log.key("a", 996)) == verdict::reply_lost);
+    CHECK(log.submit(log.key("a", 997)) == verdict::same_reply);
     CHECK(log.reply == "997");
     // Consecutive equal replies count as one towards the limit on stored replies per session.
-    for (u64 number = 1; number <= 1000; ++number) log.ask(log.key("b", number));
-    CHECK(log.ask(log.key("b", 1)) == verdict::same_reply);
+    for (u64 number = 1; number <= 1000; ++number) log.submit(log.key("b", number));
+    CHECK(log.submit(log.key("b", 1)) == verdict::same_reply);
 }
 
 TEST_CASE("iggy #3753, dragonboat's eviction: a full table rejects new sessions and evicts none") {
     table_fixture log;
     const request_key first = log.key("first", 1);
-    REQUIRE(log.ask(first, "mine") == verdict::execute);
-    CHECK(log.fill() > 10);
-    CHECK(log.ask(log.key("new", 1)) == verdict::full);
-    CHECK(log.ask(first) == verdict::same_reply);
+    REQUIRE(log.submit(first, "mine") == verdict::execute);
+    CHECK(log.fill_with_sessions() > 10);
+    CHECK(log.submit(log.key("new", 1)) == verdict::full);
+    CHECK(log.submit(first) == verdict::same_reply);
     CHECK(log.reply == "mine");
     for (u64 number = 2; number < 200; ++number)
-        REQUIRE(log.ask(log.key("first", number), std::to_string(number)) == verdict::execute);
-    CHECK(log.settle(log.key("in doubt", 1)) == verdict::never);
-    CHECK(log.table.bytes() <= small.table_bytes);
+        REQUIRE(log.submit(log.key("first", number), std::to_string(number)) == verdict::execute);
+    CHECK(log.cancel(log.key("in doubt", 1)) == verdict::never);
+    CHECK(log.table.bytes() <= small_bounds.table_bytes);
     // Sessions expire although no client closes them. Applying one log entry removes only a few
     // expired sessions.
     const u64 before = log.table.sessions();
-    log.pass(small.window * 2);
-    log.pass(seconds(1));
+    log.advance_time(small_bounds.window * 2);
+    log.advance_time(seconds(1));
     CHECK(log.table.sessions() == before - 4);
-    log.pass(seconds(10));
+    log.advance_time(seconds(10));
     CHECK(log.table.bytes() == 0);
-    CHECK(log.ask(log.key("new", 1)) == verdict::execute);
+    CHECK(log.submit(log.key("new", 1)) == verdict::execute);
 }
 
 TEST_CASE("atomix #330, #982: a clock jump in either direction expires no session") {
@@ -174,20 +176,20 @@ TEST_CASE("atomix #330, #982: a clock jump in either direction expires no sessio
     CHECK(log.table.log_time() == before + seconds(1));
     log.table.pass_time(log.stamp + 5);
     CHECK(log.table.log_time() == before + seconds(1) + duration{5});
-    CHECK(log.ask(open) == verdict::execute);
+    CHECK(log.submit(open) == verdict::execute);
 }
 
 TEST_CASE("logcabin's bounds: a table that exceeds the bounds is rejected, not truncated") {
     table_fixture log;
-    log.fill();
-    once::bounds narrow = small;
+    log.fill_with_sessions();
+    once::bounds narrow = small_bounds;
     narrow.table_bytes /= 2;
     CHECK(once::table::decode(log.table.encode(), narrow).why().code == errc::incompatible);
 }
 
 TEST_CASE("the table's encoding is stable, and a truncated or newer encoding is rejected") {
     table_fixture log;
-    REQUIRE(log.ask(log.key("a", 2), "ok") == verdict::execute);
+    REQUIRE(log.submit(log.key("a", 2), "ok") == verdict::execute);
     std::vector<std::byte> bytes = log.table.encode();
     std::string hex;
     for (const std::byte each : byte_span(bytes).subspan(16)) {
@@ -208,9 +210,10 @@ TEST_CASE("the table's encoding is stable, and a truncated or newer encoding is 
           "02000000"
           "6f6b");
     for (std::size_t size = 0; size < bytes.size(); ++size)
-        CHECK(once::table::decode(byte_span(bytes).first(size), small).why().code == errc::corrupt);
+        CHECK(once::table::decode(byte_span(bytes).first(size), small_bounds).why().code ==
+              errc::corrupt);
     bytes[16] = std::byte{2};
-    CHECK(once::table::decode(bytes, small).why().code == errc::incompatible);
+    CHECK(once::table::decode(bytes, small_bounds).why().code == errc::incompatible);
 }
 
 TEST_CASE("random requests execute at most once, not after `never`, and equally after a restore") {
@@ -240,14 +243,14 @@ TEST_CASE("random requests execute at most once, not after `never`, and equally 
                                   dice.below(12) == 0};
             const std::string answer(dice.below(80), 'r');
             const bool forecast = once::table::forecast(log.table).executes(key, log.stamp);
-            const verdict what = log.ask(key, answer);
+            const verdict what = log.submit(key, answer);
             ++seen[what];
-            REQUIRE(restored.ask(key, answer) == what);
+            REQUIRE(restored.submit(key, answer) == what);
             REQUIRE((!forecast || what == verdict::execute));
             REQUIRE((what != verdict::execute || (!one.executed && !one.refused)));
             REQUIRE((what != verdict::never || !one.executed));
             REQUIRE((one.executed || (what != verdict::same_reply && what != verdict::reply_lost)));
-            REQUIRE(log.table.bytes() <= small.table_bytes);
+            REQUIRE(log.table.bytes() <= small_bounds.table_bytes);
             one.executed |= what == verdict::execute;
             one.refused |= what == verdict::never;
             if (dice.below(50) != 0) continue;
@@ -255,7 +258,7 @@ TEST_CASE("random requests execute at most once, not after `never`, and equally 
             frozen = log.table.freeze();
             as_frozen = log.table.encode();
             REQUIRE(restored.table.encode() == as_frozen);
-            restored.table = std::move(*once::table::decode(as_frozen, small));
+            restored.table = std::move(*once::table::decode(as_frozen, small_bounds));
             REQUIRE(restored.table.bytes() == log.table.bytes());
         }
     }

@@ -9,11 +9,11 @@ using detail::install_phase;
 
 namespace {
 
-constexpr install_phase last = install_phase::committed;
+constexpr install_phase last_phase = install_phase::committed;
 
-std::vector<install_phase> after(install_phase now) {
+std::vector<install_phase> successors_of(install_phase now) {
     std::vector<install_phase> found;
-    for (u8 next = 0; next <= static_cast<u8>(last); ++next) {
+    for (u8 next = 0; next <= static_cast<u8>(last_phase); ++next) {
         if (detail::is_valid_transition(static_cast<install_phase>(next), now))
             found.push_back(static_cast<install_phase>(next));
     }
@@ -25,15 +25,15 @@ std::vector<install_phase> after(install_phase now) {
 TEST_CASE("an install passes through its phases in order and can be abandoned in each") {
     using phase = install_phase;
     using phases = std::vector<phase>;
-    CHECK(after(phase::none) == phases{phase::asking});
-    CHECK(after(phase::asking) == phases{phase::none, phase::probing, phase::creating});
-    CHECK(after(phase::probing) == phases{phase::none, phase::creating, phase::deciding});
-    CHECK(after(phase::fetching) == phases{phase::none, phase::publishing});
-    CHECK(after(phase::deciding) == phases{phase::none, phase::restoring});
-    CHECK(after(phase::restoring) == phases{phase::none, phase::gated, phase::filled});
-    CHECK(after(phase::gated) == phases{phase::none, phase::overwriting});
-    CHECK(after(phase::filled) == phases{phase::none, phase::committed});
-    CHECK(after(phase::committed) == phases{phase::none});
+    CHECK(successors_of(phase::none) == phases{phase::asking});
+    CHECK(successors_of(phase::asking) == phases{phase::none, phase::probing, phase::creating});
+    CHECK(successors_of(phase::probing) == phases{phase::none, phase::creating, phase::deciding});
+    CHECK(successors_of(phase::fetching) == phases{phase::none, phase::publishing});
+    CHECK(successors_of(phase::deciding) == phases{phase::none, phase::restoring});
+    CHECK(successors_of(phase::restoring) == phases{phase::none, phase::gated, phase::filled});
+    CHECK(successors_of(phase::gated) == phases{phase::none, phase::overwriting});
+    CHECK(successors_of(phase::filled) == phases{phase::none, phase::committed});
+    CHECK(successors_of(phase::committed) == phases{phase::none});
 }
 
 TEST_CASE("an install replaces the state only after the entire snapshot is stored") {

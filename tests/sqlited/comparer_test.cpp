@@ -14,7 +14,7 @@ using namespace sqlited::testing;
 
 namespace {
 
-constexpr const char* example =
+constexpr const char* sample_sql =
     "CREATE TABLE t(a, b, c AS (a || b));"
     "CREATE INDEX i ON t(b, a);"
     "INSERT INTO t VALUES (1, 'x'), ('a', 'bc'), (0.5, x'00'), (NULL, '');"
@@ -64,7 +64,7 @@ private:
 }  // namespace
 
 TEST_CASE("every change of content changes the digest") {
-    std::set<u64> digests{digest_of(database_after(example))};
+    std::set<u64> digests{digest_of(database_after(sample_sql))};
     for (const std::string change :
          {"UPDATE t SET a = '1' WHERE a = 1", "UPDATE t SET a = 1.0 WHERE a = 1",
           "UPDATE t SET a = 0.25 WHERE a = 0.5", "UPDATE t SET a = 'ab', b = 'c' WHERE a = 'a'",
@@ -76,15 +76,15 @@ TEST_CASE("every change of content changes the digest") {
           "CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT 1; END", "ANALYZE",
           "PRAGMA user_version = 1", "PRAGMA application_id = 1"}) {
         CAPTURE(change);
-        CHECK(digests.insert(digest_of(database_after(example + change))).second);
+        CHECK(digests.insert(digest_of(database_after(sample_sql + change))).second);
     }
 }
 
 TEST_CASE("equal content has the same digest in a different page layout") {
-    const connection compact = database_after(example);
+    const connection compact = database_after(sample_sql);
     const connection scattered = database_after(
         std::string("PRAGMA page_size = 512; CREATE TABLE gone AS SELECT zeroblob(9000);") +
-        example + "DROP TABLE gone; DROP INDEX i; CREATE INDEX i ON t(b, a)");
+        sample_sql + "DROP TABLE gone; DROP INDEX i; CREATE INDEX i ON t(b, a)");
     const char* root = "SELECT rootpage FROM sqlite_schema WHERE name = 't'";
     REQUIRE(*compact.number(root) != *scattered.number(root));
     CHECK(digest_of(compact) == digest_of(scattered));
@@ -98,7 +98,7 @@ TEST_CASE("a table with the maximum number of columns has a digest") {
 }
 
 TEST_CASE("a cancelled scan yields no digest") {
-    const auto digest = content_digest(database_after(example), true);
+    const auto digest = content_digest(database_after(sample_sql), true);
     REQUIRE(!digest);
     CHECK(digest.why().code == raftkit::errc::stopped);
 }

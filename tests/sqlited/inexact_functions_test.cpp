@@ -25,7 +25,7 @@ std::string rejection_for(const member& of, const Statements&... all) {
     return *made;
 }
 
-bool names_function(const std::string& said, const std::string& function, int statement) {
+bool is_rejection_of(const std::string& said, const std::string& function, int statement) {
     return said.starts_with("{\"error\":\"" + function + "() can return different results") &&
            said.find("--inexact-functions") != std::string::npos &&
            said.ends_with("\"statement\":" + std::to_string(statement) + "}");
@@ -39,14 +39,14 @@ TEST_CASE("every function whose rounding depends on the C library is detected in
     for (const sql_function& each : approximate_functions) {
         const std::string name = each.name;
         CAPTURE(name);
-        CHECK(names_function(
+        CHECK(is_rejection_of(
             rejection_for(here, "SELECT " + name + (each.arguments == 1 ? "(1)" : "(1, 2)")), name,
             0));
     }
-    CHECK(names_function(rejection_for(here, "SELECT 1", "SELECT ExP (1)"), "ExP", 1));
-    CHECK(names_function(rejection_for(here, "SELECT fts3_tokenizer('simple')"), "fts3_tokenizer",
-                         0));
-    CHECK(names_function(rejection_for(here, "SELECT fts5_source_id()"), "fts5_source_id", 0));
+    CHECK(is_rejection_of(rejection_for(here, "SELECT 1", "SELECT ExP (1)"), "ExP", 1));
+    CHECK(is_rejection_of(rejection_for(here, "SELECT fts3_tokenizer('simple')"), "fts3_tokenizer",
+                          0));
+    CHECK(is_rejection_of(rejection_for(here, "SELECT fts5_source_id()"), "fts5_source_id", 0));
 }
 
 TEST_CASE("exact functions, and identifiers named like a function, are accepted") {
@@ -88,13 +88,13 @@ TEST_CASE("an inexact function is detected when the schema calls it indirectly")
         // The schema already existed before the check was enabled.
         for (std::size_t k = 1; k < statements.size(); ++k)
             REQUIRE(here.execute(statements[k]).starts_with("{\"results\""));
-        CHECK(names_function(rejection_for(here, statements.front()), "exp", 0));
+        CHECK(is_rejection_of(rejection_for(here, statements.front()), "exp", 0));
         CHECK(rejection_for(here, "CREATE TABLE other(a)", "INSERT INTO other VALUES(1)") == "");
         // The request itself creates the schema.
         folder fresh("inexact-fresh");
         member next(fresh.path);
         for (std::size_t k = 1; k + 1 < statements.size(); ++k) next.execute(statements[k]);
-        CHECK(names_function(rejection_for(next, "SELECT 1", statements.back()), "exp", 1));
+        CHECK(is_rejection_of(rejection_for(next, "SELECT 1", statements.back()), "exp", 1));
     }
     folder place("inexact-altered");
     member here(place.path);
@@ -102,7 +102,7 @@ TEST_CASE("an inexact function is detected when the schema calls it indirectly")
     for (const std::string column : {"AS (exp(a))", "DEFAULT (exp(1))", "CHECK(exp(c) > 1)"}) {
         CAPTURE(column);
         CHECK(
-            names_function(rejection_for(here, "ALTER TABLE t ADD COLUMN c " + column), "exp", 0));
+            is_rejection_of(rejection_for(here, "ALTER TABLE t ADD COLUMN c " + column), "exp", 0));
     }
 }
 
@@ -113,13 +113,13 @@ TEST_CASE("the check uses the current schema") {
     there.execute("CREATE TABLE t(a, b DEFAULT (exp(1)))");
     here.execute("CREATE TABLE t(a, b)");
     CHECK(rejection_for(here, insert) == "");
-    CHECK(names_function(rejection_for(there, insert), "exp", 0));
+    CHECK(is_rejection_of(rejection_for(there, insert), "exp", 0));
     CHECK(rejection_for(here, insert) == "");
     CHECK(rejection_for(here, "DROP TABLE t", "CREATE TABLE t(x)") ==
           "");  // checked but not executed
-    CHECK(names_function(rejection_for(here, "UPDATE t SET b = exp(a)"), "exp", 0));
+    CHECK(is_rejection_of(rejection_for(here, "UPDATE t SET b = exp(a)"), "exp", 0));
     here.execute("DROP TABLE t", "CREATE TABLE t(a, b DEFAULT (exp(1)))");
-    CHECK(names_function(rejection_for(here, insert), "exp", 0));
+    CHECK(is_rejection_of(rejection_for(here, insert), "exp", 0));
     here.execute("DROP TABLE t", "CREATE TABLE t(a, b)");
     CHECK(rejection_for(here, insert) == "");
 }

@@ -15,7 +15,7 @@ auto files_of(const folder& place) {
 }
 
 // Runs a member that writes one row and shuts down.
-void leave_state(const folder& place) {
+void write_row_and_shut_down(const folder& place) {
     member here(place.path);
     here.execute("CREATE TABLE t(a)", "INSERT INTO t VALUES(5)");
 }
@@ -24,7 +24,7 @@ void leave_state(const folder& place) {
 
 TEST_CASE("the state is recovered if a copying tool omitted its symbolic link") {
     folder place("link-lost");
-    leave_state(place);
+    write_row_and_shut_down(place);
     fs::remove(place.path + "/state.sqlite");
     member here(place.path);
     CHECK(here.last.index.value == 1);
@@ -34,10 +34,10 @@ TEST_CASE("the state is recovered if a copying tool omitted its symbolic link") 
 
 TEST_CASE("ambiguous state files are kept, and the error says what to do") {
     folder two("link-two"), copied("link-copied");
-    leave_state(two);
+    write_row_and_shut_down(two);
     fs::remove(two.path + "/state.sqlite");
     fs::copy_file(two.path + "/state-1.sqlite", two.path + "/state-2.sqlite");
-    leave_state(copied);
+    write_row_and_shut_down(copied);
     fs::remove(copied.path + "/state.sqlite");
     fs::copy_file(copied.path + "/state-1.sqlite", copied.path + "/state.sqlite");
     for (const folder* each : {&two, &copied}) {
@@ -55,7 +55,7 @@ TEST_CASE("following the advice about a state.sqlite that is not a link keeps th
     for (const bool only_copy : {false, true}) {
         CAPTURE(only_copy);
         folder place("link-advice"), aside("link-aside");
-        leave_state(place);
+        write_row_and_shut_down(place);
         const std::string link = place.path + "/state.sqlite",
                           file = place.path + "/state-1.sqlite";
         fs::remove(link);

@@ -22,7 +22,7 @@ constexpr u64 seeds_default = 30;
 
 // Returns a simulation plan with many lease reads and few faults other than suspensions. Other
 // faults would end most leases before a suspension could affect them.
-swarm sleepy(u64 seed) {
+swarm swarm_with_suspensions(u64 seed) {
     swarm drawn = draw_swarm(seed);
     drawn.sleeps = true;
     drawn.voters = std::max(drawn.voters, 3U);
@@ -41,7 +41,7 @@ swarm sleepy(u64 seed) {
 
 TEST_CASE("a leader that was replaced while suspended serves no read from its old lease") {
     for (u64 seed = 1; seed <= 5; ++seed) {
-        swarm three = sleepy(seed);
+        swarm three = swarm_with_suspensions(seed);
         three.voters = 3;
         three.spares = three.dead_at_rest = 0;
         three.wire = {};
@@ -59,7 +59,7 @@ TEST_CASE("a leader that was replaced while suspended serves no read from its ol
 
 TEST_CASE("a cluster with suspended hosts keeps its invariants, including for lease reads") {
     const seed_range seeds = seeds_from(5'000'001, seeds_default);
-    const auto total = run_seeds(seeds, sleepy);
+    const auto total = run_seeds(seeds, swarm_with_suspensions);
     if (!total) return;
     CHECK(total->reads > seeds.count * 100);
     CHECK(total->performed[fault_kind(fault::pause{}).index()] > seeds.count);

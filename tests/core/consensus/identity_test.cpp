@@ -12,7 +12,7 @@ namespace {
 constexpr u64 original(u64 id) { return id << 16; }
 constexpr u64 replacement(u64 id) { return (id + 100) << 16; }
 
-configuration named_voters(u64 count) {
+configuration voters_with_incarnations(u64 count) {
     configuration members = voters(count);
     for (member& each : members.members) each.incarnation = original(each.id.value);
     members.index = {1};
@@ -30,7 +30,7 @@ core::recovered founder_with(const configuration& members) {
     return found;
 }
 
-core::recovered empty_with_list(u64 count) {
+core::recovered empty_log_with_voters(u64 count) {
     core::recovered found;
     found.base.members = voters(count);
     return found;
@@ -65,7 +65,7 @@ bool campaigns(lone& idle) {
 }  // namespace
 
 TEST_CASE("a wiped node does not campaign under a configuration in which it was the only voter") {
-    core::recovered found = founder_with(named_voters(1));
+    core::recovered found = founder_with(voters_with_incarnations(1));
     found.base.members = {};
     found.peers.newcomer = true;
     SUBCASE("after a restart") { found.peers.joined = false; }
@@ -80,7 +80,7 @@ TEST_CASE("a wiped node does not campaign under a configuration in which it was 
 }
 
 TEST_CASE("a member registers only voters, and gives other nodes the reason for the rejection") {
-    configuration members = named_voters(3);
+    configuration members = voters_with_incarnations(3);
     members.members[2].role = member_role::learner;
     lone asked(founder_with(members), {}, original(1));
     asked.node.advance({});
@@ -92,7 +92,7 @@ TEST_CASE("a member registers only voters, and gives other nodes the reason for 
 }
 
 TEST_CASE("a node that waits to be added answers no introduction") {
-    core::recovered found = empty_with_list(3);
+    core::recovered found = empty_log_with_voters(3);
     found.peers.newcomer = true;
     lone waiting(std::move(found), {}, replacement(1));
     waiting.node.advance({});
@@ -110,7 +110,7 @@ TEST_CASE("0.1 and 0.2 ignore a rejection, because it does not carry their incar
 }
 
 TEST_CASE("the answer to a repaired learner completes a repair in 0.2, but makes no founder") {
-    configuration members = named_voters(2);
+    configuration members = voters_with_incarnations(2);
     members.members[1] = {{2}, member_role::learner, {}, replacement(2), {}};
     lone leader(founder_with(members), {}, original(1));
     leader.win_alone();
@@ -129,7 +129,7 @@ TEST_CASE("the answer to a repaired learner completes a repair in 0.2, but makes
 
 TEST_CASE(
     "a would-be founder drops its bootstrap configuration on learning that the cluster exists") {
-    lone wiped(empty_with_list(2), {}, replacement(1));
+    lone wiped(empty_log_with_voters(2), {}, replacement(1));
     wiped.node.advance({});
     const auto answer = [](verdict outcome) {
         return core::answer_introduction(replacement(1), outcome, {});
@@ -143,7 +143,7 @@ TEST_CASE(
 
 TEST_CASE(
     "an imported backup does not stop a wiped node from dropping its bootstrap configuration") {
-    core::recovered found = empty_with_list(3);
+    core::recovered found = empty_log_with_voters(3);
     found.hard.term = {4};
     found.base.at = found.last = {{70}, {4}};
     found.snapshot.emplace();
@@ -156,7 +156,7 @@ TEST_CASE(
 }
 
 TEST_CASE("a voter that missed a replacement votes for it only if the candidate's log is ahead") {
-    lone sleeper(founder_with(named_voters(3)), {}, original(1));
+    lone sleeper(founder_with(voters_with_incarnations(3)), {}, original(1));
     sleeper.node.advance({});
     declare_replacement(sleeper, 3);
     vote_request asked;
@@ -172,7 +172,7 @@ TEST_CASE("a voter that missed a replacement votes for it only if the candidate'
 TEST_CASE("a follower accepts an unknown leader only while its own configuration is not current") {
     for (const u64 unknown : {3U, 7U}) {  // a replaced member, and a non-member
         CAPTURE(unknown);
-        lone follower(founder_with(named_voters(3)), {}, original(1));
+        lone follower(founder_with(voters_with_incarnations(3)), {}, original(1));
         follower.node.advance({});
         follower.hear(2, append_of(1, {{1}, {1}}, {}, 1), original(2));
         REQUIRE(follower.node.membership_is_current());
@@ -187,7 +187,7 @@ TEST_CASE("a follower accepts an unknown leader only while its own configuration
 }
 
 TEST_CASE("a voter that missed a replacement rejects the new member's outdated AppendEntries") {
-    core::recovered found = founder_with(named_voters(3));
+    core::recovered found = founder_with(voters_with_incarnations(3));
     found.hard.term = {9};
     lone sleeper(std::move(found), {}, original(1));
     sleeper.node.advance({});
@@ -198,7 +198,7 @@ TEST_CASE("a voter that missed a replacement rejects the new member's outdated A
 }
 
 TEST_CASE("a voter never follows a directory that has founded a cluster under a member's id") {
-    lone voter(founder_with(named_voters(3)), {}, original(1));
+    lone voter(founder_with(voters_with_incarnations(3)), {}, original(1));
     voter.node.advance({});
     voter.hear(3, append_of(5, {{9}, {4}}, {}, 9), replacement(3));
     CHECK(voter.node.term() == term_t{1});
@@ -208,7 +208,7 @@ TEST_CASE("a voter never follows a directory that has founded a cluster under a 
 
 TEST_CASE("only a directory that a leader has added declares itself a replacement") {
     for (const bool added : {false, true}) {
-        core::recovered found = founder_with(named_voters(3));
+        core::recovered found = founder_with(voters_with_incarnations(3));
         found.peers.newcomer = added;
         lone rejected(std::move(found), {}, original(1));
         rejected.node.advance({});
@@ -220,7 +220,7 @@ TEST_CASE("only a directory that a leader has added declares itself a replacemen
 }
 
 TEST_CASE("a candidate does not count the vote of another directory") {
-    lone candidate(founder_with(named_voters(3)), {}, original(1));
+    lone candidate(founder_with(voters_with_incarnations(3)), {}, original(1));
     REQUIRE(campaigns(candidate));
     const vote_request asked = candidate.last_sent<vote_request>().value_or(vote_request{});
     const vote_reply granted{asked.term, asked.round, asked.pre, true};
@@ -242,7 +242,7 @@ TEST_CASE("two directories of one id never use the same round number for their c
 TEST_CASE("with founds_cluster off, a node joins when it is told to or sees a founder campaign") {
     core::options on_request;
     on_request.founds_cluster = false;
-    lone founder(empty_with_list(2), on_request, original(1));
+    lone founder(empty_log_with_voters(2), on_request, original(1));
     founder.node.advance({});
     founder.hear(2, core::answer_introduction(original(1), verdict::registered, {}), original(2));
     CHECK_FALSE(campaigns(founder));
@@ -259,11 +259,11 @@ TEST_CASE("with founds_cluster off, a node joins when it is told to or sees a fo
 }
 
 TEST_CASE("a superseded founder steps down, and does not lead again after a restart") {
-    lone founder(empty_with_list(1), {}, replacement(1));
+    lone founder(empty_log_with_voters(1), {}, replacement(1));
     founder.win_alone();
     founder.node.mark_superseded({2});
     CHECK_FALSE(founder.node.leads());
-    core::recovered found = empty_with_list(1);
+    core::recovered found = empty_log_with_voters(1);
     found.peers = founder.node.peers();
     lone restarted(std::move(found), {}, replacement(1));
     CHECK_FALSE(campaigns(restarted));

@@ -17,7 +17,7 @@ static_assert(storage<wal>);
 
 namespace {
 
-bool reads_all_again(const wal& log) {
+bool scrubs_whole_log(const wal& log) {
     log_scrub<posix_files> cycle = log.scrub();
     for (;;) {
         const result<log_scrubbed> step = cycle.step();
@@ -53,7 +53,7 @@ bool uses_wal(const std::string& directory) {
     who.cluster = 7;
     who.self = node_id{1};
     const result<recovered_log> opened = log.open(who, completion_port{&box});
-    if (!opened || opened->found || !persists(log) || !reads_all_again(log)) return false;
+    if (!opened || opened->found || !persists(log) || !scrubs_whole_log(log)) return false;
     log.close();
     const result<identity> stored = log.stored_identity();
     return stored && stored->self == who.self;

@@ -14,7 +14,7 @@ namespace {
 
 using admission_type = detail::log_admission<sized_storage, fake_snapshots>;
 
-struct with_log : lone_node {
+struct admission_fixture : lone_node {
     sized_storage storage;
     detail::owned<fake_snapshots> snapshots = detail::make_owned<fake_snapshots>();
     admission_type admission{*this, storage, snapshots};
@@ -36,7 +36,7 @@ struct recording_applier {
     std::vector<std::pair<operation*, index_t>> served;
 };
 
-struct with_reads : lone_node {
+struct read_fixture : lone_node {
     recording_applier applier;
     recording_peers peers;
     requests waiting;
@@ -47,7 +47,7 @@ struct with_reads : lone_node {
 }  // namespace
 
 TEST_CASE("admission counts the bytes of the current batch, and a shortage requests a snapshot") {
-    with_log node;
+    admission_fixture node;
     node.storage.free_bytes = 100;
     node.admission.add_to_batch(60);
     CHECK(node.admission.has_space_for(40));
@@ -58,7 +58,7 @@ TEST_CASE("admission counts the bytes of the current batch, and a shortage reque
 }
 
 TEST_CASE("a full follower removes the entries of an AppendEntries but keeps the heartbeat") {
-    with_log node;
+    admission_fixture node;
     block_pool pool;
     const run entries = entries_of(pool, 1, 3, 1);
     const append_request request = append_of(1, {}, entries.view(), 0);
@@ -71,7 +71,7 @@ TEST_CASE("a full follower removes the entries of an AppendEntries but keeps the
 }
 
 TEST_CASE("after a rejection for space, a follower accepts only entries that continue its log") {
-    with_log node;
+    admission_fixture node;
     block_pool pool;
     const run stored = entries_of(pool, 1, 3, 1), next = entries_of(pool, 4, 4, 2);
     node.receive(2, append_of(1, {}, stored.view(), 0));
@@ -89,7 +89,7 @@ TEST_CASE("after a rejection for space, a follower accepts only entries that con
 }
 
 TEST_CASE("a batch of proposals asks the storage for space only a few times") {
-    with_log node;
+    admission_fixture node;
     node.become_leader();
     operation batch[100];
     for (operation& each : batch)
@@ -100,7 +100,7 @@ TEST_CASE("a batch of proposals asks the storage for space only a few times") {
 }
 
 TEST_CASE("a proposal that does not fit is rejected, and the shortage is checked again later") {
-    with_log node;
+    admission_fixture node;
     node.become_leader();
     node.storage.free_bytes = 3;
     operation request;
@@ -118,7 +118,7 @@ TEST_CASE("a proposal that does not fit is rejected, and the shortage is checked
 }
 
 TEST_CASE("a follower serves a read at the index in its leader's ReadIndex reply") {
-    with_reads node;
+    read_fixture node;
     node.receive(2, append_of(1, {}, {}, 0));
     any_member::read request;
     node.reads.outgoing.collect(node.begin(request, operation::kind::read_anywhere));
@@ -135,7 +135,7 @@ TEST_CASE("a follower serves a read at the index in its leader's ReadIndex reply
 }
 
 TEST_CASE("a leader rejects ReadIndex requests from non-members and beyond the limit per peer") {
-    with_reads node;
+    read_fixture node;
     node.become_leader();
     node.reads.on_read_index_request({9}, {1, false});
     for (u64 number = 1; number <= 33; ++number)

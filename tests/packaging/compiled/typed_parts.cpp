@@ -17,7 +17,7 @@
 
 using namespace raftkit;
 
-struct keys {
+struct map_machine {
     persistent_map map{5};
 
     void apply(const command& entry, reply_sink&) { map.insert(as_text(entry.body), entry.body); }
@@ -30,13 +30,13 @@ struct keys {
     }
 };
 using chained_files = chained<file_snapshots>;
-using chain_node = node<wal, inproc_posting_transport, keys, chained_files, manual_policies>;
+using chain_node = node<wal, inproc_posting_transport, map_machine, chained_files, manual_policies>;
 
 template <class Request>
-struct polled : Request {
-    polled() : Request(&polled::end) {}
+struct polled_request : Request {
+    polled_request() : Request(&polled_request::end) {}
     static void end(operation& self, error why, byte_span) noexcept {
-        static_cast<polled&>(self).succeeded = !why;
+        static_cast<polled_request&>(self).succeeded = !why;
     }
     bool succeeded = false;
 };
@@ -50,7 +50,7 @@ void live(const std::string& directory, int more) {
     options.snapshot_free_min = 0;
     inproc_hub hub;
     chain_node here(options, wal({.directory = directory, .segment_bytes = 1u << 18}),
-                    inproc_posting_transport(hub), keys(),
+                    inproc_posting_transport(hub), map_machine(),
                     chained_files(file_snapshots(directory + "/snap")));
     drive::manual drive(here);
     if (!drive.open()) std::abort();
@@ -65,15 +65,15 @@ void live(const std::string& directory, int more) {
     for (int k = 0; k < more; ++k) {
         // The first key is large, so that a delta is worthwhile.
         const std::string key(k == 0 ? 10'000U : static_cast<unsigned>(k), 'k');
-        polled<operation> write;
+        polled_request<operation> write;
         here.propose(as_bytes(key), write);
         until([&] { return write.succeeded; });
-        polled<snapshot_ticket> save;
+        polled_request<snapshot_ticket> save;
         save.trailing = 0;  // force the next start to restore from the chain
         here.snapshot_now(save);
         until([&] { return save.succeeded; });
     }
-    polled<opened_snapshot<chained_files>> newest;
+    polled_request<opened_snapshot<chained_files>> newest;
     if (more > 0) {
         here.snapshot_now(newest);
         until([&] { return newest.succeeded; });

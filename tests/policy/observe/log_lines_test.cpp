@@ -15,7 +15,7 @@ using testing_support::stderr_capture;
 
 namespace {
 
-log_lines of_node(u64 id, log_lines::level shows = log_lines::level::all) {
+log_lines make_logger(u64 id, log_lines::level shows = log_lines::level::all) {
     log_lines made;
     made.program = "words";
     made.id = {id};
@@ -27,7 +27,7 @@ log_lines of_node(u64 id, log_lines::level shows = log_lines::level::all) {
 
 TEST_CASE("each line has a time, the application and the node id, and names cause and remedy") {
     const stderr_capture errors;
-    log_lines log = of_node(7);
+    log_lines log = make_logger(7);
     tell(log, role_changed{role_kind::leader, {3}, {7}, {}});
     tell(log, snapshot_failed{.at = {{9}, {1}},
                               .why = {errc::no_space, 0, "save_job: snapshot_free_min", 12}});
@@ -45,7 +45,7 @@ TEST_CASE("each line has a time, the application and the node id, and names caus
 TEST_CASE(
     "level::problems is silent on a healthy node, and its first line says how to disable it") {
     const stderr_capture errors;
-    log_lines log = of_node(1, log_lines::level::problems);
+    log_lines log = make_logger(1, log_lines::level::problems);
     log.turned_off = "log = false turns these lines off";
     tell(log, phase_changed{});
     tell(log, role_changed{role_kind::leader, {3}, {1}, {}});
@@ -66,7 +66,7 @@ TEST_CASE(
 
 TEST_CASE("a slow or failed snapshot transfer is logged by both the sender and the receiver") {
     const stderr_capture errors;
-    log_lines log = of_node(1);
+    log_lines log = make_logger(1);
     const snapshot_id id{{{51}, {2}}, 7};
     tell(log, snapshot_progress{bulk_use::receive, id, {2}, 10, 50, seconds(9)});
     tell(log, snapshot_progress{bulk_use::receive, id, {2}, 30, 50, seconds(20)});
@@ -93,10 +93,10 @@ TEST_CASE("a slow or failed snapshot transfer is logged by both the sender and t
 TEST_CASE("a snapshot that a joining node cannot take yet is not logged as a problem") {
     const stderr_capture errors;
     const snapshot_failed too_early{.why = {errc::not_member, 0, "core.basis_at", 9}};
-    log_lines quiet = of_node(4, log_lines::level::problems);
+    log_lines quiet = make_logger(4, log_lines::level::problems);
     tell(quiet, too_early);
     CHECK(new_log_lines(errors) == "");
-    log_lines verbose = of_node(4);
+    log_lines verbose = make_logger(4);
     tell(verbose, too_early);
     CHECK(new_log_lines(errors) ==
           "words[4] snapshot skipped: this node is joining the cluster and has not yet applied a "
@@ -105,7 +105,7 @@ TEST_CASE("a snapshot that a joining node cannot take yet is not logged as a pro
 
 TEST_CASE("a corruption line shows an offset only if one is known") {
     const stderr_capture errors;
-    log_lines log = of_node(1);
+    log_lines log = make_logger(1);
     const damage missing{.first = {}, .last = {}, .where = "wal: the log is missing", .file = "a"};
     damage torn = missing;
     torn.where = "wal: a damaged frame";
@@ -120,7 +120,7 @@ TEST_CASE("a corruption line shows an offset only if one is known") {
 TEST_CASE("a repeated line is written once and later summarized with its count") {
     const manual_clock clock;
     const stderr_capture errors;
-    log_lines log = of_node(1);
+    log_lines log = make_logger(1);
     for (u64 k = 1; k <= 50; ++k) tell(log, peer_changed{{2}, k % 2 == 0});
     tell(log, peer_changed{{3}, true});
     CHECK(new_log_lines(errors) == "words[1] peer=2 lost\nwords[1] peer=3 connected\n");
@@ -134,7 +134,7 @@ TEST_CASE("a repeated line is written once and later summarized with its count")
 TEST_CASE("a line that repeats after more than a second is also rate-limited") {
     const manual_clock clock;
     const stderr_capture errors;
-    log_lines log = of_node(1);
+    log_lines log = make_logger(1);
     tell(log, peer_changed{{2}, false});
     clock.advance(milliseconds(1050));
     tell(log, peer_changed{{2}, false});
@@ -154,7 +154,7 @@ TEST_CASE("the back-off doubles up to ten minutes and resets after ten quiet min
 
 TEST_CASE("the keep callback gets problem lines, without the hint, even if logging is off") {
     const stderr_capture errors;
-    log_lines log = of_node(1, log_lines::level::nothing);
+    log_lines log = make_logger(1, log_lines::level::nothing);
     std::string kept;
     log.turned_off = "--log nothing turns these lines off";
     log.keep_with = &kept;
@@ -173,7 +173,7 @@ TEST_CASE("the keep callback gets problem lines, without the hint, even if loggi
 TEST_CASE("the keep callback gets problem lines as they are written to the log") {
     const manual_clock clock;
     const stderr_capture errors;
-    log_lines log = of_node(1);
+    log_lines log = make_logger(1);
     std::string kept;
     log.keep_with = &kept;
     log.keep = [](void* with, std::string_view line) noexcept {
@@ -194,7 +194,7 @@ TEST_CASE("the keep callback gets problem lines as they are written to the log")
 
 TEST_CASE("a full pipe does not block the node, and the log reports the dropped lines") {
     const stderr_capture errors;
-    log_lines log = of_node(1);
+    log_lines log = make_logger(1);
     for (u64 k = 1; k <= 10'000; ++k) tell(log, compacted{{k}});
     const std::string full = errors.text();
     CHECK(full.size() > 10'000);
@@ -207,7 +207,7 @@ TEST_CASE("a full pipe does not block the node, and the log reports the dropped 
 
 TEST_CASE("a snapshot transfer that stays queued is logged as a problem with the reason") {
     const stderr_capture errors;
-    log_lines log = of_node(1, log_lines::level::problems);
+    log_lines log = make_logger(1, log_lines::level::problems);
     const error why{errc::busy, 0, "sender: snapshot_sends_max", 4};
     for (const i64 waited : {9, 10})
         tell(log,

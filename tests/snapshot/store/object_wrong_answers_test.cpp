@@ -10,46 +10,46 @@ using names = std::vector<std::string>;
 
 namespace {
 
-enum class lie { empty_listing, short_listing, not_found, other_bytes, no_bytes };
+enum class wrong_answer { empty_listing, short_listing, not_found, other_bytes, no_bytes };
 
-struct liar {
-    lie how;
+struct wrong_answer_plan {
+    wrong_answer how;
     u64 at = 0;            // the sequence number of the answer to falsify
     std::string always{};  // also falsify every listing whose prefix contains this string
     u64 answers = 0;
     bool lied = false;
 };
 
-// A bucket client that falsifies answers. Its copies share one `liar`.
-class lying_objects {
+// A bucket client that falsifies answers. Its copies share one `wrong_answer_plan`.
+class unreliable_objects {
 public:
-    lying_objects(sim_bucket& of, liar& by) : inner_(of), by_(&by) {}
+    unreliable_objects(sim_bucket& of, wrong_answer_plan& by) : inner_(of), by_(&by) {}
 
     result<void> put(const std::string& name, byte_span bytes) { return inner_.put(name, bytes); }
     result<void> erase(const std::string& name) { return inner_.erase(name); }
     result<u64> get(const std::string& name, u64 offset, mutable_byte_span into) {
         const result<u64> got = inner_.get(name, offset, into);
-        const bool about_get = by_->how >= lie::not_found;
+        const bool about_get = by_->how >= wrong_answer::not_found;
         if (++by_->answers != by_->at || !about_get || !got) return got;
         by_->lied = true;
-        if (by_->how == lie::not_found) return error{errc::not_found, 0, "a lie"};
-        if (by_->how == lie::no_bytes) return u64{0};
+        if (by_->how == wrong_answer::not_found) return error{errc::not_found, 0, "a lie"};
+        if (by_->how == wrong_answer::no_bytes) return u64{0};
         for (std::byte& each : into) each ^= std::byte{1};
         return got;
     }
     result<names> list(const std::string& prefix, const std::string& after) {
         result<names> found = inner_.list(prefix, after);
         const bool always = !by_->always.empty() && prefix.find(by_->always) != std::string::npos;
-        const bool now = ++by_->answers == by_->at && by_->how <= lie::short_listing;
+        const bool now = ++by_->answers == by_->at && by_->how <= wrong_answer::short_listing;
         if ((!always && !now) || found->empty()) return found;
         by_->lied = true;
-        if (by_->how == lie::short_listing) return names(found->begin(), found->end() - 1);
+        if (by_->how == wrong_answer::short_listing) return names(found->begin(), found->end() - 1);
         return names();
     }
 
 private:
     sim_objects inner_;
-    liar* by_;
+    wrong_answer_plan* by_;
 };
 
 // Stores two snapshots, a quarantined snapshot and a suspended install.
@@ -65,9 +65,9 @@ void fill(sim_bucket& bucket) {
 }
 
 // Recovers and uses a store whose bucket answers wrongly. Returns the snapshots that read intact.
-result<names> recover_and_read(sim_bucket& bucket, liar& by) {
-    object_snapshots<lying_objects> made(lying_objects(bucket, by), {.object_bytes = 500},
-                                         quick_clock::clock);
+result<names> recover_and_read(sim_bucket& bucket, wrong_answer_plan& by) {
+    object_snapshots<unreliable_objects> made(unreliable_objects(bucket, by), {.object_bytes = 500},
+                                              quick_clock::clock);
     if (const auto ready = made.recover(conform::store_owner); !ready) return ready.why();
     names read;
     for (int calls = 0; calls < 9; ++calls) REQUIRE(made.list());
@@ -83,15 +83,16 @@ result<names> recover_and_read(sim_bucket& bucket, liar& by) {
 
 TEST_CASE("no single wrong answer makes the store erase a needed object") {
     u64 wrong_answers = 0;
-    for (const lie how : {lie::empty_listing, lie::short_listing, lie::not_found, lie::other_bytes,
-                          lie::no_bytes}) {
+    for (const wrong_answer how :
+         {wrong_answer::empty_listing, wrong_answer::short_listing, wrong_answer::not_found,
+          wrong_answer::other_bytes, wrong_answer::no_bytes}) {
         for (u64 nth = 1;; ++nth) {
             CAPTURE(int(how));
             CAPTURE(nth);
             sim_bucket bucket;
             fill(bucket);
             const names before = bucket.names();
-            liar by{.how = how, .at = nth};
+            wrong_answer_plan by{.how = how, .at = nth};
             (void)recover_and_read(bucket, by);
             REQUIRE(bucket.names() == before);
             store next = store_in(bucket);
@@ -108,8 +109,8 @@ TEST_CASE("snapshots whose manifests are never listed are found through their ot
     sim_bucket bucket;
     fill(bucket);
     const names before = bucket.names();
-    for (const lie how : {lie::empty_listing, lie::short_listing}) {
-        liar by{.how = how, .always = "manifest/"};
+    for (const wrong_answer how : {wrong_answer::empty_listing, wrong_answer::short_listing}) {
+        wrong_answer_plan by{.how = how, .always = "manifest/"};
         const result<names> read = recover_and_read(bucket, by);
         REQUIRE(read);
         CHECK(read->size() == 2);

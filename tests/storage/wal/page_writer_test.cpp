@@ -35,7 +35,7 @@ log_model write_random_frames(sim_disk& disk, const wal_options& options, u64 se
     return written;
 }
 
-void check_holds(sim_disk& disk, const wal_options& options, const log_model& written) {
+void check_recovers(sim_disk& disk, const wal_options& options, const log_model& written) {
     process node(disk, options);
     const auto found = node.open();
     REQUIRE((found && !found->found));
@@ -44,7 +44,7 @@ void check_holds(sim_disk& disk, const wal_options& options, const log_model& wr
 }
 
 // Opens a log and writes until it has rotated into a spare (a segment file prepared in advance).
-void enter_spare(process& node) {
+void rotate_into_spare(process& node) {
     REQUIRE(node.open());
     node.settle();
     for (const step& each : rotated) REQUIRE_FALSE(node.run(each).status);
@@ -63,7 +63,7 @@ TEST_CASE("a log written with direct writes reads back intact, and the disk reje
         CHECK(RAFTKIT_MARK_HITS(wal_direct_refused) == refused);
         wal_options buffered = busy_options();
         buffered.writes = write_mode::buffered;
-        check_holds(disk, buffered, written);
+        check_recovers(disk, buffered, written);
     }
 }
 
@@ -72,7 +72,7 @@ TEST_CASE("the log falls back to the page cache if the disk rejects direct write
     disk.direct_writes(1u << 16);
     log_model written;
     EXPECT_MARK(wal_direct_refused, written = write_random_frames(disk, busy_options(), 1));
-    check_holds(disk, busy_options(), written);
+    check_recovers(disk, busy_options(), written);
 }
 
 TEST_CASE("the write mode depends on the file system unless the option overrides it") {
@@ -93,7 +93,7 @@ TEST_CASE("the write mode depends on the file system unless the option overrides
         options.sync = each.sync;
         const u64 before = RAFTKIT_MARK_HITS(wal_direct_write);
         process node(disk, options);
-        enter_spare(node);
+        rotate_into_spare(node);
         CHECK((RAFTKIT_MARK_HITS(wal_direct_write) > before) == each.direct);
     }
 }
@@ -132,7 +132,7 @@ TEST_CASE("the duration of a direct write counts as sync time, which the adaptiv
     disk.direct_writes(4096);
     {
         process node(disk);
-        enter_spare(node);
+        rotate_into_spare(node);
     }
     const wal_options options = small_options();
     mailbox box;
@@ -150,7 +150,7 @@ TEST_CASE("with direct writes, a mark is written after 2 ms of idleness") {
     sim_disk disk(1);
     disk.direct_writes(4096);
     process node(disk);
-    enter_spare(node);
+    rotate_into_spare(node);
     const auto marked = [&] {
         return frames_of(disk, 2).back().header.kind == wal_disk::frame_kind::mark;
     };

@@ -60,13 +60,13 @@ struct ledger {
     result<writer> restore(const snapshot_meta& of) { return writer{this, {{}, of.id.at}}; }
 };
 
-struct plain_places {
+struct plain_fixture {
     defect how{};
     ledger fresh() const { return {how}; }
     static conform::byte_string command(u64 n) { return {static_cast<std::byte>(n)}; }
     static void a_second_passes() {}
 };
-struct restarting_places : plain_places {
+struct restarting_fixture : plain_fixture {
     void reopen(ledger& machine) const {
         if (how == defect::keeps_nothing) machine.written = {};
         machine.synced = machine.written;
@@ -96,8 +96,8 @@ constexpr conform_support::defect_case<defect> cases[] = {
 
 TEST_CASE("the suite names each restart defect of a durable state machine") {
     conform_support::check_each_is_caught(cases, [](defect how, conform_support::findings& report) {
-        restarting_places places{{how}};
-        conform::detail::restart_checks<ledger, restarting_places, conform_support::findings>(
+        restarting_fixture places{{how}};
+        conform::detail::restart_checks<ledger, restarting_fixture, conform_support::findings>(
             places, report)
             .run_all();
     });
@@ -105,7 +105,7 @@ TEST_CASE("the suite names each restart defect of a durable state machine") {
 
 TEST_CASE("the suite reports that it cannot reopen a durable state machine") {
     conform_support::findings seen;
-    conform::check_state_machine(plain_places{}, seen);
+    conform::check_state_machine(plain_fixture{}, seen);
     CHECK(seen.broken.empty());
     CHECK(seen.skipped == conform_support::names{
                               "not checked: restarts of a durable machine (no reopen(machine&))",

@@ -12,22 +12,22 @@ using namespace tcp_support;
 namespace {
 
 std::atomic<bool> slow_lookup_released{false}, slow_lookup_returned{false};
-std::atomic<const char*> moving_host{"127.0.0.9"};
+std::atomic<const char*> moving_host_address{"127.0.0.9"};
 
-std::vector<std::string> hosts(const std::string& name) {
+std::vector<std::string> fake_resolve(const std::string& name) {
     if (name == "slow") {
         (void)testing_support::eventually([] { return slow_lookup_released.load(); });
         slow_lookup_returned = true;
     }
     // Only one of these addresses has a listener.
     if (name == "db2") return {"127.0.0.2", "::1", "127.0.0.1"};
-    if (name == "pod2") return {moving_host.load()};
+    if (name == "pod2") return {moving_host_address.load()};
     return {};
 }
 
-tcp_options with_names() {
+tcp_options options_with_resolver() {
     tcp_options made;
-    made.resolve = hosts;
+    made.resolve = fake_resolve;
     return made;
 }
 std::string port_of(const tcp_node& node) {
@@ -38,7 +38,7 @@ std::string port_of(const tcp_node& node) {
 
 TEST_CASE("all addresses of a host name are tried in turn, for both lanes") {
     network net;
-    tcp_node& a = net.add(who(1), with_names());
+    tcp_node& a = net.add(who(1), options_with_resolver());
     tcp_node& b = net.add(who(2));
     a.transport.pin_address({2}, "db2" + port_of(b));
     REQUIRE(net.until([&] { return a.states == "2+"; }));
@@ -50,19 +50,19 @@ TEST_CASE("all addresses of a host name are tried in turn, for both lanes") {
 
 TEST_CASE("a host name is resolved at each attempt, so a node may change its address") {
     network net;
-    tcp_node& a = net.add(who(1), with_names());
+    tcp_node& a = net.add(who(1), options_with_resolver());
     tcp_node& b = net.add(who(2));
-    moving_host = "127.0.0.9";
+    moving_host_address = "127.0.0.9";
     a.transport.pin_address({2}, "pod2" + port_of(b));
     REQUIRE(net.until([&] { return !a.unreached.empty(); }));
     CHECK(a.unreached[0].starts_with("can't connect to pod2" + port_of(b) + " (127.0.0.9:"));
-    moving_host = "127.0.0.1";
+    moving_host_address = "127.0.0.1";
     REQUIRE(net.until([&] { return a.states == "2+"; }));
 }
 
 TEST_CASE("a slow lookup does not delay other peers, and an unknown host name is reported") {
     network net;
-    tcp_node& a = net.add(who(1), with_names());
+    tcp_node& a = net.add(who(1), options_with_resolver());
     tcp_node& b = net.add(who(2));
     a.transport.pin_address({3}, "slow:1");
     a.transport.pin_address({4}, "unknown:1");

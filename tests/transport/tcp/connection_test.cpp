@@ -12,8 +12,8 @@ using namespace tcp_support;
 namespace {
 
 // A connection with small socket buffers, and the raw socket at its other end.
-struct narrow_pair {
-    narrow_pair() {
+struct small_buffer_connection {
+    small_buffer_connection() {
         REQUIRE(loop.open());
         auto listener = listen_tcp(*parse_address("127.0.0.1:0"));
         REQUIRE(listener);
@@ -39,7 +39,7 @@ struct narrow_pair {
 }  // namespace
 
 TEST_CASE("a frame sent in many writes arrives intact and keeps its entries alive until then") {
-    narrow_pair both;
+    small_buffer_connection both;
     block_pool pool;
     run_builder builder(pool);
     std::string text(200'000, '?');
@@ -69,7 +69,7 @@ TEST_CASE("a frame sent in many writes arrives intact and keeps its entries aliv
 
 // A peer can claim any length, so memory must grow only with the bytes received.
 TEST_CASE("the buffer for a large frame grows as data arrives, not when its length is announced") {
-    narrow_pair both;
+    small_buffer_connection both;
     block_pool pool;
     run_builder builder(pool);
     const std::string text(6'000'000, 'x');
@@ -100,7 +100,7 @@ TEST_CASE("the buffer for a large frame grows as data arrives, not when its leng
 }
 
 TEST_CASE("frames are buffered until a flush, unless they exceed the limit or would need a copy") {
-    narrow_pair both;
+    small_buffer_connection both;
     block_pool pool;
     run_builder builder(pool);
     const std::string text(1000, 'x');
@@ -119,7 +119,7 @@ TEST_CASE("frames are buffered until a flush, unless they exceed the limit or wo
 }
 
 TEST_CASE("a frame of typical size is never split across blocks") {
-    narrow_pair both;
+    small_buffer_connection both;
     block_pool pool;
     run_builder builder(pool);
     const std::string text(100'000, 'x');

@@ -13,7 +13,7 @@ namespace {
 bool has(const std::string& text, const std::string& part) {
     return text.find(part) != std::string::npos;
 }
-std::string said(const peer_refused& seen) { return to_string(seen.why); }
+std::string reason_text(const peer_refused& seen) { return to_string(seen.why); }
 
 }  // namespace
 
@@ -27,7 +27,7 @@ TEST_CASE("each rejection reason has its own message on both sides, with node id
         net.connect(b, called_for, a);
         if (caller.incarnation == 0xbad0000) a.transport.know(caller.self, 0x2'0000);
         REQUIRE(net.until([&] { return !a.refusals.empty() && !b.refusals.empty(); }));
-        const std::string mine = said(a.refusals[0]), its = said(b.refusals[0]);
+        const std::string mine = reason_text(a.refusals[0]), its = reason_text(b.refusals[0]);
         CAPTURE(mine);
         CAPTURE(its);
         CHECK(has(mine, "node " + std::to_string(caller.self.value) + " at 127.0.0.1 "));
@@ -65,7 +65,7 @@ TEST_CASE("a duplicate node id is reported at once, and the configured node stay
     net.connect(copy, 1, a);
     const auto runs_twice = [](const tcp_node& node, const char* part) {
         for (const peer_refused& each : node.refusals) {
-            if (each.reason == refusal_reason::own_id && has(said(each), part)) return true;
+            if (each.reason == refusal_reason::own_id && has(reason_text(each), part)) return true;
         }
         return false;
     };

@@ -13,19 +13,19 @@ using namespace tcp_support;
 
 namespace {
 
-core::about program_of(u64 process) { return {.speaks_max = 2, .process = process}; }
+core::about capabilities_of(u64 process) { return {.speaks_max = 2, .process = process}; }
 
 // Node 1 supports protocol version 2. Node 2 supports it if `process` is not 0.
 struct pair_of_nodes : network {
     explicit pair_of_nodes(u64 process) : a(add(who(1))) {
-        a.transport.announce_program(program_of(100));
+        a.transport.announce_program(capabilities_of(100));
         begin(process);
     }
     void begin(u64 process, const std::string& address = "") {
         tcp_options options;
         options.listen = address;
         b = &add(who(2), options);
-        if (process != 0) b->transport.announce_program(program_of(process));
+        if (process != 0) b->transport.announce_program(capabilities_of(process));
         connect(a, 2, *b);
         connect(*b, 1, a);
         REQUIRE(until([&] {
@@ -44,18 +44,18 @@ struct pair_of_nodes : network {
     tcp_node* b = nullptr;
 };
 
-void put_marker(raw_peer& from, u8 max, u8 min) {
+void send_version_marker(raw_peer& from, u8 max, u8 min) {
     encoded_frame made;
     detail::encode_marker({max, min}, made);
     from.put(made.head_span());
 }
-void put_note(raw_peer& from, const core::note& body) {
+void send_extension_message(raw_peer& from, const core::note& body) {
     encoded_frame made;
     REQUIRE(detail::encode_note(body, made));
     from.put(made.head_span());
 }
 // Returns the version and kind of each frame that `peer` received.
-std::string frames_to(raw_peer& peer) {
+std::string frames_received_by(raw_peer& peer) {
     std::string all;
     for (std::size_t at = 0; at < peer.received.size();
          at += 16 + load_le<u32>(&peer.received[at + 4]))
@@ -68,7 +68,7 @@ std::string frames_to(raw_peer& peer) {
 
 TEST_CASE("version 2 peers exchange announcements and extension messages, and hide the marker") {
     pair_of_nodes net(200);
-    CHECK(net.b->programs[1] == program_of(100));
+    CHECK(net.b->programs[1] == capabilities_of(100));
     net.a.transport.send_note({{2}, 0, core::read_ask{5}});
     net.b->transport.send_note({{1}, 0, core::read_tell{5, {6}, {}}});
     REQUIRE(net.until([&] { return net.a.notes.size() == 1 && net.b->notes.size() == 1; }));
@@ -77,7 +77,7 @@ TEST_CASE("version 2 peers exchange announcements and extension messages, and hi
     CHECK(net.b->notes[0].incarnation == who(1).incarnation);
     CHECK(net.a.mail.empty());
     CHECK(net.b->mail.empty());
-    core::about changed = program_of(200);
+    core::about changed = capabilities_of(200);
     changed.takes_no_lease = true;
     net.b->transport.announce_program(changed);
     CHECK(net.until([&] { return net.a.programs[2] == changed; }));
@@ -86,7 +86,7 @@ TEST_CASE("version 2 peers exchange announcements and extension messages, and hi
 TEST_CASE("a version 1 peer is recognized by its first frame and gets no extension messages") {
     network net;
     tcp_node& a = net.add(who(1));
-    a.transport.announce_program(program_of(100));
+    a.transport.announce_program(capabilities_of(100));
     raw_peer old(a);
     old.say_hello(2, 1);
     REQUIRE(net.until([&] { return a.states == "2+"; }));
@@ -96,11 +96,11 @@ TEST_CASE("a version 1 peer is recognized by its first frame and gets no extensi
     CHECK(a.programs[2] == core::about{});
     a.transport.send_note({{2}, 0, core::read_ask{2}});
     net.turn();
-    CHECK(net.until([&] { return old.listen() && frames_to(old).size() >= 8; }));
-    CHECK(frames_to(old) == "1.1 1.8 ");
+    CHECK(net.until([&] { return old.listen() && frames_received_by(old).size() >= 8; }));
+    CHECK(frames_received_by(old) == "1.1 1.8 ");
     CHECK(a.transport.counters().frames_dropped == 2);
     // A version 1 peer must not send an extension message either.
-    put_note(old, core::read_ask{3});
+    send_extension_message(old, core::read_ask{3});
     CHECK(net.until([&] { return !old.listen(); }));
     CHECK(a.notes.empty());
 }
@@ -122,12 +122,12 @@ TEST_CASE("a newer peer gets version 2, or both sides learn that they have no co
     for (const u8 least : {u8{2}, u8{3}}) {
         network net;
         tcp_node& a = net.add(who(1));
-        a.transport.announce_program(program_of(100));
+        a.transport.announce_program(capabilities_of(100));
         raw_peer later(a);
         later.say_hello(2, 1);
-        put_marker(later, 5, least);
+        send_version_marker(later, 5, least);
         const std::string wanted = least == 2 ? "1.1 1.8 2.13 " : "1.1 1.8 1.2 ";
-        REQUIRE(net.until([&] { return later.listen(), frames_to(later) == wanted; }));
+        REQUIRE(net.until([&] { return later.listen(), frames_received_by(later) == wanted; }));
         CHECK(a.refusals.size() == (least == 2 ? 0 : 1));
         if (least == 3) CHECK(later.received[later.received.size() - 8] == std::byte{6});
     }
@@ -142,7 +142,7 @@ TEST_CASE("a hello of an unknown version is rejected, and unknown rejection reas
     made.head[8] = std::byte{3};
     later.put(made.head_span());
     REQUIRE(net.until([&] { return !later.listen(); }));
-    CHECK(frames_to(later) == "1.2 ");
+    CHECK(frames_received_by(later) == "1.2 ");
     REQUIRE(a.refusals.size() == 1);
     CHECK(a.refusals[0].reason == refusal_reason::other_version);
     CHECK(to_string(a.refusals[0].why)
@@ -172,13 +172,13 @@ TEST_CASE("a process counts as exited once its connections close and a new one i
 TEST_CASE("a process does not count as exited while it is connected or its port is open") {
     network net;
     tcp_node& a = net.add(who(1));
-    a.transport.announce_program(program_of(100));
+    a.transport.announce_program(capabilities_of(100));
     const std::string address = net.reserve_address();
     a.transport.pin_address({2}, address);
     raw_peer b(a);
     b.say_hello(2, 1);
-    put_marker(b, 2, 1);
-    put_note(b, program_of(200));
+    send_version_marker(b, 2, 1);
+    send_extension_message(b, capabilities_of(200));
     REQUIRE(net.until([&] { return a.programs.contains(2); }));
     const u64 dials = a.transport.counters().dials;
     REQUIRE(net.until([&] { return a.transport.counters().dials > dials + 1; }));
@@ -204,7 +204,7 @@ TEST_CASE("an AppendEntries reply uses the connection that delivered the request
     a.transport.send(envelope{{2}, 0, append_reply{}});
     a.transport.send(envelope{{2}, 0, timeout_now{{4}}});
     REQUIRE(net.until([&] {
-        return leader.listen() && listed.has("term 4") && frames_to(leader) == "1.1 1.6 ";
+        return leader.listen() && listed.has("term 4") && frames_received_by(leader) == "1.1 1.6 ";
     }));
     listed.transport.send(envelope{{1}, 0, append_request{}});
     REQUIRE(net.until([&] { return a.mail.size() == 2; }));

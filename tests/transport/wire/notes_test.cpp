@@ -11,7 +11,7 @@ namespace {
 
 using bytes = std::vector<std::byte>;
 
-bytes bytes_in(const encoded_frame& made) {
+bytes flatten(const encoded_frame& made) {
     bytes all(made.head_span().begin(), made.head_span().end());
     all.insert(all.end(), made.tail.bytes().begin(), made.tail.bytes().end());
     return all;
@@ -19,7 +19,7 @@ bytes bytes_in(const encoded_frame& made) {
 bytes frame_of(const core::note& body) {
     encoded_frame made;
     REQUIRE(detail::encode_note(body, made));
-    return bytes_in(made);
+    return flatten(made);
 }
 std::string hex(const bytes& all, std::size_t from) {
     std::string text;
@@ -29,7 +29,7 @@ std::string hex(const bytes& all, std::size_t from) {
     }
     return text;
 }
-result<core::note> read(const bytes& frame) {
+result<core::note> decode_note_frame(const bytes& frame) {
     const auto head = detail::peek_note(frame.data());
     if (!head) return head.why();
     if (head->frame_bytes() != frame.size()) return error{errc::corrupt};
@@ -37,7 +37,7 @@ result<core::note> read(const bytes& frame) {
 }
 // Extends an encoded extension message as a later software version might: appends `fixed_more`
 // bytes to its fixed-size fields, and inserts `records_before` ahead of its tagged records.
-bytes with_more(bytes frame, std::size_t fixed_more, const bytes& records_before = {}) {
+bytes with_unknown_fields(bytes frame, std::size_t fixed_more, const bytes& records_before = {}) {
     const std::size_t fixed = load_le<u16>(frame.data() + 10) + fixed_more;
     const auto tail_at = [&] { return frame.begin() + std::ptrdiff_t(frame_header_bytes + fixed); };
     frame.insert(tail_at() - std::ptrdiff_t(fixed_more), fixed_more, std::byte{0xee});
@@ -51,15 +51,17 @@ bytes with_more(bytes frame, std::size_t fixed_more, const bytes& records_before
     return frame;
 }
 
-const core::about program{2, 1, 3, 2, 5, 7, 6, 0x1122, true};
-core::passed_bytes passed(std::string_view text) { return {bytes_view::of(as_bytes(text))}; }
+const core::about sample_capabilities{2, 1, 3, 2, 5, 7, 6, 0x1122, true};
+core::passed_bytes forwarded_payload(std::string_view text) {
+    return {bytes_view::of(as_bytes(text))};
+}
 const core::note all_kinds[] = {
-    program,
+    sample_capabilities,
     core::about{2, 1},
     core::read_ask{9, true},
     core::read_tell{9, {8}, {7}, errc::not_leader},
-    core::pass_ask{9, 500, passed("abc")},
-    core::pass_tell{9, {8}, {}, errc::ok, passed("ok")},
+    core::pass_ask{9, 500, forwarded_payload("abc")},
+    core::pass_tell{9, {8}, {}, errc::ok, forwarded_payload("ok")},
     core::about{.speaks_max = 2, .wants_vote = true, .wants_traits = true}};
 
 }  // namespace
@@ -67,7 +69,7 @@ const core::note all_kinds[] = {
 TEST_CASE("the marker's encoding is stable, and version 1 decodes it as an introduction") {
     encoded_frame made;
     detail::encode_marker({}, made);
-    const bytes marker = bytes_in(made);
+    const bytes marker = flatten(made);
     CHECK(hex(marker, 4) ==
           "28000000 0108280000000000 0000000000000000 72746b737065616b 0201000000000000 "
           "0000000000000000 0000000000000000");
@@ -84,7 +86,7 @@ TEST_CASE("the marker's encoding is stable, and version 1 decodes it as an intro
 }
 
 TEST_CASE("the encoding of extension messages is stable, and version 1 rejects them") {
-    const bytes about = frame_of(program);
+    const bytes about = frame_of(sample_capabilities);
     CHECK(hex(about, 4).starts_with("20000000 020d1800"));
     CHECK(hex(about, 16) == "0201030002000500 0700000006000000 2211000000000000 0400010001000000");
     CHECK(hex(frame_of(all_kinds[2]), 4) ==
@@ -99,20 +101,22 @@ TEST_CASE("the encoding of extension messages is stable, and version 1 rejects t
           "0900000000000000 0800000000000000 0000000000000000 0000000000000000 6f6b");
     CHECK(hex(frame_of(all_kinds[6]), 40) == "0200010001000000 0500010001000000");
     for (const core::note& each : all_kinds) {
-        CHECK(*read(frame_of(each)) == each);
+        CHECK(*decode_note_frame(frame_of(each)) == each);
         CHECK(peek_frame(frame_of(each).data(), 1000).why().code == errc::incompatible);
     }
 }
 
 TEST_CASE("fields that a later version adds to an extension message are skipped") {
-    for (const core::note& each : all_kinds) CHECK(*read(with_more(frame_of(each), 16)) == each);
+    for (const core::note& each : all_kinds)
+        CHECK(*decode_note_frame(with_unknown_fields(frame_of(each), 16)) == each);
     bytes unknown(16, std::byte{0x55});
     store_le(unknown.data(), u16{999});
     store_le(unknown.data() + 2, u16{7});
-    CHECK(*read(with_more(frame_of(program), 0, unknown)) == core::note(program));
+    CHECK(*decode_note_frame(with_unknown_fields(frame_of(sample_capabilities), 0, unknown)) ==
+          core::note(sample_capabilities));
     store_le(unknown.data() + 2, u16{21});  // the record would extend past the frame
-    CHECK_FALSE(read(with_more(frame_of(program), 0, unknown)));
-    const auto later = read(frame_of(core::read_tell{1, {}, {}, errc{200}}));
+    CHECK_FALSE(decode_note_frame(with_unknown_fields(frame_of(sample_capabilities), 0, unknown)));
+    const auto later = decode_note_frame(frame_of(core::read_tell{1, {}, {}, errc{200}}));
     CHECK(std::get<core::read_tell>(*later).status == errc::busy);
 }
 
@@ -122,19 +126,19 @@ TEST_CASE("an extension message with a flipped bit or with invalid values is rej
         for (std::size_t bit = 0; bit < whole.size() * 8; ++bit) {
             bytes other = whole;
             other[bit / 8] ^= std::byte(1 << bit % 8);
-            if (read(other)) FAIL_CHECK("bit " << bit);
+            if (decode_note_frame(other)) FAIL_CHECK("bit " << bit);
         }
     }
-    CHECK_FALSE(read(frame_of(core::about{1, 1})));
-    CHECK_FALSE(read(frame_of(core::about{2, 3})));
-    CHECK_FALSE(read(frame_of(core::about{2, 1, 1, 2})));
-    CHECK_FALSE(read(frame_of(core::read_tell{1, index_max, {}})));
+    CHECK_FALSE(decode_note_frame(frame_of(core::about{1, 1})));
+    CHECK_FALSE(decode_note_frame(frame_of(core::about{2, 3})));
+    CHECK_FALSE(decode_note_frame(frame_of(core::about{2, 1, 1, 2})));
+    CHECK_FALSE(decode_note_frame(frame_of(core::read_tell{1, index_max, {}})));
 }
 
 TEST_CASE("a forwarded command may have 64 KiB, and a header that claims far more is rejected") {
     const std::string most(core::passed_bytes_max, 'p');
-    bytes frame = frame_of(core::pass_ask{1, 0, passed(most)});
-    CHECK(read(frame));
+    bytes frame = frame_of(core::pass_ask{1, 0, forwarded_payload(most)});
+    CHECK(decode_note_frame(frame));
     store_le(frame.data() + 4, 2 * core::passed_bytes_max);
     CHECK(detail::peek_note(frame.data()).why().code == errc::too_large);
 }

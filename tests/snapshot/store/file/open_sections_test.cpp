@@ -17,7 +17,7 @@ using testing::sim_disk, testing::sim_files;
 namespace {
 
 std::set<std::string> closed_too_early;  // closed unsynced and not removed since
-u64 open_at_once = 0, open_at_most = 0;
+u64 open_files = 0, peak_open_files = 0;
 
 struct watched_file {
     testing::sim_file file;
@@ -27,7 +27,7 @@ struct watched_file {
     watched_file() = default;
     watched_file(testing::sim_file of, std::string named)
         : file(std::move(of)), path(std::move(named)) {
-        open_at_most = std::max(open_at_most, ++open_at_once);
+        peak_open_files = std::max(peak_open_files, ++open_files);
     }
     watched_file(watched_file&& other) noexcept { *this = std::move(other); }
     watched_file& operator=(watched_file&& other) noexcept {
@@ -37,7 +37,7 @@ struct watched_file {
         return *this;
     }
     ~watched_file() {
-        open_at_once -= file.is_open() ? 1 : 0;
+        open_files -= file.is_open() ? 1 : 0;
         if (written) closed_too_early.insert(path);
     }
 };
@@ -80,25 +80,27 @@ struct watched_files : sim_files {
     }
 };
 
-const conform::contents all =
+const conform::contents sample_contents =
     conform::some_contents(std::array<u64, 6>{900, 0, 1200, 700, 1000, 300}, 1);
-snapshot_manifest offered() { return conform::described_manifest(9, 2, 27, 100, all); }
+snapshot_manifest sample_manifest() {
+    return conform::described_manifest(9, 2, 27, 100, sample_contents);
+}
 
 // Installs a snapshot by writing chunks round-robin across its sections, and suspends the install
 // after `most` chunks. Returns the number of chunks written.
 template <class Store>
 result<u64> install(Store& to, u64 most) {
-    auto writer = to.create(offered());
+    auto writer = to.create(sample_manifest());
     if (!writer) return writer.why();
     for (result<u64> left = writer->recheck(); !left || *left != 0; left = writer->recheck()) {
         if (!left) return left;
     }
     u64 written = 0;
     for (u64 at = 0; at < 1200; at += 100) {
-        for (u32 section = 0; section < all.size(); ++section) {
-            if (at >= all[section].size() || writer->holds(section, at, 100)) continue;
+        for (u32 section = 0; section < sample_contents.size(); ++section) {
+            if (at >= sample_contents[section].size() || writer->holds(section, at, 100)) continue;
             if (written == most) return writer->suspend() ? result<u64>(written) : error{errc::io};
-            const auto put = writer->write(conform::piece_of(all, section, at, 100));
+            const auto put = writer->write(conform::piece_of(sample_contents, section, at, 100));
             if (!put) return put.why();
             ++written;
         }
@@ -110,16 +112,16 @@ result<u64> install(Store& to, u64 most) {
 template <class Store>
 void saves_and_installs(Store&& made) {
     closed_too_early.clear();
-    open_at_most = 0;
+    peak_open_files = 0;
     REQUIRE(made.recover(conform::store_owner));
-    REQUIRE(conform::save(made, conform::captured_manifest(5, 2, 15, 100), all, 70));
+    REQUIRE(conform::save(made, conform::captured_manifest(5, 2, 15, 100), sample_contents, 70));
     CHECK(closed_too_early.empty());
     CHECK(*install(made, 17) == 17);
     CHECK(closed_too_early.empty());
     CHECK(*install(made, 1000) == 41 - 17);
     CHECK(closed_too_early.empty());
     const auto read = conform::read_snapshot(made, id_at(9), 300);
-    CHECK((read && *read == all));
+    CHECK((read && *read == sample_contents));
 }
 
 }  // namespace
@@ -128,7 +130,7 @@ TEST_CASE("no written file is closed before it is synced") {
     sim_disk disk(1);
     saves_and_installs(basic_file_snapshots<watched_files>("snap", watched_files(disk)));
     // Besides the section files, the store may have its lock file and one small file open.
-    CHECK(open_at_most <= 2 + snapshot_disk::open_sections<watched_files>::files_max);
+    CHECK(peak_open_files <= 2 + snapshot_disk::open_sections<watched_files>::files_max);
     saves_and_installs(
         deduplicating<watched_files>("pool", cut_options{64, 128, 512}, watched_files(disk)));
 }
@@ -146,7 +148,7 @@ TEST_CASE("a sync error on closing a section fails the install and never corrupt
         disk.power_cut({.survive_per_million = 0});
         store_support::store next = store_support::opened(disk);
         const auto read = conform::read_snapshot(next, id_at(9), 300);
-        CHECK((read && *read == all));
+        CHECK((read && *read == sample_contents));
         CHECK((begun || begun.why().code == errc::io));
     }
 }
