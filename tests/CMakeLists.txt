@@ -13,7 +13,7 @@ add_custom_target(raftkit_threaded_tests)
 set(threaded_layers base io node policy snapshot storage transport)
 set(threaded_tests
     "io/(resolver|thread)"
-    "node/(drive/loop|first_start|mended_machine|open)"
+    "node/(drive/loop|first_start|fixed_state_machine|open)"
     "storage/conformance"
     "transport/tcp/connect")
 list(JOIN threaded_tests "|" threaded_tests)
@@ -24,7 +24,7 @@ set(long_running_tests
     "core/sim.*"
     "models/.*"
     "storage/wal/(crash|space|fault)"
-    "testing/(cluster|once_failed|same_runs|sleeping_machines|trace|wiped_members|check/liveness)")
+    "testing/(cluster|once_failed|same_runs|suspended_hosts|trace|wiped_members|check/liveness)")
 list(JOIN long_running_tests "|" long_running_tests)
 set(RAFTKIT_LONG_TESTS_OPTIONS "" CACHE STRING
     "Additional compiler options of the tests that take longer to run than to compile")
