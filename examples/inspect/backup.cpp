@@ -153,7 +153,7 @@ error extract(const request& asked) {
 namespace {
 
 // A snapshot as the first release reads it: without what level 2 added to its list, and without
-// the table of requests.
+// the table of requests and the replicated clock.
 class at_level_1 {
 public:
     explicit at_level_1(snapshot_reader_t& from) : from_(&from), manifest_(from.manifest()) {
@@ -165,6 +165,7 @@ public:
         for (u32 at = 0; at < from.manifest().sections.size(); ++at) {
             const section_meta& each = from.manifest().sections[at];
             if (each.name == any_member::once::section_name && (keyed || holds_table(at))) continue;
+            if (each.name == core::clock_section_name) continue;
             manifest_.sections.push_back(each);
             kept_.push_back(at);
         }

@@ -8,12 +8,14 @@
 // They may submit commands without waiting, but must not block or throw. See
 // docs/guides/services.md.
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string_view>
 #include <utility>
 
+#include <raftkit/node/detail/compiled/erased_ptr.hpp>
 #include <raftkit/node/detail/driver/listener_list.hpp>
 #include <raftkit/open.hpp>
 
@@ -21,11 +23,44 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// A listener that is shared by the node, through `self`, and by a watch::subscription.
-struct shared_listener : listener {
+// A listener with the application's callback. The node and one watch::subscription share it, and
+// the later of the two to call release() deletes it.
+class shared_listener : public listener {
+public:
+    shared_listener(const void* adapted, erased_ptr callback) noexcept
+        : machine(adapted), callback_(std::move(callback)) {
+        finish = [](operation& done, error, byte_span) noexcept {
+            static_cast<shared_listener&>(done).release();
+        };
+    }
+
+    /// Calls the callback, which must have the type `Callback`, unless it has been cancelled.
+    template <class Callback>
+    void deliver(const auto& argument) noexcept {
+        const std::lock_guard lock(mutex_);
+        if (cancel_asked) return;
+        running_ = true;
+        (*static_cast<Callback*>(callback_.get()))(argument);
+        running_ = false;
+        if (cancel_asked) callback_ = {};
+    }
+    void cancel() noexcept {
+        const std::lock_guard lock(mutex_);
+        cancel_asked = true;
+        if (!running_) callback_ = {};
+    }
+    void release() noexcept {
+        if (--owners_ == 0) delete this;
+    }
+
+    const void* const machine;  // Points to an adapted_machine<Machine>.
+
+private:
     // Held while the callback runs. It is recursive, because a callback may cancel itself.
-    std::recursive_mutex running;
-    std::shared_ptr<shared_listener> self;
+    std::recursive_mutex mutex_;
+    erased_ptr callback_;
+    bool running_ = false;
+    std::atomic<int> owners_{2};
 };
 
 }  // namespace detail
@@ -58,7 +93,7 @@ struct event {
     index_t index{};  ///< The log index, which is the same on every member.
     index_t first{};  ///< For cause::skipped, the first skipped index. Otherwise `index`.
     /// True if the entry was already in the log when the node started, so that an earlier process
-    /// may have seen it.
+    /// may or may not have seen it.
     bool replay = false;
     std::string_view command{};  ///< For cause::command, the bytes of the command.
     std::string_view reply{};    ///< For cause::command, the bytes of the reply.
@@ -77,30 +112,29 @@ struct leadership {
 class [[nodiscard]] subscription {
 public:
     subscription() = default;
-    explicit subscription(std::shared_ptr<raftkit::detail::shared_listener> listener) noexcept
-        : listener_(std::move(listener)) {}
-    subscription(subscription&&) noexcept = default;
+    explicit subscription(raftkit::detail::shared_listener* listener) noexcept : listener_(listener) {}
+    subscription(subscription&& other) noexcept : listener_(std::exchange(other.listener_, nullptr)) {}
     subscription& operator=(subscription&& other) noexcept {
         if (this != &other) {
             cancel();
-            listener_ = std::move(other.listener_);
+            listener_ = std::exchange(other.listener_, nullptr);
         }
         return *this;
     }
     ~subscription() { cancel(); }
 
-    /// Stops the callbacks. If one is running on another thread, waits until it has returned, so
+    /// Destroys the callback. If it is running on another thread, waits until it has returned, so
     /// the caller must not hold a lock that the callback takes. May be called on any thread,
     /// including from the callback itself.
     void cancel() noexcept {
-        const std::shared_ptr listener = std::move(listener_);
+        raftkit::detail::shared_listener* const listener = std::exchange(listener_, nullptr);
         if (listener == nullptr) return;
-        const std::scoped_lock lock(listener->running);
-        listener->cancel_asked.store(true, std::memory_order_relaxed);
+        listener->cancel();
+        listener->release();
     }
 
 private:
-    std::shared_ptr<raftkit::detail::shared_listener> listener_;
+    raftkit::detail::shared_listener* listener_ = nullptr;
 };
 
 }  // namespace watch
@@ -109,86 +143,67 @@ namespace detail {
 
 // Connects `Callback` to a node whose state machine is `Machine`, which may be an exactly_once.
 template <class Machine, std::move_constructible Callback>
-class subscriber<Machine, Callback> : public shared_listener {
+class subscriber<Machine, Callback> {
+    using adapted = adapted_machine<Machine>;
     using event = watch::event<application_machine<Machine>>;
 
 public:
-    subscriber(const host_base& host, Callback callback)
-        : adapted_(*static_cast<const adapted_machine<Machine>*>(host.machine)),
-          callback_(std::move(callback)) {}
-
     static watch::subscription watch_entries(host_base& host, Callback callback) {
         return watch::subscription(start_watch(host, std::move(callback)));
     }
     static watch::subscription watch_leadership(host_base& host, Callback callback) {
         static_assert(std::invocable<Callback&, watch::leadership>,
                       "raftkit: the callback of on_leadership() must accept a watch::leadership");
-        const auto created = std::make_shared<subscriber>(host, std::move(callback));
-        created->on_leadership = [](listener& base, bool gained, term_t term) noexcept {
-            static_cast<subscriber&>(base).deliver(watch::leadership{gained, term});
+        auto* const added = new shared_listener(nullptr, erased_ptr(new Callback(std::move(callback))));
+        added->on_leadership = [](listener& self, bool gained, term_t term) noexcept {
+            static_cast<shared_listener&>(self).deliver<Callback>(watch::leadership{gained, term});
         };
-        return watch::subscription(submit(host, created));
+        host.submit(*added, operation::kind::listen);
+        return watch::subscription(added);
     }
     static initial_watch watch_from_start(Callback callback) {
         const auto attach = [](host_base& host, const void* stored) {
-            start_watch(host, *static_cast<const Callback*>(stored));
+            start_watch(host, *static_cast<const Callback*>(stored))->release();
         };
         return {attach, std::make_shared<Callback>(std::move(callback)), &type_tag<Machine>};
     }
 
 private:
-    static std::shared_ptr<shared_listener> start_watch(host_base& host, Callback callback) {
+    static shared_listener* start_watch(host_base& host, Callback callback) {
         static_assert(std::invocable<Callback&, const event&>,
                       "raftkit: the callback of watch() must accept a `const "
                       "watch::event<Machine>&`, where Machine is the type without exactly_once");
-        const auto created = std::make_shared<subscriber>(host, std::move(callback));
-        created->on_entry = [](listener& base, const entry_view& entry, byte_span reply,
-                               bool replay) noexcept {
-            static_cast<subscriber&>(base).deliver_entry(entry, reply, replay);
+        auto* const added = new shared_listener(host.machine, erased_ptr(new Callback(std::move(callback))));
+        added->on_entry = &on_entry;
+        added->on_skipped = [](listener& self, index_t first, index_t last, bool replay) noexcept {
+            deliver(self, watch::cause::skipped, first, last, replay);
         };
-        created->on_skipped = [](listener& base, index_t first, index_t last,
-                                 bool replay) noexcept {
-            auto& watcher = static_cast<subscriber&>(base);
-            watcher.deliver(event{watcher.state(), watch::cause::skipped, last, first, replay});
-        };
-        return submit(host, created);
-    }
-    static std::shared_ptr<shared_listener> submit(host_base& host,
-                                                   std::shared_ptr<shared_listener> created) {
-        created->self = created;
-        created->finish = [](operation& done, error, byte_span) noexcept {
-            const std::shared_ptr released = std::move(static_cast<shared_listener&>(done).self);
-        };
-        host.submit(*created, kind::listen);
-        return created;
+        host.submit(*added, operation::kind::listen);
+        return added;
     }
 
-    const application_machine<Machine>& state() const noexcept {
-        return unwrap_machine<application_machine<Machine>>(adapted_);
+    static const adapted& machine_of(listener& self) noexcept {
+        return *static_cast<const adapted*>(static_cast<shared_listener&>(self).machine);
     }
-    void deliver(const auto& argument) noexcept {
-        const std::scoped_lock lock(running);
-        if (!cancel_asked.load(std::memory_order_relaxed)) callback_(argument);
+    static void deliver(listener& self, watch::cause why, index_t first, index_t last, bool replay, byte_span body = {}, byte_span reply = {}) noexcept {
+        const auto& state = unwrap_machine<application_machine<Machine>>(machine_of(self));
+        static_cast<shared_listener&>(self).deliver<Callback>(event{state, why, last, first, replay, as_text(body), as_text(reply)});
     }
     // Omits the entries that did not reach the application's state machine.
-    void deliver_entry(const entry_view& entry, byte_span reply, bool replay) noexcept {
+    static void on_entry(listener& self, const entry_view& entry, byte_span reply, bool replay) noexcept {
         const index_t index = entry.at.index;
-        if constexpr (clocked_machine<adapted_machine<Machine>>) {
-            if (clock_entry::matches(entry) && adapted_.timer_state().fired)
-                deliver(event{state(), watch::cause::timer, index, index, replay});
+        if constexpr (clocked_machine<adapted>) {
+            if (clock_entry::matches(entry) && machine_of(self).timer_state().fired)
+                deliver(self, watch::cause::timer, index, index, replay);
         }
         if (entry.kind != entry_kind::command) return;
         byte_span body = entry.body;
         if constexpr (keyed_machine<Machine>) {
-            if (adapted_.last_skipped() == index) return;
-            if (adapted_.takes_keys_now()) body = command_after_header(body);
+            if (machine_of(self).last_skipped() == index) return;
+            if (machine_of(self).takes_keys_now()) body = command_after_header(body);
         }
-        deliver(event{state(), watch::cause::command, index, index, replay, as_text(body),
-                      as_text(reply)});
+        deliver(self, watch::cause::command, index, index, replay, body, reply);
     }
-
-    const adapted_machine<Machine>& adapted_;
-    Callback callback_;
 };
 
 }  // namespace detail

@@ -161,6 +161,9 @@ TEST_CASE("a later watch starts with the current state, and omits duplicate requ
     watch::subscription watching = node.watch(record_into(changes));
     const any_member::request_key key{.session = "client", .until = node.latest_until()};
     for (int i = 0; i < 2; ++i) REQUIRE(node.execute_once(key, grant{"once", hour}, timeout));
+    const auto captured = std::make_shared<int>();
+    node.on_leadership([captured](watch::leadership) {}).cancel();
+    CHECK(captured.use_count() == 1);
     watching.cancel();
     REQUIRE(node.execute(grant{"unwatched", hour}, timeout));
 

@@ -43,21 +43,22 @@ def check(members):
     one, other = (member for member in members if member is not leader)
     assert one.ask("acquire printer").startswith("usage:")
     assert other.ask("watch printer") == "watching"
-    token = int(one.ask("acquire printer 3600").removeprefix("token "))
-    assert other.ask("acquire printer 1") == "taken"
+    token = int(leader.ask("acquire printer 3600").removeprefix("token "))
+    assert leader.ask("acquire printer 1") == "taken"
+    assert "leader" in other.ask("acquire printer 1")
     assert other.changes.get(timeout=120) == f"printer is held with token {token}"
-    assert other.ask(f"release printer {token + 1}") == "not held"
+    assert leader.ask(f"release printer {token + 1}") == "not held"
 
     began = time.monotonic()
-    assert one.ask(f"renew printer {token} 2") == "renewed"
+    assert leader.ask(f"renew printer {token} 2") == "renewed"
     leader.process.kill()
     assert other.changes.get(timeout=120) == "printer is free"
     assert time.monotonic() - began >= 1.999, "the lease expired early"
-    leader_of([one, other])
-    assert one.ask(f"renew printer {token} 2") == "not held"
-    later = int(one.ask("acquire printer 3600").removeprefix("token "))
+    leader = leader_of([one, other])
+    assert leader.ask(f"renew printer {token} 2") == "not held"
+    later = int(leader.ask("acquire printer 3600").removeprefix("token "))
     assert later > token
-    assert other.ask(f"release printer {later}") == "released"
+    assert leader.ask(f"release printer {later}") == "released"
 
 
 def main():

@@ -169,6 +169,38 @@ TEST_CASE("the clock survives a snapshot install and a restart of all nodes") {
     c.check_replicas_agree();
 }
 
+TEST_CASE("replace_state keeps the remaining time of a lease, and needs timers to be enabled") {
+    lease_cluster source;
+    const u64 saver = source.start_and_elect();
+    REQUIRE(source.send(grant{"a", seconds(30)}));
+    const snapshot_id saved = source.save(saver);
+
+    for (const bool enabled : {true, false}) {
+        lease_cluster c;
+        c.at(3).heard.announces_version_1 = !enabled;
+        c.at(3).options.priority = 0;
+        c.start_all();
+        const u64 leader = c.elect();
+        c.run(seconds(60));
+        auto reader = source.at(saver).shelf.open(saved);
+        REQUIRE(reader);
+        asked<operation> replaced;
+        c.node(leader).replace_state(*reader, replaced);
+        REQUIRE(c.run_until([&] { return replaced.done(); }));
+        CHECK(replaced.how.code == (enabled ? errc::ok : errc::incompatible));
+        if (enabled) CHECK(c.time_to_expiry() >= milliseconds(29'900));
+    }
+}
+
+TEST_CASE("a leader with a full disk transfers leadership, so that the timer fires") {
+    lease_cluster c;
+    const u64 first = c.start_and_elect();
+    REQUIRE(c.send(grant{"a", seconds(3)}));
+    c.at(first).disk.full = true;
+    CHECK(c.time_to_expiry() < seconds(30));
+    CHECK(c.leader() != first);
+}
+
 TEST_CASE("timers and newer commands wait until every member supports them") {
     lease_cluster c;
     c.at(3).heard.announces_version_1 = true;

@@ -217,10 +217,15 @@ TEST_CASE_TEMPLATE("simple and full state machines can have timers", Machine, te
     CHECK(log.machine.machine().rang == instant{} + seconds(3));
 }
 
-TEST_CASE("a state machine without timers cannot replay a log that has them") {
+TEST_CASE("a state machine without timers cannot read a log or a snapshot that has them") {
     configuration with_timers;
     with_timers.traits = core::trait_timers;
     CHECK(detail::check_commands<typed::adapter<old_leases>>(with_timers).code ==
           errc::incompatible);
     CHECK_FALSE(detail::check_commands<typed::adapter<leases>>(with_timers));
+
+    snapshot_manifest with_clock;
+    with_clock.sections.emplace_back().name = core::clock_section_name;
+    CHECK(check_readable<typed::adapter<old_leases>>(with_clock).code == errc::incompatible);
+    CHECK_FALSE(check_readable<exactly_once<leases>>(with_clock));
 }

@@ -5,6 +5,7 @@
 
 #include <optional>
 
+#include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/base/detail/errors/snapshot.hpp>
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/concepts/policies.hpp>
@@ -13,6 +14,23 @@
 #include <raftkit/port/detail/clock_entry.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+// A state machine that keeps the replicated clock: a timer_adapter, or a wrapper around one.
+template <class Machine>
+concept clocked_machine = requires(Machine& machine, const entry_view& entry) {
+    { machine.on_clock(entry) } -> std::same_as<error>;
+    { machine.timer_state() } -> std::same_as<timer_state>;
+};
+
+inline bool has_clock_section(const snapshot_manifest& snapshot) noexcept {
+    bool found = false;
+    for (const section_meta& each : snapshot.sections) found |= each.name == core::clock_section_name;
+    return found;
+}
+
+}  // namespace detail
 
 /// Returns `incompatible` if `Machine` cannot restore the snapshot `of`, and no error otherwise.
 /// The node calls this before it changes any state. Thread-safe.
@@ -24,6 +42,8 @@ error check_readable(const snapshot_manifest& of) noexcept {
     if (of.codec != 0) {
         return {errc::incompatible, 0, detail::snapshot_errors.needs_codec, of.codec};
     }
+    if (!detail::clocked_machine<Machine> && detail::has_clock_section(of))
+        return {errc::incompatible, 0, detail::service_errors.snapshot_timers};
     bool reads = of.schema == 0;
     if constexpr (versioned_machine<Machine>) reads = Machine::reads(of.schema);
     if (reads) return {};
@@ -84,12 +104,6 @@ constexpr bool takes_keys(const Machine& machine) noexcept {
 // A state machine that declares timers. The node runs it inside a timer_adapter (timers.hpp).
 template <class Machine>
 concept has_timers = requires(Machine& machine, const command& entry) { machine.on_due(entry); };
-// A state machine that keeps the replicated clock: a timer_adapter, or a wrapper around one.
-template <class Machine>
-concept clocked_machine = requires(Machine& machine, const entry_view& entry) {
-    { machine.on_clock(entry) } -> std::same_as<error>;
-    { machine.timer_state() } -> std::same_as<timer_state>;
-};
 template <class Machine>
 constexpr bool keeps_clock(const Machine& machine) noexcept {
     if constexpr (is_proxy<Machine>) {

@@ -108,6 +108,8 @@ inline constexpr u16 trait_portable_replies = 2;
 /// From the first configuration that has this trait, the log may contain the entries that advance
 /// the replicated clock (port/detail/clock_entry.hpp).
 inline constexpr u16 trait_timers = 4;
+/// The name of the snapshot section that holds the replicated clock.
+inline constexpr const char* clock_section_name = "raftkit-clock";
 /// The traits that a state machine wrapped in `exactly_once` supports.
 inline constexpr u16 traits_of_exactly_once = trait_keyed | trait_portable_replies;
 }  // namespace core

@@ -100,7 +100,7 @@ public:
     void replace_state(auto& snapshot, operation& request) noexcept {
         request.what = operation::kind::propose;  // It completes like a proposal.
         ++parts_.operations;
-        const error why = requests_.proposals.validate(request, snapshot.manifest().meta.bytes);
+        const error why = requests_.proposals.validate_replacement(request, snapshot.manifest());
         why ? parts_.complete(request, why) : background_.replacer.begin(snapshot, request);
     }
     /// Validates `next`, and queues it to replace the options in the next poll(). Thread-safe.

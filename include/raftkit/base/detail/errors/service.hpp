@@ -43,6 +43,10 @@ inline constexpr struct service_error_group : error_group {
     message log_timers{"level: the log has timers",
         "the log may contain timer entries, and this state machine has no timers",
         "Use the state machine of the cluster that wrote the log, inside timers::adapter"};
+    message snapshot_timers{"timers: the snapshot has a clock",
+        "the snapshot comes from a state machine with timers, but this node's state machine has "
+        "none, or its cluster has not enabled them",
+        "Run the application version with timers on every member, and call raise_level()"};
     message watcher_type{"watch: another state machine type",
         "open_options::watch() was called for a different state machine type than open()",
         "Give both the same template argument, including exactly_once"};

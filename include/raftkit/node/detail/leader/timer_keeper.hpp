@@ -2,7 +2,7 @@
 // Appends a clock entry when a timer of the state machine is due. While a timer is pending, it also
 // appends one at regular intervals, because a failover loses the time since the last clock entry.
 //
-// Invariant: without a pending timer, an idle cluster writes nothing.
+// Invariant: without a pending timer, an idle leader writes only one clock entry per term.
 
 #include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/node/detail/leader/leader_duty.hpp>
@@ -22,16 +22,20 @@ public:
         if (!timers_enabled(state_)) {
             notify_(rejected{{}, {errc::not_started, 0, service_errors.timers_not_agreed}});
             warn_at_ = state_.now + minutes(1);
-        } else if (!admission_.has_space_for(clock_entry::bytes) ||
-                   append_clock_entry(state_, admission_, {})) {
-            retry_at_ = state_.now + state_.options.heartbeat_interval;
+            return;
         }
+        const bool fits = admission_.has_space_for(clock_entry::bytes);
+        // A lasting shortage makes leader_health transfer leadership, as it does for commands.
+        if (!fits) admission_.record_shortage(clock_entry::bytes);
+        if (!fits || append_clock_entry(state_, admission_, {}))
+            retry_at_ = state_.now + state_.options.heartbeat_interval;
     }
 
     instant deadline() const noexcept {
-        if (state_.timer.due == never || !state_.leads() || state_.closing || state_.failure)
+        if (!state_.machine_has_timers || !state_.leads() || state_.closing || state_.failure)
             return never;
-        return timers_enabled(state_) ? std::max(retry_at_, next_entry_time()) : warn_at_;
+        if (timers_enabled(state_)) return std::max(retry_at_, next_entry_time());
+        return state_.timer.due == never ? never : warn_at_;
     }
 
     void on_role_change(const role_change&) noexcept {
@@ -43,7 +47,9 @@ private:
     instant next_entry_time() const noexcept {
         const timer_state& applied = state_.timer;
         const appended_clock& last = state_.last_clock;
+        // A new leader starts measuring at once, because it may not have applied all timers yet.
         if (last.at.term != state_.core->term()) return elected_at_;
+        if (applied.due == never) return never;
         // The deadline can be converted to this node's clock only through an entry of this term.
         if (applied.clock_at.term != last.at.term) return never;
         const instant due = applied.reading + (std::max(applied.due, applied.now) - applied.now);
