@@ -23,7 +23,8 @@ namespace detail {
 
 // The snapshot section that holds the replicated clock: the magic bytes and a little-endian i64.
 struct clock_section {
-    static constexpr std::string_view name = core::clock_section_name, magic = "\x89raftkit clock\r\n\x1a";
+    static constexpr std::string_view name = core::clock_section_name,
+                                      magic = "\x89raftkit clock\r\n\x1a";
     static constexpr std::size_t bytes = magic.size() + sizeof(i64);
 
     struct frozen {

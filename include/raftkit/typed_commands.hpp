@@ -62,6 +62,10 @@ protected:
 private:
     static result<void> write(const void* copy, byte_sink& into) {
         const state& value = *static_cast<const state*>(copy);
+        // The log is compacted after a snapshot, so one that cannot be restored must not be saved.
+        if constexpr (requires { serializer::check(value); }) {
+            if (result<void> restorable = serializer::check(value); !restorable) return restorable;
+        }
         into.bytes().resize(serializer::size(value));
         serializer::encode(value, into.bytes());
         return {};

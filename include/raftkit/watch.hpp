@@ -112,8 +112,10 @@ struct leadership {
 class [[nodiscard]] subscription {
 public:
     subscription() = default;
-    explicit subscription(raftkit::detail::shared_listener* listener) noexcept : listener_(listener) {}
-    subscription(subscription&& other) noexcept : listener_(std::exchange(other.listener_, nullptr)) {}
+    explicit subscription(raftkit::detail::shared_listener* listener) noexcept
+        : listener_(listener) {}
+    subscription(subscription&& other) noexcept
+        : listener_(std::exchange(other.listener_, nullptr)) {}
     subscription& operator=(subscription&& other) noexcept {
         if (this != &other) {
             cancel();
@@ -154,7 +156,8 @@ public:
     static watch::subscription watch_leadership(host_base& host, Callback callback) {
         static_assert(std::invocable<Callback&, watch::leadership>,
                       "raftkit: the callback of on_leadership() must accept a watch::leadership");
-        auto* const added = new shared_listener(nullptr, erased_ptr(new Callback(std::move(callback))));
+        auto* const added =
+            new shared_listener(nullptr, erased_ptr(new Callback(std::move(callback))));
         added->on_leadership = [](listener& self, bool gained, term_t term) noexcept {
             static_cast<shared_listener&>(self).deliver<Callback>(watch::leadership{gained, term});
         };
@@ -173,7 +176,8 @@ private:
         static_assert(std::invocable<Callback&, const event&>,
                       "raftkit: the callback of watch() must accept a `const "
                       "watch::event<Machine>&`, where Machine is the type without exactly_once");
-        auto* const added = new shared_listener(host.machine, erased_ptr(new Callback(std::move(callback))));
+        auto* const added =
+            new shared_listener(host.machine, erased_ptr(new Callback(std::move(callback))));
         added->on_entry = &on_entry;
         added->on_skipped = [](listener& self, index_t first, index_t last, bool replay) noexcept {
             deliver(self, watch::cause::skipped, first, last, replay);
@@ -185,12 +189,15 @@ private:
     static const adapted& machine_of(listener& self) noexcept {
         return *static_cast<const adapted*>(static_cast<shared_listener&>(self).machine);
     }
-    static void deliver(listener& self, watch::cause why, index_t first, index_t last, bool replay, byte_span body = {}, byte_span reply = {}) noexcept {
+    static void deliver(listener& self, watch::cause why, index_t first, index_t last, bool replay,
+                        byte_span body = {}, byte_span reply = {}) noexcept {
         const auto& state = unwrap_machine<application_machine<Machine>>(machine_of(self));
-        static_cast<shared_listener&>(self).deliver<Callback>(event{state, why, last, first, replay, as_text(body), as_text(reply)});
+        static_cast<shared_listener&>(self).deliver<Callback>(
+            event{state, why, last, first, replay, as_text(body), as_text(reply)});
     }
     // Omits the entries that did not reach the application's state machine.
-    static void on_entry(listener& self, const entry_view& entry, byte_span reply, bool replay) noexcept {
+    static void on_entry(listener& self, const entry_view& entry, byte_span reply,
+                         bool replay) noexcept {
         const index_t index = entry.at.index;
         if constexpr (clocked_machine<adapted>) {
             if (clock_entry::matches(entry) && machine_of(self).timer_state().fired)

@@ -77,6 +77,20 @@ struct old_leases {
     lease_tests::lease_table table;
 };
 
+struct tree {
+    std::vector<tree> children;
+};
+struct deep_state {
+    using command_set = typed::commands<>;
+    static tree snapshot() {
+        tree root;
+        tree* leaf = &root;
+        for (int depth = 0; depth < 200; ++depth) leaf = &leaf->children.emplace_back();
+        return root;
+    }
+    static void restore(tree&&) {}
+};
+
 // A typed state machine with timers and incremental snapshots.
 struct stamps {
     using command_set = typed::commands<typed::id<1, std::vector<char>>>;
@@ -183,6 +197,11 @@ TEST_CASE("a snapshot has a clock section only once the clock has started") {
     CHECK(restored.timer_state().now == instant{});
     with_clock[0] += 'x';
     CHECK(restore_from(restored, with_clock).code == errc::incompatible);
+}
+
+TEST_CASE("a state that could not be restored is not saved") {
+    std::byte chunk[64];
+    CHECK_FALSE(typed::adapter<deep_state>().capture()->next(chunk));
 }
 
 TEST_CASE("a chain of incremental snapshots restores the newest clock") {

@@ -26,7 +26,8 @@ concept clocked_machine = requires(Machine& machine, const entry_view& entry) {
 
 inline bool has_clock_section(const snapshot_manifest& snapshot) noexcept {
     bool found = false;
-    for (const section_meta& each : snapshot.sections) found |= each.name == core::clock_section_name;
+    for (const section_meta& each : snapshot.sections)
+        found |= each.name == core::clock_section_name;
     return found;
 }
 

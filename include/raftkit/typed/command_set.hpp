@@ -112,7 +112,10 @@ u32 version_of_fields([[maybe_unused]] const Command& typed) {
         version = serializer_of<Machine>::version(typed);
     if constexpr (requires { Machine::version_of(typed); })
         version = std::max<u32>(version, Machine::version_of(typed));
-    else static_assert(!requires(Machine& machine) { machine.version_of(typed); }, "raftkit: the state machine's `version_of` must be a static member function");
+    else
+        static_assert(
+            !requires(Machine& machine) { machine.version_of(typed); },
+            "raftkit: the state machine's `version_of` must be a static member function");
     return version;
 }
 

@@ -60,7 +60,8 @@ public:
     }
 
     /// Returns why `request` cannot replace the cluster's state with `snapshot`, or no error.
-    error validate_replacement(const operation& request, const snapshot_manifest& snapshot) noexcept {
+    error validate_replacement(const operation& request,
+                               const snapshot_manifest& snapshot) noexcept {
         if (const error why = validate(request, snapshot.meta.bytes)) return why;
         // A member without timers would read the clock's section as part of its state.
         if (state_.leads() && has_clock_section(snapshot) && !timers_enabled(state_))
@@ -122,7 +123,8 @@ public:
             return error{errc::busy, 0, snapshot_errors.replace_no_space, u64(errc::no_space)};
         // The time before the replacement must not be added to the clock of the new state.
         if (chunk.size() > replacement_header_bytes && timers_enabled(state_)) {
-            if (const error why = append_clock_entry(state_, admission_, clock_resolution)) return why;
+            if (const error why = append_clock_entry(state_, admission_, clock_resolution))
+                return why;
         }
         admission_.add_to_batch(record_bytes(static_cast<u32>(chunk.size())));
         // The timestamp keeps a point-in-time restore to an earlier time from including this state.
