@@ -175,6 +175,16 @@ TEST_CASE("concurrent membership calls wait for each other") {
     CHECK(waiting.get_future().get().why().code == errc::stopped);
 }
 
+TEST_CASE("a leader removes itself, and can still be read locally") {
+    const group two(2);
+    auto leader = open<counter>(two.options(1)).value();
+    auto follower = open<counter>(two.options(2)).value();
+    REQUIRE(leader.execute("abc", 20s));
+    CHECK(leader.remove_member({1}, 20s));
+    CHECK(role_in(leader, 1) == member_role::none);
+    CHECK(leader.read_local(value_of, 20s).value() == 3);
+}
+
 TEST_CASE("a leader without a quorum does not report that a member is already removed") {
     const group two(2);
     auto leader = open<counter>(two.options(1)).value();

@@ -31,6 +31,7 @@ INTERNAL = re.compile(r"operation: .*\b(?:kind|next)\b|replicated: (?:explicit )
 # The pages show these internal types as the plain types that a caller passes.
 PLAIN_TYPES = (("detail :: ", ""), ("any_duration", "duration"), ("raftkit :: chrono_duration auto", "duration"),
                ("chrono_duration auto", "duration"), ("chrono_duration", "class"), ("int = 0 , ", ""),
+               ("auto timeout", "duration timeout"),
                ("std :: invocable < error , std :: string_view >", "class"), ("inline ", ""),
                ("= reply_of < Machine >", "= / * see below * /"), ("const Error & why , const None & ...",
                                                                    "const error & why"),
@@ -62,7 +63,8 @@ def is_implied(text: str, scope: str) -> bool:
 def signatures_of(declaration: Declaration, scope: str = "") -> Iterator[tuple[str, str]]:
     """Yields the scope and the normalized text of a declaration and of its members."""
     text = re.sub(r"\[ \[ .*? \] \] ", "", " ".join(declaration.tokens))
-    text = re.sub(r"> requires (?:std :: invocable < .*? >|\( sizeof .*? 0 \))", ">", text)
+    text = re.sub(r"> requires (?:(?:detail :: )?(?:std :: invocable|typed_command_of|is_callback) < .*? >"
+                  r"|\( sizeof .*? 0 \))", ">", text)
     for internal, plain in PLAIN_TYPES:
         text = text.replace(internal, plain)
     tokens = text.split(" ")

@@ -114,6 +114,7 @@ public:
     void run() {
         const testing_support::stderr_capture log;
         deltas_captured = batches_persisted = 0;
+        if constexpr (has(custom_storage) && !has(chained_store)) check_directory_is_required();
         start(1);
         check_warning(log.text());
         start(2);
@@ -191,6 +192,11 @@ private:
         }
     }
 
+    void check_directory_is_required() {
+        open_options options = group_.options(1);
+        options.directory.clear();
+        CHECK(open_with_store(options).why().code == errc::invalid_option);
+    }
     static void check_warning(const std::string& log) {
         const std::size_t first = log.find("incremental_snapshots{}");
         CHECK((first == std::string::npos) == has(chained_store));

@@ -156,8 +156,8 @@ struct wait_for_leader_call : basic_call<operation> {
         if (why && why.code != errc::timed_out) return why;
         const node_status now = attempts.host().status();
         if (now.leader && (!why || now.phase == node_phase::serving)) return now.leader;
-        const errc code = now.leader ? errc::not_started : errc::not_leader;
-        return explain_first_start({code, 0, request_errors.request}, now);
+        why = {now.leader ? errc::not_started : errc::not_leader, 0, request_errors.request};
+        return explain_first_start(why, now);
     }
 };
 
