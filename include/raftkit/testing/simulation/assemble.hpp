@@ -82,7 +82,6 @@ auto make_process(member_state& member, const node_options& options, machine_che
     auto store = make_part<role::snapshots>(store_host, all...);
     watched_machine<Machine> machine(make_part<role::machine>(other_host, all...), checks, member);
     const auto report_unchecked_syncs = [&](const std::string& part) {
-        member.in->may_wipe = false;
         member.in->log.not_checked(
             "whether the " + part +
             " syncs its writes, because it does not use simulated_host::files()");
@@ -93,11 +92,17 @@ auto make_process(member_state& member, const node_options& options, machine_che
     if (!other_host.disk_used() && durable_machine<adapted>)
         report_unchecked_syncs("state machine");
     delayed_transport transport(make_part<role::transport>(other_host, all...), member);
-    // A wiped node must answer a leader before it knows any members, which a custom Transport that
-    // was written for a fixed membership may not support.
-    if (!std::derived_from<decltype(transport), inproc_transport> &&
-        !std::derived_from<decltype(transport), inproc_posting_transport>)
-        member.in->may_wipe = false;
+    // A custom component may keep data outside the simulated disk, where a wipe would miss it, or
+    // may not support a node that starts without a configuration.
+    member.in->may_wipe =
+        std::derived_from<decltype(log), basic_wal<sim_files, sim_runner>> &&
+        (std::derived_from<decltype(store), basic_file_snapshots<sim_files>> ||
+         !keeping_store<
+             decltype(store)>)&&(std::derived_from<decltype(transport), inproc_transport> ||
+                                 std::derived_from<decltype(transport),
+                                                   inproc_posting_transport>)&&storage_host
+            .disk_used() &&
+        (other_host.disk_used() || !durable_machine<adapted>);
     watched_policies policies(make_part<role::policies>(other_host, all...), member);
     static_assert(raftkit::detail::diagnose_storage<decltype(log)>::checked);
     static_assert(raftkit::detail::diagnose_snapshot_store<decltype(store)>::checked);

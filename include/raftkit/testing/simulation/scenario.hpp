@@ -316,8 +316,8 @@ void scenario<Node>::change_membership() {
     recover_cluster();
     if (!shared_.may_wipe) {
         return shared_.log.not_checked(
-            "adding a node with an empty disk, which needs components that use "
-            "simulated_host::files() and an in-process Transport");
+            "adding a node with an empty disk, because a custom component may not "
+            "support being wiped");
     }
     shared_.log.step("remove a follower, wipe it and add it again");
     membership_.start(pick_member(false), true);

@@ -49,7 +49,7 @@ struct shared {
     /// Whether clients send and retry idempotent requests. This requires exactly_once.
     bool sends_retries = false;
     /// Whether the components allow a node to return with an empty disk.
-    bool may_wipe = true;
+    bool may_wipe = false;
 };
 
 }  // namespace testing::simulated

@@ -56,7 +56,7 @@ overflow:auto;background:#fdeeee;border-left:4px solid #c00}
 .lane{position:relative;height:62px;border-top:1px solid #ccc}.lane.steps{height:26px}
 .lane>b{position:absolute;left:-64px;top:calc(50% - 10px);font-size:14px}.failed>b{color:#c00}
 .chart i{position:absolute;overflow:hidden;white-space:nowrap;text-overflow:ellipsis;min-width:2px}
-i{font-style:normal;text-indent:3px}.chart u{position:absolute;width:14px;margin-left:-7px}
+i{font-style:normal;text-indent:3px}.chart u{position:absolute;z-index:1;width:14px;margin-left:-7px}
 u{text-decoration:none;text-align:center;line-height:14px}
 .row0{top:3px}.row1{top:16px}.row0,.row1{height:20px;line-height:20px;box-shadow:-1px 0 #fff}
 .row2{top:37px;height:5px}.row3{top:43px;height:4px}.row4{top:1px}.row5,.row6{top:47px}
@@ -70,7 +70,7 @@ u{text-decoration:none;text-align:center;line-height:14px}
 .restored:after{content:"\25cb";color:#2166ac}
 .tick{position:absolute;top:22px;bottom:0;border-left:1px solid #e4e4e4}
 .tick span{position:absolute;bottom:2px;left:3px;white-space:nowrap;color:#555}
-.end{position:absolute;top:0;bottom:0;right:-3px;border-right:3px solid #c00;padding-right:5px;
+.end{position:absolute;top:0;bottom:0;right:-2px;border-right:2px solid #c00;padding-right:5px;
 color:#c00;font-weight:bold;pointer-events:none}
 .legend span{display:inline-block;margin-right:14px}
 .legend i{display:inline-block;width:20px;height:12px}
@@ -90,28 +90,31 @@ public:
             return events.size() > count ? events.size() - count : 0;
         };
         const std::size_t overview = start_of_last(overview_events_max);
-        const std::size_t detail = start_of_last(detail_events);
-        // After a long wait without events, the end of that wait would fill the whole chart.
+        std::size_t step = start_of_last(step_events_max);
+        for (std::size_t i = step; i < events.size(); ++i) {
+            if (events[i].row == lane_row::step) step = i;
+        }
+        // After a long wait without events, that wait would fill the whole chart of the step.
         const instant last = events.empty() ? failed_at : events.back().at;
-        const duration busy = events.empty() ? duration{} : last - events[detail].at;
+        const duration busy = events.empty() ? duration{} : last - events[step].at;
         const bool is_stalled = failed_at - last > std::max(busy, seconds(10));
-        const instant detail_until = is_stalled ? last + (busy / 4 + milliseconds(100)) : failed_at;
+        const instant step_until = is_stalled ? last + (busy / 4 + milliseconds(100)) : failed_at;
         return "<!DOCTYPE html>\n<html lang=en><meta charset=utf-8><title>" + escape_html(title) +
                "</title>\n<style>" + std::string(timeline_style) + "</style>\n<h1>" +
                escape_html(title) + "</h1><pre>" + escape_html(failure, 8000) + "</pre>\n" +
-               legend() + "<h2>" +
-               (is_stalled ? "The last events before the cluster stalled"
-                           : "Just before the failure") +
-               "</h2>" + chart(detail, detail_until) + "<h2>" +
+               legend() + "<h2>The step that failed" +
+               (is_stalled ? ", until the cluster stalled" : "") + "</h2>" +
+               chart(step, step_until) + "<h2>" +
                (overview == 0 ? "The whole run"
                               : "The end of the run (" + std::to_string(overview) +
                                     " earlier events are omitted)") +
-               "</h2>" + chart(overview, failed_at) + "<h2>The last events</h2>" + table(detail) +
-               "</html>\n";
+               "</h2>" + chart(overview, failed_at) + "<h2>The last events</h2>" +
+               table(start_of_last(table_events)) + "</html>\n";
     }
 
 private:
-    static constexpr std::size_t overview_events_max = 1500, detail_events = 30;
+    static constexpr std::size_t overview_events_max = 1500, step_events_max = 300,
+                                 table_events = 30;
 
     static std::string legend() {
         const auto item = [](std::string tag, const char* style, const char* meaning) {
@@ -126,7 +129,8 @@ private:
                item("u", "member", "membership change") + item("u", "saved", "snapshot saved") +
                item("u", "received", "snapshot received") +
                item("u", "restored", "snapshot restored") +
-               "<br>Time is simulated. Hover over a bar or a marker for details.</div>\n";
+               "<br>Time is simulated. The red step is the one that failed. Hover over a bar or a "
+               "marker for details.</div>\n";
     }
 
     // Draws the time from the event number `first` to `end`, which is not before the last event.
@@ -148,9 +152,13 @@ private:
                     "\" title=\"" + seconds_text(event.at) + ": " + escape_html(event.text) +
                     "\" style=\"left:" + percent(start - from) +
                     (is_bar ? ";width:" + percent(until - start) : "") + "\">";
-            // A label of only one or two letters would be noise.
-            if (event.row <= lane_row::role && (until - start).ns > length / 40)
-                lane += escape_html(event.text);
+            // About 160 characters fit across a chart. A short role bar shows only its term.
+            const auto fitting = static_cast<std::size_t>((until - start).ns / (length / 160 + 1));
+            std::string_view label = event.text;
+            if (event.row == lane_row::role && label.size() >= fitting)
+                label = label.substr(0, label.find(' '));
+            if (event.row <= lane_row::role && std::min<std::size_t>(label.size(), 12) < fitting)
+                lane += escape_html(label);
             lane += is_bar ? "</i>\n" : "</u>\n";
         };
         std::map<std::pair<node_id, lane_row>, const timeline_event*> open_bars;
