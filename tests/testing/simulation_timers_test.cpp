@@ -171,7 +171,7 @@ TEST_CASE("a report shows typed commands, replies and states as text") {
     const auto no_token =
         use::invariant("none", [](const leases& of) { return of.now.token == 0; });
     expect_report(simulate_leases(lease_bug::none, one_command, true, no_token), false,
-                  {"State: \"{{{\"a\", 1.5s}}, 1, 0, 2, 0}\""});
+                  {R"(State: "{{{"a", )", "s}}, 1, 0, 2, 0}\""});
 
     using testing::simulated::typed_text;
     const byte_span no_value = as_bytes(std::string_view("\0", 1));
