@@ -79,7 +79,7 @@ public:
     /// Starts a linearizable read, if the node can accept one.
     void read();
     /// Proposes the configuration `next`, unless an earlier membership change is still pending.
-    void change_members(configuration next);
+    void change_members(configuration&& next);
     // Saves a snapshot and compacts the log that it covers. Does nothing if the previous snapshot
     // is still in progress or completed less than three heartbeat intervals ago.
     void compact();
@@ -457,7 +457,7 @@ void cluster_member<Node>::on_read(read_request& request, error why) {
 }
 
 template <class Node>
-void cluster_member<Node>::change_members(configuration next) {
+void cluster_member<Node>::change_members(configuration&& next) {
     if (change_.of != nullptr) return;
     change_.of = &state_;
     change_.next = std::move(next);

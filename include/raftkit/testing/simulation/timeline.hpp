@@ -117,7 +117,7 @@ private:
                                  table_events = 30;
 
     static std::string legend() {
-        const auto item = [](std::string tag, const char* style, const char* meaning) {
+        const auto item = [](const std::string& tag, const char* style, const char* meaning) {
             return "<span><" + tag + " class=" + style + "></" + tag + "> " + meaning + "</span>";
         };
         std::string html = "<div class=legend>";
