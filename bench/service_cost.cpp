@@ -170,15 +170,17 @@ void measure_lateness(const std::string& directory, u64 nodes, int rounds) {
         if (event.why == watch::cause::timer) expired.release();
     });
     const auto in_ms = [](duration time) { return static_cast<double>(time.ns) / 1e6; };
-    std::vector<double> late, allowed;
-    for (int round = -1; round < rounds; ++round) {
-        const duration length = milliseconds(40 + 7 * (round % 15));
+    std::vector<double> late, allowed, commits;
+    // The rounds below 0 are a warm-up, in which the logs preallocate their segment files.
+    for (int round = -2 * rounds; round < rounds; ++round) {
+        const duration length = milliseconds(40 + 7 * std::abs(round % 15));
         const instant sent = monotonic_now();
         require(node.execute(length, timeout).why());
         const duration commit = monotonic_now() - sent;
         expired.acquire();
         if (round < 0) continue;
         late.push_back(in_ms(monotonic_now() - (sent + length)));
+        commits.push_back(in_ms(commit));
         allowed.push_back(in_ms(node_options{}.heartbeat_interval + commit));
     }
     bench::print_and_record({std::to_string(nodes) + " nodes, expiry of a lease",
@@ -187,8 +189,8 @@ void measure_lateness(const std::string& directory, u64 nodes, int rounds) {
                              {"late by", late},
                              {"a heartbeat and a commit", allowed},
                              1.0});
-    std::printf("  late by a median of %.2f ms, and by at most %.2f ms\n", bench::middle_of(late),
-                bench::spread_of(late).high);
+    std::printf("  late by a median of %.2f ms, and by at most %.2f ms; a commit takes %.2f ms\n",
+                bench::middle_of(late), bench::spread_of(late).high, bench::middle_of(commits));
 }
 
 }  // namespace
