@@ -80,6 +80,40 @@ TEST_CASE("the first change names the directories of bootstrap members, later on
     CHECK(leader.node.peers().find({9}) == 10u << 16);
 }
 
+TEST_CASE("a learner that has just been added is not bound to an earlier directory with its id") {
+    configuration with_learner = voters(2);
+    with_learner.index = {5};
+    with_learner.members.push_back({{3}, member_role::learner, member_role::none, 0, {}});
+    core::recovered found = joined(3);
+    found.hard.term = {1};
+    found.peers.incarnations = {{{2}, 2u << 16}, {{3}, 3u << 16}};
+    snapshot_meta snapshot;
+    snapshot.id = {{{5}, {1}}, 1};
+    snapshot.members = with_learner;
+
+    std::optional<lone> voter;
+    SUBCASE("after a crash between the writes of the log and of the peer book") {
+        found.base = {snapshot.id.at, with_learner};
+        found.last = snapshot.id.at;
+        found.snapshot = snapshot;
+        voter.emplace(std::move(found), core::options{}, 1u << 16).node.advance({});
+    }
+    SUBCASE("after a snapshot that skips the removal of the earlier directory") {
+        voter.emplace(std::move(found), core::options{}, 1u << 16).node.advance({});
+        snapshot_offer offer;
+        offer.term = {1};
+        offer.id = snapshot.id;
+        voter->hear(2, offer, 2u << 16);
+        REQUIRE(voter->node.snapshot_received(snapshot));
+        voter->node.snapshot_filled(snapshot.id);
+        voter->turn();
+        voter->node.snapshot_restored(*voter->node.accepted());
+    }
+    voter->hear(3, introduce{}, 33u << 16);
+    CHECK(voter->node.peers().find({3}) == 33u << 16);
+    CHECK(voter->node.peers().find({2}) == 2u << 16);
+}
+
 TEST_CASE("a change that was made of an outdated list is refused, and changes nothing") {
     lone leader(joined(1), {}, 1u << 16);
     leader.win_alone();

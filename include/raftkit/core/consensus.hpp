@@ -272,6 +272,7 @@ private:
     void answer_introduction_of(node_id from, const introduce& question) noexcept;
     bool evict_oldest_non_member() noexcept;
     void forget_removed() noexcept;
+    void forget_unnamed_learners() noexcept;
 
     // consensus/receive.hpp
     void receive_rare(node_id from, const message& body) noexcept;

@@ -414,6 +414,21 @@ inline void basic_consensus<Unused>::forget_removed() noexcept {
     if (gone != 0) book_changed();
 }
 
+// Unbinds each added learner whose data directory the configuration does not name yet. Call it when
+// the configuration comes from the disk or from a snapshot. The peer book may then still hold an
+// earlier directory with that id: the book is written after the entry that adds the learner, and a
+// snapshot can skip a removal. A leader would name that directory, and reject the learner forever.
+template <class Unused>
+inline void basic_consensus<Unused>::forget_unnamed_learners() noexcept {
+    const configuration& now = members_.latest();
+    const std::size_t gone = detail::drop_few(book_.incarnations, [&](const auto& known) {
+        const member* listed = now.find(known.first);
+        return now.index && listed != nullptr && listed->incarnation == 0 &&
+               !now.votes(known.first) && known.first != who_.self;
+    });
+    if (gone != 0) book_changed();
+}
+
 }  // namespace core
 
 RAFTKIT_NAMESPACE_END

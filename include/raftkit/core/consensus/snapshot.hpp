@@ -309,6 +309,7 @@ inline void basic_consensus<Unused>::reset_log_to(const snapshot_meta& meta) noe
     log_.reset(meta.id.at, stable_.issued());
     forget_namesakes(members_.latest(), meta.members);
     members_.reset(meta.members);
+    forget_unnamed_learners();
     stable_.reset();
     ++reset_version_;
     dirty_ |= reset_dirty;

@@ -52,6 +52,7 @@ inline basic_consensus<Unused>::basic_consensus(const identity& who, const core:
     announced_ = {role_kind::follower, hard_.term, {}};
     announce_members(members_.latest());
     forget_removed();
+    forget_unnamed_learners();
     try_join();
 }
 
