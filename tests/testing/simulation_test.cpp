@@ -135,7 +135,11 @@ struct own_policies : default_policies {
 };
 
 simulation_options quiet(u32 faults = 4) {
-    return {.faults = faults, .print = false, .wait_for_clock = false};
+    return {.faults = faults,
+            .print = false,
+            .wait_for_clock = false,
+            .changes_membership = true,
+            .jumps_wall_clocks = true};
 }
 std::string some_key(prng& dice) { return "key" + std::to_string(dice.below(16)); }
 

@@ -50,6 +50,9 @@ simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
     using application = raftkit::detail::application_machine<Machine>;
     if constexpr (raftkit::detail::typed_machine<application>)
         in.past.typed_text = &typed_text<application>;
+    const bool by_default = in.has_timers || raftkit::detail::typed_machine<application>;
+    in.changes_membership = in.options.changes_membership.value_or(by_default);
+    in.jumps_wall_clocks = in.options.jumps_wall_clocks.value_or(by_default);
 
     auto next_command = [&](prng& random_generator) {
         return command_bytes<Machine>(workload(random_generator));

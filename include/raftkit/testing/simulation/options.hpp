@@ -2,6 +2,7 @@
 // The optional arguments of simulation(), and the report that it returns.
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -30,10 +31,13 @@ struct simulation_options {
     /// The path of an HTML file to which a failed run writes its timeline, or empty for none. An
     /// existing file is overwritten.
     std::string timeline{};
-    /// Whether the faults include removing a member and adding it again.
-    bool changes_membership = true;
-    /// Whether the faults include setting a node's wall clock a year ahead or a year behind.
-    bool jumps_wall_clocks = true;
+    /// Whether the faults include removing a member and adding it again. By default they do only
+    /// for a typed state machine or one with timers, because the invariants of a test that was
+    /// written for version 0.2 may assume a fixed membership.
+    std::optional<bool> changes_membership{};
+    /// Whether the faults include setting a node's wall clock a year ahead or a year behind. By
+    /// default they do only for a typed state machine or one with timers.
+    std::optional<bool> jumps_wall_clocks{};
 
     /// Returns the default value of `node`.
     static node_options node_defaults() {

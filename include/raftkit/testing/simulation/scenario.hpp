@@ -121,9 +121,9 @@ void scenario<Node>::play() {
         shared_.log.not_checked("snapshots, because the SnapshotStore does not keep any");
     }
     cut_all_power();
-    if (shared_.options.jumps_wall_clocks) jump_wall_clocks();
+    if (shared_.jumps_wall_clocks) jump_wall_clocks();
     if (shared_.clock.started()) let_timers_fire();
-    if (shared_.options.changes_membership) change_membership();
+    if (shared_.changes_membership) change_membership();
     inject_random_faults();
     report_skipped_checks();
     if (shared_.past.varied()) return;
@@ -275,7 +275,7 @@ void scenario<Node>::let_timers_fire() {
     shared_.clock.expects_punctuality = true;
     for (const i64 years : {0, 1, -1}) {
         if (!start_timer()) break;
-        if (shared_.options.jumps_wall_clocks) pick_member(true).set_wall_clock_error(years);
+        if (shared_.jumps_wall_clocks) pick_member(true).set_wall_clock_error(years);
         const instant end = shared_.time.now() + election_timeout();
         while (shared_.log.ok() && shared_.clock.latest().due != never && shared_.time.now() < end)
             wait_for_clock_entry();
@@ -348,7 +348,7 @@ void scenario<Node>::inject_random_faults() {
             if (shared_.dice.below(2) == 0) one.cut_power_at_call(shared_.dice.between(1, 40));
         }
         // Start a membership change in half of the rounds, so that the faults interrupt it.
-        if (shared_.options.changes_membership && shared_.dice.below(2) == 0) {
+        if (shared_.changes_membership && shared_.dice.below(2) == 0) {
             member& one = pick_member(shared_.dice.below(2) == 0);
             membership_.start(one, shared_.may_wipe && shared_.dice.below(2) == 0);
             run_for(drawn(shared_.dice, {}, shared_.options.node.heartbeat_interval * 2));
@@ -371,7 +371,7 @@ void scenario<Node>::inject_random_faults() {
 template <class Node>
 void scenario<Node>::inject_random_fault() {
     member& one = pick_member(shared_.dice.below(2) == 0);
-    if (shared_.options.jumps_wall_clocks && shared_.dice.below(4) == 0) {
+    if (shared_.jumps_wall_clocks && shared_.dice.below(4) == 0) {
         member& skewed = pick_member(shared_.dice.below(2) == 0);
         skewed.set_wall_clock_error(shared_.dice.below(2) == 0 ? 1 : -1);
     }

@@ -48,6 +48,8 @@ struct shared {
     bool has_timers = false;
     /// Whether clients send and retry idempotent requests. This requires exactly_once.
     bool sends_retries = false;
+    /// The options of the same names, with their defaults resolved.
+    bool changes_membership = false, jumps_wall_clocks = false;
     /// Whether the components allow a node to return with an empty disk.
     bool may_wipe = false;
 };
