@@ -89,7 +89,8 @@ void check_once_line(const std::vector<std::string_view>& args, kvd::once_sequen
         return;
     }
     const any_member::request_key key = read.key.to_request_key();
-    FUZZ_PROPERTY(detail::is_sound(key) && key.answered <= key.number && key.until.ns >= 0);
+    FUZZ_PROPERTY(detail::is_valid_request_key(key) && key.answered <= key.number &&
+                  key.until.ns >= 0);
     FUZZ_PROPERTY(args[2] == std::to_string(key.number));
     const bool has_done = kvd::same_text(args[3], "done");
     FUZZ_PROPERTY(has_done ? args[4] == std::to_string(key.answered - 1) : key.answered == 1);

@@ -18,8 +18,8 @@ namespace once = any_member::once;
 namespace {
 
 constexpr const char* at_most_once = "a request is executed at most once";
-constexpr const char* rejection_is_final = "what never will be is not executed";
-constexpr const char* denied = "what was executed is not said never to be";
+constexpr const char* rejection_is_final = "a request that was finally rejected is never executed";
+constexpr const char* denied = "an executed request is never reported as rejected";
 
 enum class injected_bug { nothing, evicts_when_full, renews_until, raw_stamps };
 
