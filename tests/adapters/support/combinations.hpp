@@ -268,15 +268,8 @@ void run_row() {
     combination<rows[Index]>().run();
 }
 
-// clang-tidy skips the rows that compile a node, which would cost it more than a minute.
-#if defined(__clang_analyzer__)
-inline constexpr std::size_t first_row = 4;
-#else
-inline constexpr std::size_t first_row = 0;
-#endif
-
 /// Runs all rows of the given mode.
-template <bool Precompiled, std::size_t Index = first_row>
+template <bool Precompiled, std::size_t Index = 0>
 void run_rows() {
     if constexpr (Index < std::size(rows)) {
         if constexpr (((rows[Index] & precompiled) != 0) == Precompiled) run_row<Index>();
