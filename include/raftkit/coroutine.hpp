@@ -56,8 +56,8 @@ private:
     struct resumer {
         void operator()(call_result<Call>&& outcome) const noexcept {
             owner->result_.emplace(std::move(outcome));
-            owner->resume_if_suspended();
         }
+        void wake() const noexcept { owner->resume_if_suspended(); }
         awaited_call* owner;
     };
 

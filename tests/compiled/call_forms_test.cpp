@@ -31,6 +31,49 @@ member_role role_in(replicated<counter>& node, u64 id) {
     return found != nullptr ? found->role : member_role::none;
 }
 
+core::peer_status status_of_peer(const replicated<counter>& leader, u64 id) {
+    const node_status status = leader.status();
+    for (const core::peer_status& peer : status.peers) {
+        if (peer.id.value == id) return peer;
+    }
+    return {};
+}
+
+struct counting_scheduler {
+    void operator()(std::coroutine_handle<> waiter) {
+        ++calls;
+        waiter.resume();
+    }
+    std::atomic<int> calls{0};
+};
+
+// Counts its instances, including those that were moved from.
+class counted {
+public:
+    explicit counted(std::atomic<int>& alive) : alive_(alive) { ++alive_; }
+    counted(counted&& other) noexcept : counted(other.alive_) {}
+    ~counted() { --alive_; }
+
+private:
+    std::atomic<int>& alive_;
+};
+
+template <class Argument>
+constexpr bool selects_blocking_form = requires(replicated<counter>& node, Argument argument) {
+    { node.change_members({}, 1s, argument) } -> std::same_as<result<void>>;
+    { node.change_members({}, seconds(1), argument) } -> std::same_as<result<void>>;
+};
+template <class Force>
+constexpr bool forces_callback_form =
+    requires(replicated<counter>& node, void (*done)(result<void>), Force force) {
+        node.change_members({}, 1s, done, force);
+    };
+template <class Force>
+constexpr bool forces_awaitable_form =
+    requires(replicated<counter>& node, Force force, counting_scheduler* scheduler) {
+        node.async_change_members({}, 1s, force, scheduler);
+    };
+
 }  // namespace
 
 TEST_CASE("every kind of read has three forms, which wait for the node to start and elect") {
@@ -219,9 +262,114 @@ TEST_CASE("change_members(), replace_member() and transfer() have callback and a
     }));
 }
 
-TEST_CASE("join() without a cluster id is rejected") {
+TEST_CASE("join() without a cluster id is rejected, even if the options list members") {
     const group one(1);
-    const auto node = open<counter>(one.joining(2, 0, free_address()));
-    CHECK(node.why().code == errc::invalid_option);
-    CHECK(mentions(node.why(), "neither a list of members nor a cluster id"));
+    open_options listed = one.options(1);
+    listed.join(0, listed.addresses[0].second);
+    for (const open_options& options : {listed, one.joining(2, 0, free_address())}) {
+        const auto node = open<counter>(options);
+        CHECK(node.why().code == errc::invalid_option);
+        CHECK(mentions(node.why(), "join() was called with the cluster id 0"));
+    }
+}
+
+TEST_CASE("a scheduler after the timeout of async_change_members() does not force the change") {
+    const group three(3);
+    auto leader = open<counter>(three.options(1)).value();
+    auto second = open<counter>(three.options(2)).value();
+    auto third = open<counter>(three.options(3)).value();
+    REQUIRE(leader.execute("a", 20s));
+    third.stop();
+    REQUIRE(loop_cluster::eventually([&] {
+        const core::peer_status peer = status_of_peer(leader, 3);
+        return !peer.reachable && !peer.active;
+    }));
+    configuration next = leader.members(20s).value();
+    std::erase_if(next.members, [](const member& each) { return each.id.value == 2; });
+    // The event loop awaits the call, so the coroutine suspends before the result arrives.
+    counting_scheduler scheduler;
+    std::promise<result<void>> promise;
+    auto outcome = promise.get_future();
+    REQUIRE(leader.read_local(
+        [&](const counter&) {
+            await_into(leader.async_change_members(next, 5s, &scheduler), std::move(promise));
+        },
+        20s));
+    CHECK(outcome.get().why().code == errc::invalid_change);
+    CHECK(scheduler.calls == 1);
+    auto forced = leader.async_change_members(next, expiring_timeout, true, &scheduler);
+    CHECK(by_coroutine(std::move(forced)).why().code == errc::outcome_unknown);
+}
+
+TEST_CASE("change_members() does not mistake a callback for its force flag, or the reverse") {
+    CHECK(selects_blocking_form<bool>);
+    CHECK(selects_blocking_form<int>);
+    CHECK(selects_blocking_form<std::true_type>);
+    CHECK(!selects_blocking_form<void (*)(result<void>)>);
+    CHECK(!selects_blocking_form<void (*)(error)>);
+    CHECK(!selects_blocking_form<decltype([](error) {})>);
+    CHECK(forces_callback_form<bool>);
+    CHECK(!forces_callback_form<counting_scheduler*>);
+    CHECK(forces_awaitable_form<bool>);
+    CHECK(!forces_awaitable_form<counting_scheduler*>);
+    CHECK(!forces_awaitable_form<int>);
+}
+
+TEST_CASE("a wiped voter must be removed before it is added or promoted again") {
+    const group three(3);
+    auto leader = open<counter>(three.options(1)).value();
+    auto second = open<counter>(three.options(2)).value();
+    const std::string address = three.options(3).addresses[2].second;
+    {
+        auto third = open<counter>(three.options(3)).value();
+        REQUIRE(leader.execute("abc", 20s));
+        REQUIRE(third.read(value_of, 20s));
+    }
+    const auto detected = [&] { return status_of_peer(leader, 3).directory_changed; };
+    open_options wiped = three.joining(3, leader.status().cluster, address);
+    wiped.directory += "-wiped";
+    {
+        auto third = open<counter>(wiped).value();
+        REQUIRE(loop_cluster::eventually(detected));
+    }
+    {
+        auto third = open<counter>(three.options(3)).value();  // The original disk is back.
+        REQUIRE(loop_cluster::eventually([&] { return !detected(); }));
+        CHECK(leader.add_learner({3}, address, 20s));
+    }
+    auto third = open<counter>(wiped).value();
+    REQUIRE(loop_cluster::eventually(detected));
+    for (const error why :
+         {leader.add_learner({3}, address, 20s).why(), leader.promote_learner({3}, 20s).why()}) {
+        CHECK(why.code == errc::invalid_change);
+        CHECK(
+            mentions(why, "node 3 has a different data directory than before. Remove the member"));
+    }
+    CHECK(leader.promote_learner({2}, 20s));
+
+    REQUIRE(leader.remove_member({3}, 20s));
+    CHECK(leader.add_learner({3}, address, 20s));
+    CHECK(leader.promote_learner({3}, 20s));
+    CHECK(third.read(value_of, 20s).value() == 3);
+}
+
+TEST_CASE("the event loop destroys its temporary results before the caller continues") {
+    const group one(1);
+    auto node = open<counter>(one.options(1)).value();
+    std::atomic<int> alive{0};
+    const auto make = [&alive](const counter&) { return counted(alive); };
+    {
+        const auto blocking = node.read(make, 20s);
+        CHECK(alive == 1);
+    }
+    // The coroutine resumes on the event loop, where a remaining temporary is always visible.
+    std::promise<int> seen;
+    const auto count = [&]() -> detached {
+        auto awaitable = node.async_read(make, 20s);
+        const auto awaited = co_await awaitable;
+        seen.set_value(alive);
+    };
+    REQUIRE(node.read_local([&](const counter&) { count(); }, 20s));
+    CHECK(seen.get_future().get() == 2);  // The awaitable still holds the moved-from result.
+    node.stop();
 }

@@ -44,6 +44,9 @@ struct peer_status {  // only a leader has them
     u64 lag = 0;  // entries behind `last`
     u64 inflight_bytes = 0;
     u8 speaks = 0;  // the newest wire of its program, which a node fills in; 0: not heard yet
+    /// True if the node that last answered at the peer's address was rejected because it has a
+    /// different data directory, for example after a disk wipe. The node fills in this field.
+    bool directory_changed = false;
 };
 
 struct status {

@@ -177,6 +177,7 @@ struct typed_host {
             "raftkit: incremental_snapshots needs a state machine with capture_delta(); see "
             "docs/guides/snapshot-stores.md");
         if (const error why = options.watcher.check_type<Machine>()) return why;
+        if (const error why = list_members(options)) return why;
         constexpr bool default_store = std::is_same_v<Store, default_component>;
         if constexpr (!std::is_same_v<Storage, default_component> &&
                       (default_store || store_wrapper<Store>)) {
@@ -187,7 +188,6 @@ struct typed_host {
         using store_type = decltype(detail::make_store(components.store, options));
         using node_type =
             node<storage_type, Transport, adapted, open_store<adapted, store_type>, Policies>;
-        list_members(options);
         auto opened = make_owned<host<node_type>>(options, machine, policies, components, setup...);
         opened->machine = &opened->node().machine();
         opened->deduplicates = keyed_machine<adapted>;

@@ -86,7 +86,7 @@ RAFTKIT_INLINE result<host_base*> open_erased(open_options& options, erased_mach
     const bool incremental = machine.incremental;
     presets::log_lines* const log = policies.log;
     open_components<> defaults;
-    list_members(options);
+    if (const error why = list_members(options)) return why;
     auto opened = make_owned<host<owning_node, erased_loop>>(options, machine, policies, defaults);
     opened->machine = object;
     opened->deduplicates = deduplicates;

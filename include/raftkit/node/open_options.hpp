@@ -53,6 +53,8 @@ struct open_options {
     const tcp_options* transport = nullptr;
     /// The callback that watch() has set, if any.
     detail::initial_watch watcher{};
+    /// Whether join() was called. If so, `addresses` never becomes a bootstrap configuration.
+    bool joins = false;
 
     /// Sets the id of this node, which must not be 0.
     open_options& self(u64 id) noexcept;
@@ -61,7 +63,8 @@ struct open_options {
     open_options& member(u64 id, std::string_view address);
     /// Makes a new node join the existing cluster with the id `cluster`, instead of bootstrapping
     /// one. status().cluster returns that id on any member. The node listens on the "host:port"
-    /// `address`, and waits until the leader adds it with replicated::add_learner().
+    /// `address`, and waits until the leader adds it with replicated::add_learner(). If `cluster`
+    /// is 0, open() fails with `invalid_option`.
     open_options& join(u64 cluster, std::string_view address);
     /// Sets `directory`.
     open_options& data_in(std::string_view path);
@@ -85,8 +88,8 @@ struct open_options {
 namespace detail {
 
 // Sets the bootstrap configuration to all `addresses` as voters, unless the options already have a
-// bootstrap configuration or name a cluster to join.
-void list_members(open_options& options);
+// bootstrap configuration or name a cluster to join. Fails if join() was given no cluster id.
+error list_members(open_options& options);
 
 struct logged_policies : default_policies {
     presets::log_lines observer{};

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/node/open_options.hpp>
 
@@ -21,6 +22,7 @@ RAFTKIT_INLINE open_options& open_options::join(u64 cluster, std::string_view ad
     node.who.cluster = cluster;
     node.bootstrap.reset();
     listen = address;
+    joins = true;
     return *this;
 }
 RAFTKIT_INLINE open_options& open_options::data_in(std::string_view path) {
@@ -30,15 +32,17 @@ RAFTKIT_INLINE open_options& open_options::data_in(std::string_view path) {
 
 namespace detail {
 
-RAFTKIT_INLINE void list_members(open_options& options) {
-    if (options.node.bootstrap || options.node.who.cluster != 0 || options.addresses.empty())
-        return;
+RAFTKIT_INLINE error list_members(open_options& options) {
+    if (options.node.bootstrap || options.node.who.cluster != 0) return {};
+    if (options.joins) return {errc::invalid_option, 0, option_errors.join_cluster};
+    if (options.addresses.empty()) return {};
     configuration all;
     for (const auto& [id, address] : options.addresses)
         all.members.push_back({id, member_role::voter, member_role::none, 0, address});
     sort_few(all.members.data(), all.members.size(),
              [](const member& a, const member& b) { return a.id < b.id; });
     options.node.bootstrap = std::move(all);
+    return {};
 }
 
 RAFTKIT_INLINE logged_policies add_log(node_id self, bool log, default_policies& rules) {

@@ -122,10 +122,19 @@ RAFTKIT_INLINE bool edit_member_call::continues(error& why) noexcept {
     return attempts.retry_if(temporary, why);
 }
 
+RAFTKIT_INLINE bool has_changed_directory(const node_status& status, node_id id) noexcept {
+    for (u32 i = 0; i < status.peer_count; ++i) {
+        if (status.peers[i].id == id) return status.peers[i].directory_changed;
+    }
+    return false;
+}
+
 RAFTKIT_INLINE error edit_member_call::edit_configuration() {
     const member* const known = next.find(id_);
     if (edit_ == member_edit::remove) {
         core::remove_member(next, id_);
+    } else if (has_changed_directory(attempts.host().status(), id_)) {
+        return {errc::invalid_change, 0, core_errors.directory_changed, id_.value};
     } else if (edit_ == member_edit::promote) {
         if (known == nullptr)
             return {errc::invalid_change, 0, membership_errors.no_such_learner, id_.value};

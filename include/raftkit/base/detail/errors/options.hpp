@@ -165,6 +165,8 @@ inline constexpr struct option_error_group : error_group {
         "unless_catching_up.in_step% must be at most behind_max%"};
     cause catching_up_patience{"unless_catching_up.patience: not negative",
         "unless_catching_up.patience% must not be negative"};
+    message join_cluster{"join: needs a cluster id", "join() was called with the cluster id 0",
+        "Pass the id that status().cluster returns on a running member"};
     message who_cluster{"who.cluster: needed without a bootstrap list",
         "the options contain neither a list of members nor a cluster id",
         "To create a cluster, list its members. To join an existing cluster, set who.cluster"};

@@ -66,8 +66,9 @@ struct basic_call : Request {
 template <class Call>
 using call_result = decltype(std::declval<Call&>().outcome(error{}, byte_span{}));
 
-// A call that passes its result to `Done`.
-template <class Call, class Done, bool DeletesItself = false>
+// A call that passes its result to `Done`. If `IsCallback` is true, the call then deletes itself.
+// Otherwise `Done` stores the result, and its wake() continues the caller, which owns the call.
+template <class Call, class Done, bool IsCallback = false>
 class running_call : Call {
 public:
     template <class... Arguments>
@@ -84,7 +85,12 @@ private:
         auto& call = static_cast<running_call&>(self);
         if (call.continues(why)) return;
         call.done_(call.outcome(why ? call.attempts.explain(why) : why, bytes));
-        if constexpr (DeletesItself) delete &call;
+        // The temporary result is destroyed by now. Its destructor may use the caller's data.
+        if constexpr (IsCallback) {
+            delete &call;
+        } else {
+            call.done_.wake();
+        }
     }
 
     Done done_;
@@ -92,8 +98,8 @@ private:
 
 template <class Result>
 struct result_waiter {
-    void operator()(Result&& arrived) noexcept {
-        value.emplace(std::move(arrived));
+    void operator()(Result&& arrived) noexcept { value.emplace(std::move(arrived)); }
+    void wake() noexcept {
         ready.store(true, std::memory_order_release);
         ready.notify_one();
     }

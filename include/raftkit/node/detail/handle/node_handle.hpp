@@ -9,11 +9,18 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Distinguishes the callback of change_members() from its `force` flag. A lambda without captures
-// converts to `true`, so even one with a wrong parameter must count as a callback.
+// Distinguishes the callback of change_members() from its `force` flag. A function pointer converts
+// to `true`, so even one with a wrong parameter must count as a callback. The same holds for a
+// lambda without captures, which unary plus turns into a function pointer.
 template <class T>
-concept is_callback = std::invocable<T&, result<void>> || !std::is_constructible_v<bool, T&> ||
-                      requires { &T::operator(); };
+concept is_callback = std::invocable<T&, result<void>> || !std::is_convertible_v<T&, bool> ||
+                      std::is_function_v<std::remove_pointer_t<decltype(+std::declval<T&>())>>;
+
+// A parameter that accepts only a bool, so that a misplaced pointer cannot force a change.
+struct exact_bool {
+    constexpr exact_bool(std::same_as<bool> auto flag) noexcept : value(flag) {}
+    bool value;
+};
 
 // The members of replicated<Machine> that do not depend on the type of the state machine.
 class node_handle {
@@ -63,15 +70,17 @@ public:
     /// address. It waits for earlier membership changes to finish.
     ///
     /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop. Fails
-    /// with `not_leader` on a follower, and with `invalid_change` if the address is malformed or
-    /// the member has another address. After `outcome_unknown`, repeat the call on the leader.
+    /// with `not_leader` on a follower, and with `invalid_change` if the address is malformed, the
+    /// member has another address, or the leader has found the member's disk wiped. After
+    /// `outcome_unknown`, repeat the call on the leader.
     result<void> add_learner(node_id id, std::string_view address, any_duration timeout);
     /// Waits until the learner `id` has caught up, and makes it a voter. The call is idempotent: it
     /// also succeeds if the node is already a voter.
     ///
     /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop. Fails
-    /// with `not_leader` on a follower, with `invalid_change` if the node is not a member, and with
-    /// `busy` if it has not caught up in time. After `outcome_unknown`, repeat the call.
+    /// with `not_leader` on a follower, with `invalid_change` if the node is not a member or the
+    /// leader has found its disk wiped, and with `busy` if it has not caught up in time. After
+    /// `outcome_unknown`, repeat the call.
     result<void> promote_learner(node_id id, any_duration timeout);
     /// Removes the voter or learner `id`, which may be this node. The call is idempotent: it also
     /// succeeds if the node is not a member.
@@ -164,16 +173,22 @@ public:
     /// Starts change_members(), and passes its result to `done`.
     template <class Done>
         requires is_callback<Done>
-    void change_members(configuration next, auto timeout, Done done, bool force = false) {
+    void change_members(configuration next, auto timeout, Done done, exact_bool force = false) {
         run_with_callback<change_members_call>(*host_, any_duration(timeout), done, std::move(next),
-                                               force);
+                                               force.value);
     }
     /// Returns an awaitable that yields the result of change_members().
     template <class Scheduler = void>
-    auto async_change_members(configuration next, any_duration timeout, bool force = false,
+    auto async_change_members(configuration next, any_duration timeout,
+                              Scheduler* resume_on = nullptr) {
+        return async_change_members(std::move(next), timeout, false, resume_on);
+    }
+    /// Returns an awaitable that yields the result of change_members() with the flag `force`.
+    template <class Scheduler = void>
+    auto async_change_members(configuration next, any_duration timeout, exact_bool force,
                               Scheduler* resume_on = nullptr) {
         return make_awaitable<change_members_call>(*host_, timeout, resume_on, std::move(next),
-                                                   force);
+                                                   force.value);
     }
     /// Starts add_learner(), and passes its result to `done`.
     template <class Done>

@@ -10,6 +10,7 @@
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/node/detail/components/transport_adapter.hpp>
 #include <raftkit/node/detail/peers/bootstrap_mismatch.hpp>
+#include <raftkit/node/detail/peers/changed_directories.hpp>
 #include <raftkit/node/detail/peers/directory_conflicts.hpp>
 #include <raftkit/node/detail/peers/expected_directories.hpp>
 #include <raftkit/node/status.hpp>
@@ -127,6 +128,7 @@ public:
 
     void on_peer_state(peer_state peer) noexcept {
         if (peer.reachable && peer.peer == mismatch_.peer) mismatch_ = {};
+        if (peer.reachable) changed_directories_.forget(peer.peer);
         if (!peer.reachable) peers_.on_disconnected(peer.peer);
         notify_(peer_changed{peer.peer, peer.reachable});
         if (state_.core) state_.core->peer_changed(peer.peer, peer.reachable);
@@ -138,6 +140,7 @@ public:
         into.members_there = mismatch_.peer_members;
         into.members_here = mismatch_.own_members;
         into.cluster_there = mismatch_.peer_cluster;
+        changed_directories_.describe(state_, into);
     }
 
 private:
@@ -193,6 +196,7 @@ private:
         if (report.other_directory && report.by_peer) on_directory_rejected(peer);
         if (report.other_directory && !report.by_peer) {
             duties_.on_other_directory(peer, report.incarnation);
+            changed_directories_.record(peer, report.incarnation);
             expected.on_rejected(peer);
         }
         notify_(report.event);
@@ -213,6 +217,7 @@ private:
     typename Types::requests& requests_;
     typename Types::notify notify_;
     bootstrap_mismatch mismatch_;
+    changed_directories changed_directories_;
 };
 
 }  // namespace detail
