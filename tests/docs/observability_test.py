@@ -105,7 +105,7 @@ def values_of(name: str, text: str) -> set[str]:
 def overview_fields() -> Iterator[str]:
     body = first_match(r"std::string overview_json\(.*?\{(.*?)\n\}", source("examples/serving/overview.cpp"))
     path: list[str] = []
-    for call, name, array in re.findall(r"""\.(open|close|add|say)\((?:"(\w+)")?(, '\[')?""", body):
+    for call, name, array in re.findall(r"""\.(open|close|add|add_string)\((?:"(\w+)")?(, '\[')?""", body):
         if call == "open":
             path.append(name + "[]" * bool(array))
         elif call == "close":
