@@ -310,6 +310,33 @@ TEST_CASE("the decoder rejects a count that exceeds the input before it allocate
     CHECK(text.capacity() == std::string().capacity());
 }
 
+TEST_CASE("the shortest encoding that limits an element's size is that of its emptiest value") {
+    const auto check_shortest = []<class T>(const T& emptiest) {
+        CHECK(detail::binary_format::encoded_size_min<T>() == binary::size(emptiest));
+    };
+    struct with_array {
+        double samples[3];
+        instant at;
+        node_id by;
+    };
+    using page = std::array<char, 100>;
+    check_shortest(with_array{});
+    check_shortest(sample::tree{});
+    check_shortest(std::tuple<page, std::optional<page>, std::string>{});
+    check_shortest(std::variant<page, std::monostate>(std::monostate{}));
+}
+
+TEST_CASE("an unordered container can be decoded with a hasher that has another key") {
+    struct keyed_hash {
+        std::size_t key = 1;
+        std::size_t operator()(u32 value) const { return value * key; }
+    };
+    const std::unordered_set<u32, keyed_hash> written({1, 2, 3}, 0, keyed_hash{77});
+    std::unordered_set<u32, keyed_hash> read;
+    CHECK(binary::decode(sample::encoded(written), read).has_value());
+    CHECK(std::set(read.begin(), read.end()) == std::set<u32>{1, 2, 3});
+}
+
 TEST_CASE("a value may have 128 nested containers, and check() finds a deeper one") {
     const std::string deepest = round_trip(chain_of(128));
     CHECK(rejection<sample::tree>(deepest) == "ok");

@@ -167,6 +167,7 @@ private:
 
     template <class T>
     bool take_container(T& all) {
+        check_container<T>();
         u64 count = 0;
         if (!take_varint(count)) return false;
         // Every element takes at least one byte.

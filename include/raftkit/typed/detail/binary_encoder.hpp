@@ -99,6 +99,7 @@ public:
         } else if constexpr (is_fixed_array<T>) {
             put_elements(value);
         } else if constexpr (sequence<T> || associative<T>) {
+            check_container<T>();
             if (++depth_ > depth_max) too_deep_ = true;
             put_elements(value);
             --depth_;

@@ -2,6 +2,7 @@
 // Classifies the types that typed::binary can serialize. Containers and the types of <chrono> are
 // recognized by their members, so that their headers need not be included.
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <optional>
@@ -24,6 +25,9 @@ __extension__ using u128 = unsigned __int128;
 /// The limit on nested containers. A type can contain itself only through a container, so this
 /// also bounds the decoder's recursion.
 inline constexpr u32 depth_max = 128;
+
+/// The limit on the size of a container's element in memory, divided by its shortest encoding.
+inline constexpr std::size_t expansion_max = 1024;
 
 template <class T, class... Each>
 concept among = (std::is_same_v<T, Each> || ...);
@@ -144,6 +148,59 @@ constexpr bool contains_char() noexcept {
 /// stored in the order of their bytes.
 template <class T>
 concept sorted_by_bytes = unordered<T> || (associative<T> && contains_char<typename T::key_type>());
+
+/// Returns a lower bound on the number of bytes that encode a T.
+template <class T>
+constexpr std::size_t encoded_size_min() noexcept {
+    if constexpr (added_in<T> != 0) {
+        return 0;
+    } else if constexpr (among<T, duration, instant> || is_instance<T, ordinal>) {
+        return 1;
+    } else if constexpr (std::is_bounded_array_v<T>) {
+        return 1 + std::extent_v<T> * encoded_size_min<std::remove_extent_t<T>>();
+    } else if constexpr (is_fixed_array<T>) {
+        return 1 + std::tuple_size_v<T> * encoded_size_min<typename T::value_type>();
+    } else if constexpr (is_instance<T, std::variant>) {
+        return []<class... Each>(std::variant<Each...>*) {
+            return 1 + std::min({encoded_size_min<Each>()...});
+        }(static_cast<T*>(nullptr));
+    } else if constexpr (tuple<T> || is_instance<T, type_list>) {
+        return []<template <class...> class List, class... Each>(List<Each...>*) {
+            return (std::size_t{1} + ... + encoded_size_min<std::remove_const_t<Each>>());
+        }(static_cast<T*>(nullptr));
+    } else if constexpr (plain_struct<T>) {
+        return encoded_size_min<field_types<T>>();
+    } else {
+        return std::is_floating_point_v<T> ? sizeof(T) : 1;
+    }
+}
+
+/// Fails to compile if the decoder could not rebuild the container T, or if a short input could
+/// make it allocate too much memory.
+template <class T>
+void check_container() noexcept {
+    using element = typename T::value_type;
+    // The entry of a map is a pair, but is stored without the number of fields.
+    static_assert(
+        sizeof(element) <= expansion_max * (encoded_size_min<element>() - (map<T> ? 1 : 0)),
+        "raftkit: typed::binary needs a container's element to be at most 1024 times as "
+        "large as its shortest encoding; replace the large array or struct inside its "
+        "optional, variant or typed::added with a std::vector");
+    if constexpr (unordered<T>) {
+        static_assert(std::is_empty_v<typename T::key_equal>,
+                      "raftkit: typed::binary needs a key_equal without state, because it does not "
+                      "store that state");
+        // A hasher may hold a key, because the bytes do not depend on the hashes.
+        static_assert(std::is_empty_v<typename T::hasher> ||
+                          !std::is_constructible_v<bool, typename T::hasher>,
+                      "raftkit: typed::binary needs a hasher that works when default-constructed, "
+                      "unlike a function pointer or a std::function");
+    } else if constexpr (associative<T>) {
+        static_assert(std::is_empty_v<typename T::key_compare>,
+                      "raftkit: typed::binary needs a comparator without state, because it does "
+                      "not store that state");
+    }
+}
 
 /// Fails to compile, with one message for each unsupported type.
 template <class T>
