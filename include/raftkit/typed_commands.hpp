@@ -39,6 +39,8 @@ class serialized_snapshots : public schema_of<Machine> {
 public:
     static constexpr u32 commands = commands_of<Machine>;
     static constexpr bool needs_time = timed_machine<Machine>;
+    /// True if equal states give equal bytes, so that a simulation can compare snapshots exactly.
+    static constexpr bool has_canonical_snapshots = std::is_same_v<serializer, typed::binary>;
 
     serialized_snapshots() = default;
     explicit serialized_snapshots(Machine machine) : machine_(std::move(machine)) {}

@@ -27,6 +27,7 @@ enum class lease_bug : u8 {
     global_in_on_due,
     cached_deadline,
     keeps_expired,
+    swaps_fields,
     inert
 };
 
@@ -85,7 +86,10 @@ struct leases {
         if (bug == lease_bug::global_in_on_due) now.expired = global += 7;
     }
     state snapshot() const { return now; }
-    void restore(state&& saved) { now = std::move(saved); }
+    void restore(state&& saved) {
+        now = std::move(saved);
+        if (bug == lease_bug::swaps_fields) std::swap(now.expired, now.weight);
+    }
 
     lease_bug bug = lease_bug::none;
     state now{};
@@ -101,7 +105,7 @@ std::variant<acquire, release, release_all> lease_command(prng& random) {
     return made;
 }
 
-// Optionally never announces this node's features, so that the cluster cannot agree on any.
+// Optionally does not announce this node's features, so that the cluster cannot agree on any.
 struct announcing_transport : inproc_transport {
     void announce_program(const core::about& self) noexcept {
         inproc_transport::announce_program(announces ? self : core::about{});
@@ -109,15 +113,18 @@ struct announcing_transport : inproc_transport {
     bool announces = true;
 };
 
+// The first `silent_starts` processes do not announce their features.
 template <class Machine = leases, class Workload, class... More>
-simulation_report simulate_leases(lease_bug bug, Workload workload, bool announces = true,
+simulation_report simulate_leases(lease_bug bug, Workload workload, u32 silent_starts = 0,
                                   More... more) {
     inproc_hub hub;
+    u32 starts = 0;
+    simulation_options options{.faults = 8, .print = false, .wait_for_clock = false};
+    options.node.level_after = seconds(1);
     return testing::simulation<Machine>(
-        1, workload, more...,
-        simulation_options{.faults = 8, .print = false, .wait_for_clock = false},
-        use::machine([bug] { return leases{bug}; }), use::transport([&] {
-            return announcing_transport{inproc_transport(hub), announces};
+        1, workload, more..., options, use::machine([bug] { return leases{bug}; }),
+        use::transport([&] {
+            return announcing_transport{inproc_transport(hub), ++starts > silent_starts};
         }));
 }
 
@@ -144,7 +151,7 @@ struct checked_clock {
 
 TEST_CASE("a typed state machine with timers passes, and receives commands of every version") {
     leases::state seen;
-    const simulation_report report = simulate_leases(lease_bug::none, lease_command, true,
+    const simulation_report report = simulate_leases(lease_bug::none, lease_command, 0,
                                                      use::invariant("seen", [&](const leases& of) {
                                                          seen = of.now;
                                                          return true;
@@ -170,7 +177,7 @@ TEST_CASE("a report shows typed commands, replies and states as text") {
                   {"The replies to command acquire{\"a\", 1.5s, 2} (entry "});
     const auto no_token =
         use::invariant("none", [](const leases& of) { return of.now.token == 0; });
-    expect_report(simulate_leases(lease_bug::none, one_command, true, no_token), false,
+    expect_report(simulate_leases(lease_bug::none, one_command, 0, no_token), false,
                   {R"(State: "{{{"a", )", "s}}, 1, 0, 2, 0}\""});
 
     using testing::simulated::typed_text;
@@ -198,18 +205,47 @@ TEST_CASE("bugs in timers are detected") {
     expect_report(simulate_leases(lease_bug::inert, acquire_only), false, {"had no effect"});
     const auto none_expired =
         use::invariant("none expired", [](const leases& of) { return of.now.expired == 0; });
-    expect_report(simulate_leases(lease_bug::none, lease_command, true, none_expired), false,
+    expect_report(simulate_leases(lease_bug::none, lease_command, 0, none_expired), false,
                   {"\"none expired\" does not hold", "after on_due()"});
 }
 
 TEST_CASE("the report says if timers or command versions could not be checked") {
-    expect_report(simulate_leases(lease_bug::none, lease_command, false), true,
+    expect_report(simulate_leases(lease_bug::none, lease_command, ~u32{0}), true,
                   {"Not checked: timers", "Not checked: commands of a version above 0"});
     expect_report(simulate_leases(lease_bug::none,
                                   [](prng&) {
                                       return acquire{"a", 24h};
                                   }),
                   true, {"Not checked: on_due()"});
+}
+
+TEST_CASE("the report says if the fixed steps for timers were skipped") {
+    // The fixed steps that precede those for timers start eight processes.
+    const simulation_report late = simulate_leases(lease_bug::none, lease_command, 8);
+    expect_report(late, true, {"Not checked: timers with idle clients and across a failover"});
+    CHECK(late.timers_fired > 0);
+    expect_report(simulate_leases(lease_bug::none, [](prng&) { return release_all{}; }), true,
+                  {"Not checked: timers with idle clients, because the workload",
+                   "Not checked: timers across a failover, because the workload"});
+}
+
+TEST_CASE("a restore() that swaps two fields of a typed state is detected") {
+    // Only the first command changes either field, so no later command can reveal the swap.
+    const auto same_lease = [](prng&) { return acquire{"a", 24h, 5}; };
+    expect_report(simulate_leases(lease_bug::swaps_fields, same_lease), false,
+                  {"The states after", "restored the snapshot"});
+}
+
+TEST_CASE("a failover may lose the time without a leader plus election_timeout_max") {
+    for (const duration excess : {duration{}, microseconds(1)}) {
+        checked_clock clock;
+        clock.add(1, seconds(10), seconds(0));
+        const duration killed = seconds(10) + clock.in.options.node.election_timeout_max + excess;
+        clock.in.clock.on_leader_killed(instant{} + killed);
+        clock.add(2, killed + seconds(3), seconds(0));
+        const bool ok = excess == duration{};
+        expect_report(clock.in.log.report(), ok, {ok ? "" : "the 3.000000 s without a leader"});
+    }
 }
 
 TEST_CASE("the replicated clock is compared with real time") {

@@ -32,6 +32,11 @@ public:
     void on_leader_polled(log_id last, instant now) {
         appended_.try_emplace({last.term, last.index}, now);
     }
+    /// Records that the leader was killed at the time `now`, while a timer was pending and there
+    /// was no other fault. The time lost is then checked at the next leader's first clock entry.
+    void on_leader_killed(instant now) noexcept {
+        if (lag_in_term_) failover_ = {now, *lag_in_term_};
+    }
     /// Checks the timers after a command or a clock entry that any node has applied at the time
     /// `now`. Only the first node to apply the entry `at` is checked.
     void on_applied(log_id at, const raftkit::detail::timer_state& timers, instant now);
@@ -40,6 +45,13 @@ private:
     static constexpr duration resolution = milliseconds(1);
     static constexpr u32 repeats_max = 1000;
 
+    struct failover {
+        instant killed_at;
+        duration lag_before;
+    };
+
+    static std::string text(duration length) { return seconds_text(instant{} + length, 6); }
+    void check_failover(log_id at, const failover& last);
     void check_pace(log_id at, instant clock, instant appended);
     void fail(log_id at, const std::string& what) {
         log_->fail("At entry " + words(at.index) + ", " + what + ".",
@@ -56,6 +68,7 @@ private:
     // may change it by more than `resolution`.
     std::optional<duration> lag_max_;
     std::optional<duration> lag_in_term_;  // at the first clock entry of the term `latest_at_.term`
+    std::optional<failover> failover_;
     instant next_entry_by_ = never;
     u32 repeats_ = 0;  // the number of consecutive calls of on_due() that kept the same deadline
 };
@@ -84,7 +97,10 @@ inline void clock_checker::on_applied(log_id at, const raftkit::detail::timer_st
     const auto found = appended_.lower_bound({at.term, at.index});
     if (found != appended_.end() && found->first.first == at.term) {
         const instant appended = found->second;
-        if (timers.clock_at == at && !lag_in_term_) lag_in_term_ = appended - timers.now;
+        if (timers.clock_at == at && !lag_in_term_) {
+            lag_in_term_ = appended - timers.now;
+            if (const auto last = std::exchange(failover_, std::nullopt)) check_failover(at, *last);
+        }
         check_pace(at, timers.now, appended);
         // A distant deadline does not excuse a long pause, because a failover would lose that time.
         const duration wait =
@@ -99,9 +115,17 @@ inline void clock_checker::on_applied(log_id at, const raftkit::detail::timer_st
     if (timers.clock_at == at) latest_.clock_at = at;
 }
 
+// Requires: `at` is the clock entry that has set `lag_in_term_`.
+inline void clock_checker::check_failover(log_id at, const failover& last) {
+    const instant elected_at = appended_.lower_bound({at.term, index_t{}})->second;
+    const duration leaderless = elected_at - last.killed_at, lost = *lag_in_term_ - last.lag_before;
+    if (lost <= leaderless + options_->election_timeout_max) return;
+    fail(at, "the replicated clock has lost " + text(lost) + " in a failover, which exceeds the " +
+                 text(leaderless) + " without a leader by more than election_timeout_max");
+}
+
 inline void clock_checker::check_pace(log_id at, instant clock, instant appended) {
     const duration lag = appended - clock;
-    const auto text = [](duration length) { return seconds_text(instant{} + length, 6); };
     if (lag_max_ && lag < *lag_max_ - resolution)
         fail(at, "the replicated clock has gained " + text(*lag_max_ - lag) + " on real time");
     if (lag_in_term_ && lag > *lag_in_term_ + resolution) {

@@ -233,7 +233,7 @@ inline void history::state(const lineage& who, index_t at, state_sample now) {
              std::to_string(now.size) + " bytes";
         hint +=
             "\n  Note: If equal states can produce different snapshots (for example, because of "
-            "padding or compression), add digest() or use::view.";
+            "padding, compression or the order of a hash table), add digest() or use::view.";
     }
     const std::size_t offset = first_difference(first->value.shown, now.shown);
     log_->fail("The states after " + entry_name(at) + " differ (compared using " + by + "):" +

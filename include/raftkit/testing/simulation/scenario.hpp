@@ -47,6 +47,7 @@ private:
     void cut_all_power();
     void jump_wall_clocks();
     void let_timers_fire();
+    void kill_leader_with_pending_timer();
     bool start_timer();
     void wait_for_clock_entry();
     void report_skipped_checks();
@@ -122,7 +123,14 @@ void scenario<Node>::play() {
     }
     cut_all_power();
     if (shared_.jumps_wall_clocks) jump_wall_clocks();
-    if (shared_.clock.started()) let_timers_fire();
+    if (shared_.clock.started()) {
+        let_timers_fire();
+        kill_leader_with_pending_timer();
+    } else if (shared_.has_timers) {
+        shared_.log.not_checked(
+            "timers with idle clients and across a failover, because the cluster had not enabled "
+            "timers before those steps");
+    }
     if (shared_.changes_membership) change_membership();
     inject_random_faults();
     report_skipped_checks();
@@ -274,17 +282,34 @@ void scenario<Node>::let_timers_fire() {
     shared_.log.step("let timers fire while the clients are idle");
     shared_.clock.expects_punctuality = true;
     for (const i64 years : {0, 1, -1}) {
-        if (!start_timer()) break;
+        if (!start_timer()) {
+            shared_.log.not_checked(
+                "timers with idle clients, because the workload set no timer in time");
+            break;
+        }
         if (shared_.jumps_wall_clocks) pick_member(true).set_wall_clock_error(years);
         const instant end = shared_.time.now() + election_timeout();
         while (shared_.log.ok() && shared_.clock.latest().due != never && shared_.time.now() < end)
             wait_for_clock_entry();
     }
     shared_.clock.expects_punctuality = false;
+}
+
+template <class Node>
+void scenario<Node>::kill_leader_with_pending_timer() {
     shared_.log.step("kill the leader while a timer is pending");
+    // Stay idle for longer than a failover may lose, unless all timers fire before then.
+    if (start_timer()) {
+        run_until(drawn(shared_.dice, election_timeout(), election_timeout() * 2),
+                  [&] { return shared_.clock.latest().due == never; });
+    }
     if (start_timer()) {
         pick_member(true).kill();
+        shared_.clock.on_leader_killed(shared_.time.now());
         for (int entries = 0; entries < 3; ++entries) wait_for_clock_entry();
+    } else {
+        shared_.log.not_checked(
+            "timers across a failover, because the workload set no timer in time");
     }
     clients_paused_ = false;
     recover_cluster();

@@ -90,6 +90,11 @@ template <class Machine>
 concept has_readable_values =
     raftkit::detail::typed_machine<Machine> && !requires { typename Machine::serializer; };
 
+/// Holds for a typed state machine whose snapshots are written by typed::binary.
+template <class Machine>
+concept has_canonical_snapshots = raftkit::detail::typed_machine<Machine> &&
+                                  raftkit::detail::typed_adapter<Machine>::has_canonical_snapshots;
+
 /// Returns the encoded `command` as text, or else the encoded `reply` to it if that is not null.
 /// Returns an empty string if the bytes cannot be shown as a typed value.
 template <class Machine>

@@ -309,6 +309,7 @@ std::optional<state_sample> watched_machine<Machine>::sample_state() {
             if (!as_text(each).starts_with("\x89raftkit clock")) bytes += as_text(each);
         }
         state_sample sample(state_sample::kind::snapshot, bytes);
+        if constexpr (has_canonical_snapshots<application>) sample.hash = sample.exact_hash;
         if constexpr (has_readable_values<application> &&
                       requires(const application& of) { of.snapshot(); }) {
             const application& typed = user_machine();
