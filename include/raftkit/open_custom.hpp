@@ -1,8 +1,8 @@
 #pragma once
 // open() with incremental snapshots, a custom Storage or a custom SnapshotStore:
 //
-//   auto node = open<word_set>(options.with(incremental_snapshots{}));
-//   auto node = open<words>(options.with(my_storage(database), my_store(bucket)));
+//   auto first = open<word_set>(options.with(incremental_snapshots{}));
+//   auto second = open<words>(options.with(my_storage(), my_store()));
 //
 // The translation unit that makes such a call compiles the whole node, even in precompiled mode. In
 // header-only mode, only incremental_snapshots needs this header.

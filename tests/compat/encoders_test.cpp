@@ -33,7 +33,8 @@ enum format_at_level_1 {
     same_after_shutdown,  // the same bytes as 0.1 after a clean shutdown
     depends_on_peer,  // the same bytes as 0.1, unless the peer announced a newer protocol version
     never_written,
-    no_format,  // the bytes are never stored or sent in this form
+    no_format,         // the bytes are never stored or sent in this form
+    application_data,  // raftkit stores and sends the bytes as opaque data at every level
 };
 
 struct encoder_row {
@@ -45,6 +46,7 @@ struct encoder_row {
 
 constexpr encoder_row encoder_rows[] = {
     {"adapters/detail/s3_checksum.hpp", 1, no_format, "the padding of a hash"},
+    {"adapters/protobuf.hpp", 2, application_data, "the application's commands, replies and state"},
     {"adapters/zstd_codec.hpp", 1, same_as_0_1, "a compressed chunk"},
     {"base/bytes.hpp", 15, no_format, "the tools of all others"},
     {"base/checksum.hpp", 3, same_as_0_1, "a digest, as two numbers"},
@@ -65,6 +67,7 @@ constexpr encoder_row encoder_rows[] = {
     {"policy/codec/identity.hpp", 1, same_as_0_1, "a chunk as it is"},
     {"policy/codec/sealed.hpp", 7, same_as_0_1, "an encrypted chunk, bound to its place"},
     {"policy/codec/zero_runs.hpp", 6, same_as_0_1, "a chunk without its zeros"},
+    {"port/detail/clock_entry.hpp", 3, never_written, "clock entries need a trait of level 2"},
     {"port/request_key.hpp", 5, never_written,
      "commands get a frame behind a list with that trait, of level 2"},
     {"session/table.hpp", 3, never_written, "declares that of the table of keys"},
@@ -92,11 +95,16 @@ constexpr encoder_row encoder_rows[] = {
     {"storage/wal/jobs.hpp", 1, same_as_0_1, "a base or a reset, with a list of version 1"},
     {"storage/wal/segment.hpp", 8, same_after_shutdown,
      "headers of version 1; a crash may leave a placeholder, which the first release refuses"},
+    {"timers.hpp", 2, never_written, "snapshots have a clock only after a clock entry"},
     {"transport/wire.hpp", 4, same_as_0_1, "declares those of wire 1"},
     {"transport/wire/encode.hpp", 25, same_as_0_1,
      "wire 1, which wire_test.cpp compares byte by byte"},
     {"transport/wire/notes.hpp", 5, depends_on_peer,
      "the marker is a frame of wire 1; notes go to who has sent one"},
+    {"typed/binary.hpp", 1, application_data, "the application's commands, replies and state"},
+    {"typed/detail/binary_encoder.hpp", 23, application_data,
+     "the application's commands, replies and state"},
+    {"typed_commands.hpp", 2, application_data, "the id in the application's commands"},
 };
 
 // Counts the calls that serialize numbers, and the declarations of functions named encode*.

@@ -11,6 +11,7 @@
 #include <raftkit/io/child.hpp>
 #include <raftkit/node/witness.hpp>
 #include <raftkit/open.hpp>
+#include <raftkit/open_custom.hpp>
 #include <raftkit/parts.hpp>
 #include <raftkit/policy/codec/chain.hpp>
 #include <raftkit/policy/codec/sealed.hpp>
@@ -26,6 +27,7 @@
 #include <raftkit/raftkit.hpp>
 #include <raftkit/snapshot/capture/copy.hpp>
 #include <raftkit/snapshot/capture/fork.hpp>
+#include <raftkit/snapshot/capture/map_image.hpp>
 #include <raftkit/snapshot/capture/merge_log.hpp>
 #include <raftkit/snapshot/store/coded.hpp>
 #include <raftkit/snapshot/store/discard.hpp>
@@ -33,6 +35,7 @@
 #include <raftkit/snapshot/store/metered.hpp>
 #include <raftkit/snapshot/store/object.hpp>
 #include <raftkit/snapshot/store/throttled.hpp>
+#include <raftkit/storage/memory_storage.hpp>
 #include <raftkit/storage/wal/wal.hpp>
 #include <raftkit/testing/conform/codec.hpp>
 #include <raftkit/testing/conform/executor.hpp>
@@ -110,6 +113,17 @@ void lends(const open_options& options, std::string text) {
 
 void opens() {
 #include <example/include/raftkit/node/open_options.hpp>
+}
+
+struct word_set {
+    void apply(const command&, reply_sink&);
+    result<persistent_map_image> capture() const;
+    result<persistent_map_image> capture_delta(const persistent_map_image& since) const;
+    result<persistent_map_restore> restore(const snapshot_meta&);
+};
+void opens_custom_components(const open_options& options, memory_storage (&my_storage)(),
+                             memory_snapshots (&my_store)()) {
+#include <example/include/raftkit/open_custom.hpp>
 }
 
 void overrides() {

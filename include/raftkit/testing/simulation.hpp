@@ -1,7 +1,7 @@
 #pragma once
 // Tests your state machine, and any custom policies and components, under power cuts, partitions,
-// restarts, snapshots, membership changes and clock jumps. It runs real nodes on simulated disks and a simulated
-// network, in virtual time and on one thread. The same seed produces the same run.
+// restarts, snapshots, membership changes and clock jumps. It runs real nodes on simulated disks
+// and a simulated network, in virtual time and on one thread. The same seed produces the same run.
 // docs/guides/testing.md has a complete program and lists the checks.
 
 #include <atomic>

@@ -13,6 +13,7 @@
 #include <raftkit/snapshot/capture/map_image.hpp>
 #include <raftkit/testing/conform/state_machine.hpp>
 #include <raftkit/testing/machine/register_map.hpp>
+#include <raftkit/timers.hpp>
 
 #include <support/conform_checks.hpp>
 #include <support/crooked_machine.hpp>
@@ -202,6 +203,28 @@ TEST_CASE("the machine of the simulator conforms") {
 TEST_CASE("a machine inside exactly_once conforms") {
     struct places : register_places {
         any_member::exactly_once<testing::register_map> fresh() { return {}; }
+    };
+    conform::check_state_machine(places{}, each_check);
+}
+TEST_CASE("a state machine with timers conforms once its snapshots have a clock section") {
+    struct timed_registers : testing::register_map {
+        static instant next_due() { return never; }
+        static void on_due(const command&) {}
+    };
+    using adapted = timers::adapter<timed_registers>;
+    static_assert(
+        std::is_same_v<image_of<adapted>, detail::image_with_section<detail::clock_section,
+                                                                     image_of<timed_registers>>>);
+    struct places : register_places {
+        static adapted fresh() {
+            std::byte body[detail::clock_entry::bytes];
+            detail::clock_entry{seconds(1), {}}.encode(body);
+            entry_view entry;
+            entry.body = body;
+            adapted started;
+            REQUIRE_FALSE(started.on_clock(entry));
+            return started;
+        }
     };
     conform::check_state_machine(places{}, each_check);
 }

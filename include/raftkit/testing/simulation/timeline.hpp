@@ -56,7 +56,8 @@ overflow:auto;background:#fdeeee;border-left:4px solid #c00}
 .lane{position:relative;height:62px;border-top:1px solid #ccc}.lane.steps{height:26px}
 .lane>b{position:absolute;left:-64px;top:calc(50% - 10px);font-size:14px}.failed>b{color:#c00}
 .chart i{position:absolute;overflow:hidden;white-space:nowrap;text-overflow:ellipsis;min-width:2px}
-i{font-style:normal;text-indent:3px}.chart u{position:absolute;z-index:1;width:14px;margin-left:-7px}
+i{font-style:normal;text-indent:3px}
+.chart u{position:absolute;z-index:1;width:14px;margin-left:-7px}
 u{text-decoration:none;text-align:center;line-height:14px}
 .row0{top:3px}.row1{top:16px}.row0,.row1{height:20px;line-height:20px;box-shadow:-1px 0 #fff}
 .row2{top:37px;height:5px}.row3{top:43px;height:4px}.row4{top:1px}.row5,.row6{top:47px}
