@@ -1,6 +1,6 @@
 #pragma once
-// Replicated timers. A state machine of any kind gets them by including this header and declaring
-// two functions:
+// Replicated timers. To use them, include this header and declare two functions in a state machine
+// that is not durable:
 //
 //   raftkit::instant next_due() const;           // The next deadline, or raftkit::never.
 //   void on_due(const raftkit::command& entry);  // Called when entry.now has reached it.

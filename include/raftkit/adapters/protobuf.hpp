@@ -1,5 +1,5 @@
 #pragma once
-// A serializer of typed commands over Protocol Buffers 3.21: link `-lprotobuf`.
+// A serializer of typed commands that uses Protocol Buffers 3.21. Link with `-lprotobuf`.
 //
 // A state machine selects it by declaring the alias `serializer` as typed::protobuf.
 // docs/reference/serialization.md has the rules for changing a message.
@@ -76,7 +76,7 @@ public:
 
     /// Fails if `value` cannot be encoded and then decoded again: with `too_large` if a message
     /// takes 2 GiB or more, and otherwise as decode() or binary::check() does. For a message, this
-    /// function performs both steps.
+    /// function actually encodes and decodes the value.
     template <class T>
     static result<void> check(const T& value) {
         if constexpr (is_message<T>) {

@@ -53,7 +53,8 @@ auto make_store(Store& chosen, const open_options& options) {
     }
 }
 
-// The write-ahead log normally creates the directory that also holds the default snapshot store.
+// Creates the data directory for the default snapshot store. Without a custom Storage, the
+// write-ahead log creates that directory.
 template <class Files>
 error create_data_directory(Files files, const std::string& path) {
     if (path.empty()) return {errc::invalid_option, 0, option_errors.directory};

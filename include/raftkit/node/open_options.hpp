@@ -138,7 +138,8 @@ concept store_wrapper = requires { requires T::wraps_default_store; };
 
 enum class component_kind : u8 { none, storage, store };
 
-// One typical member identifies a component, so that the node can name the members that it lacks.
+// A single characteristic member is enough to classify a component, so that an incomplete component
+// still gets a compiler error that names its missing members.
 template <class T>
 constexpr component_kind component_kind_of() noexcept {
     if (policy_kinds<T>() != 0) return component_kind::none;

@@ -8,10 +8,10 @@
 // manager also calls advance() no later than deadline(), and stepped() after each step of a job for
 // which owns() is true.
 //
-// An order is an effect on a job, the store, the state machine, the core or a client that many of a
-// controller's inputs can cause. snapshot_manager::execute_order() dispatches each order to the
-// function that handles it. The result of one particular call is not an order: the caller reads it
-// from the return value or from the controller's phase.
+// An order is an effect on a job, the store, the state machine, the core or a client. An effect is
+// an order if many of a controller's inputs can cause it. snapshot_manager::execute_order()
+// dispatches each order to the function that handles it. The result of one particular call is not
+// an order: the caller reads it from the return value or from the controller's phase.
 
 #include <algorithm>
 #include <optional>

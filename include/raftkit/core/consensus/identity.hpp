@@ -414,10 +414,11 @@ inline void basic_consensus<Unused>::forget_removed() noexcept {
     if (gone != 0) book_changed();
 }
 
-// Unbinds each added learner whose data directory the configuration does not name yet. Call it when
-// the configuration comes from the disk or from a snapshot. The peer book may then still hold an
-// earlier directory with that id: the book is written after the entry that adds the learner, and a
-// snapshot can skip a removal. A leader would name that directory, and reject the learner forever.
+// Forgets the recorded data directory of each added learner for which the configuration names none
+// yet. Call it when the configuration comes from the disk or from a snapshot. `book_` may then
+// still hold the directory of an earlier member with the same id, because it is written after the
+// entry that adds the learner, and because a snapshot can skip a removal. A leader would put that
+// old directory into the configuration, and then reject the learner forever.
 template <class Unused>
 inline void basic_consensus<Unused>::forget_unnamed_learners() noexcept {
     const configuration& now = members_.latest();

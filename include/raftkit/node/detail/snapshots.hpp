@@ -60,7 +60,8 @@ public:
         installer.restore_at_startup(snapshot);
         execute_actions();
     }
-    /// Clears the startup failure and quarantines the corrupt snapshot. A leader must send another.
+    /// Clears the startup failure and quarantines the corrupt snapshot. The node then needs a
+    /// snapshot from the leader.
     void abandon_startup_restore() {
         installer.abandon_startup_restore();
         execute_actions();

@@ -20,7 +20,7 @@ public:
     clock_checker(journal& log, const node_options& options) noexcept
         : log_(&log), options_(&options) {}
 
-    /// Set it while there is no fault, so that late clock entries count as failures.
+    /// Whether a late clock entry counts as a failure. Set it only while no fault is active.
     bool expects_punctuality = false;
 
     /// Returns the clock and the deadline as of the last entry that any node has applied.
@@ -102,7 +102,8 @@ inline void clock_checker::on_applied(log_id at, const raftkit::detail::timer_st
             if (const auto last = std::exchange(failover_, std::nullopt)) check_failover(at, *last);
         }
         check_pace(at, timers.now, appended);
-        // A distant deadline does not excuse a long pause, because a failover would lose that time.
+        // Clock entries must be regular even if the deadline is distant, because a failover loses
+        // the time since the last one.
         const duration wait =
             std::min(std::max(timers.due, timers.now) - timers.now, options_->election_timeout_max);
         next_entry_by_ = expects_punctuality && timers.due != never

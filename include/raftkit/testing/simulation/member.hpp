@@ -61,7 +61,7 @@ public:
     void shut_down();
     /// Kills the node and erases its disk. Returns the earliest time at which it can start again.
     instant wipe();
-    /// Sets the wall clock `years` ahead of the true time. The error persists across restarts.
+    /// Sets the wall clock `years` ahead of the true time. The offset persists across restarts.
     void set_wall_clock_error(i64 years);
     // Handles a crash, failure or shutdown of the node. Call it after every step of the scheduler.
     void check_after_step();

@@ -192,7 +192,8 @@ void scenario<Node>::send_commands() {
     }
     if (shared_.sends_retries && shared_.log.counts.commands < commands_limit_)
         send_idempotent_requests();
-    // Reads get their own instants, so that some begin just after the leader applied a command.
+    // Reads start after a random delay, so that some begin just after the leader has applied a
+    // command.
     shared_.time.after(drawn(shared_.dice, {}, shared_.options.node.heartbeat_interval / 10), 0,
                        [this] {
                            if (!clients_paused_) pick_any_member().read();
@@ -298,7 +299,8 @@ void scenario<Node>::let_timers_fire() {
 template <class Node>
 void scenario<Node>::kill_leader_with_pending_timer() {
     shared_.log.step("kill the leader while a timer is pending");
-    // Stay idle for longer than a failover may lose, unless all timers fire before then.
+    // Pause the clients for longer than the time that the clock may lose in a failover, or until
+    // all timers have fired.
     if (start_timer()) {
         run_until(drawn(shared_.dice, election_timeout(), election_timeout() * 2),
                   [&] { return shared_.clock.latest().due == never; });

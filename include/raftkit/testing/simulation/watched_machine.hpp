@@ -305,7 +305,8 @@ std::optional<state_sample> watched_machine<Machine>::sample_state() {
         if (!sections) return std::nullopt;
         std::string bytes;
         for (const conform::byte_string& each : *sections) {
-            // The clock is compared separately. It would hide a workload that has no effect.
+            // Omit the clock section, which is compared separately. It always changes, so it would
+            // hide a workload that has no effect on the state.
             if (!as_text(each).starts_with("\x89raftkit clock")) bytes += as_text(each);
         }
         state_sample sample(state_sample::kind::snapshot, bytes);

@@ -25,7 +25,7 @@ auto canonical_bits(Float value) noexcept {
     return is_nan ? infinity | infinity >> 1 : bits;
 }
 
-/// Compares two encodings of the same type, of which neither can be a proper prefix of the other.
+/// Compares two encodings of the same type. Neither can be a proper prefix of the other.
 inline int compare_encodings(byte_span a, byte_span b) noexcept {
     return std::memcmp(a.data(), b.data(), a.size() < b.size() ? a.size() : b.size());
 }

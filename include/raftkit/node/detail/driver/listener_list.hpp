@@ -4,7 +4,8 @@
 //
 // Invariants: a watch receives increasing indexes, and every index is either reported as an entry
 // or covered by a call of `on_skipped`. Each leadership listener receives gains and losses
-// alternately, starting with a gain. Event loop only, which is also where open() applies entries.
+// alternately, starting with a gain. Event loop only. A node that open() started also applies its
+// entries on that thread.
 
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/core/record.hpp>
@@ -19,7 +20,7 @@ struct listener : operation {
     void (*on_entry)(listener&, const entry_view&, byte_span reply, bool replay) noexcept = nullptr;
     void (*on_skipped)(listener&, index_t first, index_t last, bool replay) noexcept = nullptr;
     void (*on_leadership)(listener&, bool gained, term_t) noexcept = nullptr;
-    index_t seen;  // The last index that a watch has been told about.
+    index_t seen;  // The last index that was reported to a watch.
 };
 
 class listener_list {
@@ -58,7 +59,7 @@ public:
             if (each->on_entry != nullptr) each->on_entry(*each, entry, reply, replay);
         }
     }
-    /// Notifies each watch that has missed entries that the state now includes all up to `applied`.
+    /// Calls `on_skipped` for each watch that has not seen all entries up to `applied`.
     void report_state(index_t applied) noexcept {
         for (listener* each : all_) {
             if (each->on_skipped == nullptr || each->seen >= applied) continue;

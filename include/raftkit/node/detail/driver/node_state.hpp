@@ -29,7 +29,8 @@ struct node_state {
     node_id leader() const noexcept { return core ? core->leader() : node_id{}; }
     bool leads() const noexcept { return core && core->leads(); }
     /// Returns true if a leader is known. If this node leads but is a witness, the result is false,
-    /// because the node is about to transfer leadership. It is also false while `awaits_agreement`.
+    /// because the node is about to transfer leadership. The result is also false on a leader while
+    /// `awaits_agreement` is set.
     bool knows_leader() const noexcept {
         return leads() ? !is_witness && !awaits_agreement : bool(leader());
     }
@@ -83,7 +84,7 @@ struct node_state {
 
     u32 agreed_commands = 0;  // The command version of the last committed configuration.
     // True while a new leader may be about to enable its typed commands or its timers. Requests
-    // wait for that, instead of failing or seeing a stopped clock. level_keeper sets it.
+    // wait meanwhile, instead of failing or seeing a stopped clock. level_keeper sets this flag.
     bool awaits_agreement = false;
     timer_state timer;  // As of the applier's last completed step.
     appended_clock last_clock;

@@ -1,7 +1,7 @@
 #pragma once
 // Runs a call of the handle in its blocking, callback or awaitable form. A call (calls.hpp) is an
 // operation that knows when to retry and how to build its result. All of that happens on the event
-// loop, so the three forms have the same results, and differ only in who receives them.
+// loop, so the three forms have the same results, and differ only in how they deliver them.
 //
 //   start ─▶ mailbox ─▶ finish ─▶ Call::continues? ─▶ Call::outcome ─▶ waiter, callback, coroutine
 //               ▲                       │ yes
@@ -56,7 +56,7 @@ template <class Request>
 struct basic_call : Request {
     explicit basic_call(operation::kind first) noexcept : attempts(first) {}
 
-    // Runs after each attempt, and may change its error. Returns true if the call goes on.
+    // Runs after each attempt, and may change its error. Returns true if the call is not complete.
     static bool continues(error&) noexcept { return false; }
     static result<void> outcome(error why, byte_span) noexcept { return why; }
 
@@ -85,7 +85,7 @@ private:
         auto& call = static_cast<running_call&>(self);
         if (call.continues(why)) return;
         call.done_(call.outcome(why ? call.attempts.explain(why) : why, bytes));
-        // The temporary result is destroyed by now. Its destructor may use the caller's data.
+        // The result's destructor may use the caller's data, so it must run before wake().
         if constexpr (IsCallback) {
             delete &call;
         } else {

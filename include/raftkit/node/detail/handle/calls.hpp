@@ -68,7 +68,8 @@ private:
     Codec encoded_;
 };
 
-// A copy of a request id that owns its session. The spare byte keeps an overlong session invalid.
+// A copy of a request id that owns its session. The buffer has one spare byte, so that a session
+// that is too long is still too long after truncation, and is rejected.
 class owned_request_key {
 public:
     explicit owned_request_key(const any_member::request_key& key) noexcept
@@ -102,7 +103,8 @@ private:
 template <class F, class State>
 concept reads_from = requires(F& function, State& state) { function(state); };
 
-// Checks the function of a read. After a mistake, `type` is a guess that avoids follow-up errors.
+// Checks the function of a read. If the function is invalid, `type` is a guess that avoids further
+// compiler errors.
 template <class F, class Machine>
 struct read_value {
     static constexpr bool valid = false;

@@ -29,7 +29,8 @@ struct initial_watch {
     const char* machine_type = nullptr;
 };
 
-// watch.hpp defines the specialization that is used. This template only reports its absence.
+// watch.hpp defines the specialization that is used. This primary template only reports that the
+// header was not included.
 template <class Machine, class Callback>
 class subscriber {
     static_assert(sizeof(Callback) == 0,

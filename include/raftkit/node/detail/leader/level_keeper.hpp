@@ -128,8 +128,8 @@ private:
     }
     bool raises_on_demand() const noexcept { return is_new_cluster() && !met_older_version_; }
 
-    // Returns true if the state machine's typed commands or timers are not enabled, but may be
-    // within moments: the cluster is new, or the latest configuration is not known to be committed.
+    // Returns true if the state machine's typed commands or timers are not enabled yet, but may
+    // soon be, because the cluster is new or the latest configuration is not known to be committed.
     // The result is also true on a follower, so that it already holds when that node is elected.
     bool agreement_is_imminent() const noexcept {
         const bool lacks_commands =

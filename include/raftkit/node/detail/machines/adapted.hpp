@@ -21,7 +21,8 @@ concept typed_machine =
 template <class Machine>
 class typed_adapter;
 
-// timers.hpp defines the specialization that is used. This template only reports its absence.
+// timers.hpp defines the specialization that is used. This primary template only reports that the
+// header was not included.
 template <class Machine>
 class timer_adapter : public simple_adapter<no_machine> {
 public:

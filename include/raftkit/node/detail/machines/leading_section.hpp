@@ -80,7 +80,7 @@ private:
 template <class Format>
 class section_splitter {
 public:
-    // A snapshot with a single section has none of the wrapper, and is passed on unchanged.
+    // A snapshot with only one section lacks the wrapper's section, and is forwarded unchanged.
     explicit section_splitter(const snapshot_meta& snapshot) noexcept
         : undecided_(snapshot.sections != 1), searching_(undecided_) {}
 

@@ -11,8 +11,9 @@ namespace detail {
 
 class changed_directories {
 public:
-    /// Records that the transport has rejected the data directory `incarnation` of `peer`. Ignores
-    /// the incarnation 0 of an incoming connection, which need not come from the peer's address.
+    /// Records that the transport has rejected the data directory `incarnation` of `peer`. Does
+    /// nothing if `incarnation` is 0. That value marks an incoming connection, which need not come
+    /// from the peer's address.
     void record(node_id peer, u64 incarnation) noexcept {
         if (incarnation == 0) return;
         forget(peer);

@@ -10,7 +10,7 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-/// The age of the last clock entry up to which a command does not need a new one.
+/// A command needs no new clock entry if the last one is younger than this.
 inline constexpr duration clock_resolution = milliseconds(1);
 
 /// Returns true if clock entries may be appended. The latest configuration decides, committed or

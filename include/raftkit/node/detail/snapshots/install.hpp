@@ -506,7 +506,7 @@ public:
     }
     void reconfigure() noexcept { receiver_.reconfigure(parts_.options.for_snapshots()); }
     /// Reports that the disk is full, so that the partly received snapshot of an aborted install is
-    /// deleted. A rejected append is no such report, because the log may only be waiting for its
+    /// deleted. Do not call this for a rejected append, because the log may only be waiting for its
     /// next file.
     void disk_is_full() noexcept { receiver_.space_ran_out(); }
     void release_quota() noexcept { quota_slot_.give(); }
