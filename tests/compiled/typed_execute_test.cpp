@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-thread_local long allocations = 0;
+[[maybe_unused]] thread_local long allocations = 0;
 
 struct add {
     std::array<u64, 12> terms{};

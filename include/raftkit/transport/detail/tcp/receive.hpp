@@ -109,7 +109,7 @@ void tcp_state<Stream>::handle_rejection(tcp_connection& from, refusal_reason re
 template <class Stream>
 template <class Sink>
 void tcp_state<Stream>::handle_extension_message(tcp_connection& from, const core::note& body,
-                                  Sink& sink) noexcept {
+                                                 Sink& sink) noexcept {
     ++counters_.frames_received;
     if (const auto* theirs = std::get_if<core::about>(&body))
         return handle_capabilities(from, *theirs);
