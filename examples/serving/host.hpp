@@ -231,8 +231,7 @@ private:
 template <class Node, class Server, class Session>
 typename Node::policies_type host<Node, Server, Session>::with_options(
     typename Node::policies_type rules) {
-    rules.trigger.by_entries.count =
-        options_->snapshot_entries != 0 ? options_->snapshot_entries : raftkit::trigger::by_hand;
+    if (options_->snapshot_entries_given) rules.trigger.set_entry_count(options_->snapshot_entries);
     rules.compaction.entries = options_->trailing;
     if (options_->trailing_given) rules.compaction.bytes = raftkit::compaction::trailing::unlimited;
     auto& [lines, metrics, view, sends] = rules.observer.observers;

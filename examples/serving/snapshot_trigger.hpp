@@ -1,27 +1,34 @@
 #pragma once
-// The servers' snapshot trigger. It fires every --snapshot-entries entries. It fires earlier if the
-// log has grown large relative to the state, or if the last snapshot is old. A few large values
-// therefore cannot fill the disk or slow down the next start.
+// The servers' snapshot trigger. By default it is the library's standard trigger, which takes
+// snapshots of a large state less often. --snapshot-entries adds a fixed count of entries, which
+// applies regardless of the state's size.
+
+#include <optional>
 
 #include <raftkit/policy/defaults.hpp>
 
 namespace serving {
 
 struct snapshot_trigger {
-    /// The trigger for --snapshot-entries. A count of `trigger::by_hand` disables all automatic
-    /// snapshots, including those of `by_growth`.
-    raftkit::trigger::entries by_entries{};
+    /// The trigger for --snapshot-entries, if that flag was given. A count of `trigger::by_hand`
+    /// disables all automatic snapshots, including those of `by_growth`.
+    std::optional<raftkit::trigger::entries> by_entries;
     raftkit::trigger::standard by_growth{};
 
-    raftkit::result<void> validate() const noexcept {
-        const raftkit::result<void> first = by_entries.validate();
-        return first ? by_growth.validate() : first;
+    /// Applies the value of --snapshot-entries. 0 means that snapshots are taken only on request.
+    void set_entry_count(raftkit::u64 count) noexcept {
+        by_entries =
+            raftkit::trigger::entries{.count = count != 0 ? count : raftkit::trigger::by_hand};
+        by_growth.entries = *by_entries;
     }
+
+    raftkit::result<void> validate() const noexcept { return by_growth.validate(); }
     raftkit::trigger_verdict due(const raftkit::growth& since, raftkit::instant now) noexcept {
         if (is_manual()) return {};
         // Always call `by_growth`, because it keeps state between calls.
         const raftkit::trigger_verdict growth_due = by_growth.due(since, now);
-        const raftkit::trigger_verdict entries_due = by_entries.due(since, now);
+        const raftkit::trigger_verdict entries_due =
+            by_entries ? by_entries->due(since, now) : raftkit::trigger_verdict{};
         // At shutdown, growth alone does not justify the delay of a snapshot.
         if (entries_due || since.closing) return entries_due;
         return growth_due;
@@ -31,7 +38,9 @@ struct snapshot_trigger {
     }
 
 private:
-    bool is_manual() const noexcept { return by_entries.count == raftkit::trigger::by_hand; }
+    bool is_manual() const noexcept {
+        return by_entries && by_entries->count == raftkit::trigger::by_hand;
+    }
 };
 
 }  // namespace serving

@@ -21,7 +21,7 @@ constexpr instant now{1'000'000'000};
 
 TEST_CASE("a server snapshots after the configured entry count, or earlier if the log is large") {
     serving::snapshot_trigger rule;
-    rule.by_entries.count = 1000;
+    rule.set_entry_count(1000);
     rule.by_growth.interval.period = minutes(60 * 24 * 365);
     REQUIRE(rule.validate());
     CHECK(!rule.due(make_growth(999, 1 << 20), now));
@@ -41,8 +41,20 @@ TEST_CASE("a server snapshots an old log, unless snapshots are manual only") {
     const growth little = make_growth(1, 100);
     CHECK(rule.wake_at(little) < now + minutes(61));
     CHECK(rule.due(little, now + minutes(61)));
-    rule.by_entries.count = trigger::by_hand;
+    rule.set_entry_count(0);
     REQUIRE(rule.validate());
     CHECK(!rule.due(make_growth(1'000'000, u64{1} << 40), now + minutes(61)));
     CHECK(rule.wake_at(little) == never);
+}
+
+TEST_CASE("a large state delays a snapshot only if no entry count was given") {
+    const instant later = now + minutes(1);
+    serving::snapshot_trigger rule;
+    CHECK(!rule.due(make_growth(100'000, 16u << 20, 250u << 20), later));
+    CHECK(rule.due(make_growth(1'600'000, 256u << 20, 250u << 20), later));
+    CHECK(rule.due(make_growth(100'000, 16u << 20, 1u << 20), later));
+    rule.set_entry_count(100'000);
+    CHECK(rule.due(make_growth(100'000, 16u << 20, 250u << 20), later));
+    rule.set_entry_count(200'000);
+    CHECK(!rule.due(make_growth(100'000, 16u << 20, 1u << 20), later));
 }
