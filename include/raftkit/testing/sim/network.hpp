@@ -1,12 +1,14 @@
 #pragma once
 // A network that loses, repeats, delays and reorders, with cuts and slow links in one direction,
 // partitions and a switch that heals it all. It knows nothing of Raft: what it carries are parcels
-// between node ids.
+// between node ids. A link may also have limited bandwidth and a latency: sim/limited_link.hpp.
 
+#include <memory>
 #include <utility>
 #include <vector>
 
 #include <raftkit/base/flat_map.hpp>
+#include <raftkit/testing/sim/limited_link.hpp>
 #include <raftkit/testing/sim/parcel.hpp>
 #include <raftkit/testing/sim/scheduler.hpp>
 #include <raftkit/transport/wire/notes.hpp>
@@ -42,6 +44,8 @@ struct mail_slot {
     // Of one that refuses directories, as TCP's hellos do. `answered_as` 0: the peer refuses it.
     bool (*lets_in)(void* who, node_id peer, u64 incarnation) = nullptr;
     void (*not_let_in)(void* who, node_id peer, u64 answered_as) = nullptr;
+    /// Called when `bytes` more of an unfinished frame have arrived on the control lane.
+    void (*deliver_progress)(void* who, node_id peer, u64 bytes) = nullptr;
 };
 
 // What a partition stops, as those inside see it.
@@ -54,9 +58,42 @@ public:
     link_faults faults;
     // Counters for bounds and for tests of the simulator itself.
     u64 sent = 0, lost = 0, repeated = 0, delivered = 0;
+    u64 overflowed = 0;  ///< The number of messages that were dropped because a queue was full.
 
     void attach(node_id at, mail_slot slot) { slots_[at] = slot; }
-    void detach(node_id at) noexcept { slots_.erase(at); }
+    void detach(node_id at) noexcept {
+        slots_.erase(at);
+        for (const auto& [ends, link] : links_) {
+            if (ends.first == at || ends.second == at) link->reset();
+        }
+    }
+
+    /// Sets the bandwidth and latency of one direction of a link. From then on the link keeps
+    /// messages in order, except for those that `faults.linger` or slow() delays.
+    void limit(node_id from, node_id to, const link_limits& limits) {
+        std::unique_ptr<limited_link>& link = links_[{from, to}];
+        if (link == nullptr) {
+            link = std::make_unique<limited_link>(*time_, [this, from, to](u64 bytes) {
+                const mail_slot* slot = slots_.find(to);
+                if (slot != nullptr && slot->deliver_progress != nullptr && connected(from, to))
+                    slot->deliver_progress(slot->who, from, bytes);
+            });
+        }
+        link->limits = limits;
+    }
+    /// Sets the limits of every link between the nodes in `all`, in both directions.
+    void limit(const std::vector<node_id>& all, const link_limits& limits) {
+        for (const node_id from : all) {
+            for (const node_id to : all) {
+                if (from != to) limit(from, to, limits);
+            }
+        }
+    }
+    /// Returns a link for which limit() has been called, or null.
+    const limited_link* link(node_id from, node_id to) const noexcept {
+        const auto* found = links_.find({from, to});
+        return found != nullptr ? found->get() : nullptr;
+    }
 
     void cut(node_id from, node_id to) { cuts_[{from, to}] = true; }
     void join(node_id from, node_id to) noexcept { cuts_.erase({from, to}); }
@@ -114,6 +151,7 @@ public:
     void heal() {
         join_all();
         faults = link_faults{};
+        for (const auto& [ends, link] : links_) link->limits = {};
     }
 
     // Requires: its address is the receiver; it arrives with that of `from` and the sender's
@@ -146,14 +184,15 @@ public:
         if (!connected(from, to) || dice_.chance(faults.loss)) return void(++lost);
         const core::note_envelope arrives{from, mail.incarnation, mail.body};
         for (int copies = dice_.chance(faults.repeat) ? 2 : 1; copies > 0; --copies) {
-            time_->after(draw_delay(from, to), 0, [this, from, to, kept = kept_note(arrives)] {
+            auto deliver = [this, from, to, kept = kept_note(arrives)] {
                 const mail_slot* slot = slots_.find(to);
                 if (slot == nullptr || slot->deliver_note == nullptr || !connected(from, to) ||
                     !greet(from, to))
                     return void(++lost);
                 ++delivered;
                 slot->deliver_note(slot->who, kept.mail);
-            });
+            };
+            transmit(from, to, wire_lane::control, frame.size(), std::move(deliver));
         }
     }
     // Null while nobody is there.
@@ -209,9 +248,10 @@ private:
         return delay;
     }
     void carry(node_id from, u64 incarnation, node_id to, parcel&& mail) {
-        const duration delay = draw_delay(from, to);
+        const wire_lane lane = mail.bulk() != nullptr ? lane_of(*mail.bulk()) : wire_lane::control;
+        const u64 bytes = mail.size();
         mail.address(from, incarnation);
-        time_->after(delay, 0, [this, from, to, mail = std::move(mail)]() mutable {
+        transmit(from, to, lane, bytes, [this, from, to, mail = std::move(mail)]() mutable {
             const mail_slot* slot = slots_.find(to);
             // A cut takes what is under way with it, as a reset connection does.
             if (slot == nullptr || !connected(from, to) || !greet(from, to)) {
@@ -222,12 +262,26 @@ private:
             slot->deliver(slot->who, std::move(mail));
         });
     }
+    // Calls `deliver` when a frame of `bytes` has crossed the link, unless its queue is full.
+    template <class Deliver>
+    void transmit(node_id from, node_id to, wire_lane lane, u64 bytes, Deliver deliver) {
+        const duration delay = draw_delay(from, to);
+        const auto* link = links_.find({from, to});
+        if (link == nullptr) return time_->after(delay, 0, std::move(deliver));
+        // std::function needs a copyable target, and a parcel can only be moved.
+        const auto shared = std::make_shared<Deliver>(std::move(deliver));
+        const bool lingers = delay > faults.delay_max;
+        if ((*link)->send(lane, {bytes, delay, lingers, [shared] { (*shared)(); }})) return;
+        ++overflowed;
+        ++lost;
+    }
 
     scheduler* time_;
     prng dice_;
     flat_map<node_id, mail_slot> slots_;
     flat_map<std::pair<node_id, node_id>, bool> cuts_;
     flat_map<std::pair<node_id, node_id>, duration> slow_;
+    flat_map<std::pair<node_id, node_id>, std::unique_ptr<limited_link>> links_;
 };
 
 }  // namespace testing

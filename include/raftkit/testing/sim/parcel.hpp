@@ -34,6 +34,8 @@ public:
     }
     const envelope* letter() const noexcept { return std::get_if<envelope>(&mail_); }
     const bulk_envelope* bulk() const noexcept { return std::get_if<bulk_envelope>(&mail_); }
+    /// Returns the size of the encoded message.
+    u64 size() const noexcept { return frame_.size(); }
     // Of all its bytes; who sends it to whom is not in them.
     u32 checksum() const noexcept { return crc32c(frame_.bytes()); }
     // The address on the parcel: the receiver while it travels, the sender when it is handed over.
