@@ -13,7 +13,6 @@ using raftkit::result;
 
 namespace {
 
-constexpr u8 entry_version = 1;
 constexpr std::size_t reply_bytes_max = 4u << 20;
 constexpr u64 steps_a_page = 400;  // by which a request makes the file longer
 
@@ -37,33 +36,7 @@ bool is_of_this_node(int code) {
 
 constexpr error node_stops{errc::stopped, 0, "sqlite: broken off, as the node stops"};
 
-template <class Integer>
-void put(std::string& into, Integer value) {
-    into.append(reinterpret_cast<const char*>(&value), sizeof value);
-}
-
 }  // namespace
-
-std::string entry_of(entry_kind kind, const surroundings& around, std::string_view body,
-                     comparison_step step) {
-    std::string made{static_cast<char>(entry_version), static_cast<char>(kind),
-                     static_cast<char>(step)};
-    made.append(5, '\0');
-    put(made, around.unix_ms);
-    put(made, around.seed);
-    put(made, around.steps_max);
-    return made.append(body);
-}
-std::string entry_of_piece(u64 load, u64 offset, std::string_view bytes) {
-    std::string body;
-    put(body, offset);
-    return entry_of(entry_kind::load_piece, {0, load, 0}, body.append(bytes));
-}
-std::string entry_of_end(u64 load, u64 bytes) {
-    std::string body;
-    put(body, bytes);
-    return entry_of(entry_kind::load_end, {0, load, 0}, body);
-}
 
 result<database> database::open(const std::string& directory) {
     raftkit::posix_files files;
@@ -99,25 +72,20 @@ std::shared_ptr<const state_file> database::now() const {
 
 result<void> database::apply(const raftkit::command& next, raftkit::reply_sink& out) {
     if (shared_->failed) return shared_->failed;
-    raftkit::byte_reader in(next.body);
-    const u8 version = in.take_u8(), kind = in.take_u8();
-    const comparison_step step{in.take_u8()};
-    in.take_bytes(5);
-    const surroundings around{in.take<raftkit::i64>(), in.take_u64(), in.take_u64()};
-    const raftkit::byte_span body = in.take_bytes(in.left());
+    const std::optional<entry> decoded = decode_entry(next.body);
     // Others can do it. Without it this state would part from theirs.
-    reply made =
-        error{errc::incompatible, 0,
-              "sqlite: a later sqlited wrote the next entry of the log: start that version",
-              next.at.index.value};
-    if (in.ok() && version == entry_version) {
-        switch (entry_kind{kind}) {
-            case entry_kind::statements:
-                made = execute(next.at, around, raftkit::as_text(body));
-                break;
-            case entry_kind::load_piece: made = take_piece(next.at, around.seed, body); break;
-            case entry_kind::load_end: made = end_load(next.at, around.seed, body); break;
-        }
+    if (!decoded) {
+        return error{errc::incompatible, 0,
+                     "sqlite: a later sqlited wrote the next entry of the log: start that version",
+                     next.at.index.value};
+    }
+    const auto& [kind, step, flags, around, body] = *decoded;
+    reply made = std::string();
+    switch (kind) {
+        case entry_kind::statements:
+        case entry_kind::request: made = execute(next.at, around, raftkit::as_text(body)); break;
+        case entry_kind::load_piece: made = take_piece(next.at, around.seed, body); break;
+        case entry_kind::load_end: made = end_load(next.at, around.seed, body); break;
     }
     if (!made) return made.why();
     if (comparer_ != nullptr && step == comparison_step::mark)

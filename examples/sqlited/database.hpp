@@ -1,13 +1,7 @@
 #pragma once
 // The state machine: a SQLite database that is changed by log entries alone. It is durable by
 // itself: the position of the last entry is part of that entry's own transaction, so each entry has
-// its effect once, whenever the process dies. A log entry:
-//
-//   u8 version | u8 kind | u8 step | u8 zero[5] | i64 unix_ms | u64 seed | u64 steps_max | body
-//
-// The body of `statements` is JSON (statements.hpp). A database that a client loads comes in
-// pieces, `seed` says of which load: u64 offset | bytes; and at its end u64 bytes. `step` marks the
-// entries of a comparison (comparer.hpp), and has no influence on how an entry executes.
+// its effect once, whenever the process dies. entry.hpp has the format of the entries.
 
 #include <atomic>
 #include <mutex>
@@ -15,17 +9,12 @@
 #include <raftkit/concepts/state_machine.hpp>
 
 #include "comparer.hpp"
+#include "entry.hpp"
 #include "page_image.hpp"
 #include "replay.hpp"
 #include "state_file.hpp"
 
 namespace sqlited {
-
-enum class entry_kind : u8 { statements, load_piece, load_end };
-std::string entry_of(entry_kind kind, const surroundings& around, std::string_view body,
-                     comparison_step step = comparison_step::none);
-std::string entry_of_piece(u64 load, u64 offset, std::string_view bytes);
-std::string entry_of_end(u64 load, u64 bytes);
 
 class database {
     struct shared {
@@ -56,6 +45,16 @@ public:
         raftkit::log_id at_;
         std::unique_ptr<state_file> filled_;
         std::shared_ptr<state_file> old_;  // dies with this writer, on the work executor
+    };
+
+    /// The command version. Version 1 added the entry kinds from `request` on.
+    static constexpr u32 commands = 1;
+    /// The leader calls this before it appends an entry. Fails with `incompatible` if the entry's
+    /// kind needs a higher command version than the cluster has agreed on.
+    static constexpr auto check_command = +[](raftkit::byte_span bytes, u32 agreed) noexcept {
+        const std::optional<entry> next = decode_entry(bytes);
+        if (next && (next->kind < entry_kind::request || agreed >= 1)) return raftkit::error{};
+        return raftkit::error{raftkit::errc::incompatible, 0, "the feature level is too low"};
     };
 
     // `busy` if another process has it.

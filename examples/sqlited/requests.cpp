@@ -13,6 +13,7 @@
 #include "error_responses.hpp"
 #include "inexact_functions.hpp"
 #include "json_text.hpp"
+#include "level_gate.hpp"
 #include "membership.hpp"
 #include "request_body.hpp"
 #include "statements.hpp"
@@ -27,7 +28,6 @@ using serving::role;
 
 namespace {
 
-constexpr u64 steps_max = 100'000'000;  // of SQLite's machine: some seconds
 constexpr std::size_t result_bytes_max = 16u << 20;
 constexpr raftkit::duration load_patience = raftkit::seconds(600);
 
@@ -56,12 +56,10 @@ std::string read_statements(request& asked, statement_use use) {
 // ---- /db ----
 
 void log_statements(session& from, const request& asked) {
-    const surroundings here{raftkit::unix_ms(), raftkit::os_random(), steps_max};
-    from.host().propose(
-        entry_of(entry_kind::statements, here, asked.body), from.host().values().request,
-        from.continuation([asked](session& to, error why, const std::string& reply) {
-            why ? answer_error(to, asked, why) : answer_machine(to, reply);
-        }));
+    propose_statements(from.host(), asked.body, request_flags::none,
+                       from.continuation([asked](session& to, error why, const std::string& reply) {
+                           why ? answer_error(to, asked, why) : answer_machine(to, reply);
+                       }));
 }
 
 // Its schema says what they call. A follower's may be old, so that only the leader's word counts.

@@ -117,7 +117,7 @@ void server::on_loop(std::function<void()> what) {
 }
 
 // Ends on the applier's thread. A long statement of somebody else may hold it up there.
-struct server::proposed : raftkit::operation {
+struct server::proposed : raftkit::proposal {
     proposed(server& of, raftkit::u64 size, answered done)
         : host(&of), bytes(size), then(std::move(done)) {
         finish = [](raftkit::operation& self, error why, raftkit::byte_span reply) noexcept {
@@ -135,6 +135,7 @@ struct server::proposed : raftkit::operation {
     raftkit::u64 bytes;
     answered then;
     error late;
+    std::string held_entry;
     std::multimap<raftkit::instant, proposed*>::iterator place;
 };
 
@@ -143,7 +144,18 @@ void server::propose(const std::string& entry, raftkit::duration patience, answe
     bytes_under_way_ += entry.size();
     asked->late = {errc::outcome_unknown, 0, "", static_cast<u64>(errc::timed_out)};
     wait_for(*asked, patience);
-    host_->node.propose(raftkit::as_bytes(entry), *asked);
+    if (!leading() || is_level_raised())
+        return host_->node.propose(raftkit::as_bytes(entry), *asked);
+    // A leader that is about to raise the feature level holds this kind of proposal until it has.
+    asked->held_entry = entry;
+    asked->command = raftkit::as_bytes(asked->held_entry);
+    asked->waits_for_leader = true;
+    host_->node.propose(*asked);
+}
+
+bool server::is_level_raised() {
+    if (!level_raised_) level_raised_ = status().commands >= database::commands;
+    return level_raised_;
 }
 
 void server::confirm_leader(answered then) {

@@ -45,6 +45,8 @@ public:
     using answered = std::function<void(raftkit::error, std::string reply)>;
     // What is not answered in time is answered as unknown, and still under way.
     void propose(const std::string& entry, raftkit::duration patience, answered then);
+    /// Returns whether this node knows that the cluster has agreed on the entry kinds of 0.3.
+    bool is_level_raised();
     void confirm_leader(answered then);  // a round with the majority
     void change_members(raftkit::configuration next, bool force, answered then);
     void replace_member(raftkit::node_id gone, raftkit::node_id fresh, std::string address,
@@ -131,7 +133,7 @@ private:
     std::future<std::string> own_name_;  // invalid: it is among the names
     raftkit::u64 bytes_under_way_ = 0, next_reader_ = 0;
     std::multimap<raftkit::instant, proposed*> waiting_;  // by when they are late
-    bool alarm_set_ = false;
+    bool alarm_set_ = false, level_raised_ = false;
     comparison comparison_;
     raftkit::u64 divergences_ = 0;  // Comparisons that found a difference on this node.
     raftkit::u64 pending_comparison_id_ = 0;

@@ -120,7 +120,7 @@ TEST_CASE("a node stops at an entry of a later version, and does not go on witho
     here.execute("CREATE TABLE t(a)");
     std::string of_version_2 = entry_of(entry_kind::statements, then, list_of("SELECT 1"));
     of_version_2[0] = 2;
-    const std::string of_new_kind = entry_of(entry_kind{3}, then, "");
+    const std::string of_new_kind = entry_of(entry_kind{99}, then, "");
     for (const std::string& entry : {of_version_2, of_new_kind}) {
         raftkit::reply_sink replies;
         const log_id next{here.last.index.next(), {3}};

@@ -1,0 +1,76 @@
+#include "entry.hpp"
+
+#include <raftkit/core/configuration.hpp>
+
+namespace sqlited {
+
+namespace {
+
+constexpr u8 entry_version = 1;
+constexpr entry_kind newest_kind = entry_kind::request;
+constexpr u32 known_flags = static_cast<u32>(request_flags::independent);
+
+template <class Integer>
+void put(std::string& into, Integer value) {
+    into.append(reinterpret_cast<const char*>(&value), sizeof value);
+}
+
+std::string encode(const entry& from) {
+    std::string bytes{static_cast<char>(entry_version), static_cast<char>(from.kind),
+                      static_cast<char>(from.step), '\0'};
+    put(bytes, from.flags);
+    put(bytes, from.around.unix_ms);
+    put(bytes, from.around.seed);
+    put(bytes, from.around.steps_max);
+    return bytes.append(raftkit::as_text(from.body));
+}
+
+}  // namespace
+
+std::optional<entry> decode_entry(raftkit::byte_span bytes) noexcept {
+    raftkit::byte_reader in(bytes);
+    const u8 version = in.take_u8();
+    const entry_kind kind{in.take_u8()};
+    const comparison_step step{in.take_u8()};
+    in.take_u8();
+    const u32 spare = in.take_u32();
+    const u32 flags = kind < entry_kind::request ? 0 : spare;
+    const surroundings around{in.take<raftkit::i64>(), in.take_u64(), in.take_u64()};
+    const raftkit::byte_span body = in.take_bytes(in.left());
+    if (!in.ok() || version != entry_version || kind > newest_kind || (flags & ~known_flags) != 0)
+        return std::nullopt;
+    return entry{kind, step, request_flags{flags}, around, body};
+}
+
+std::string entry_of(entry_kind kind, const surroundings& around, std::string_view body,
+                     comparison_step step) {
+    return encode({kind, step, request_flags::none, around, raftkit::as_bytes(body)});
+}
+
+std::string entry_of_request(const surroundings& around, std::string_view statements,
+                             request_flags flags) {
+    return encode(
+        {entry_kind::request, comparison_step::none, flags, around, raftkit::as_bytes(statements)});
+}
+
+std::string entry_of_piece(u64 load, u64 offset, std::string_view bytes) {
+    std::string body;
+    put(body, offset);
+    return entry_of(entry_kind::load_piece, {0, load, 0}, body.append(bytes));
+}
+
+std::string entry_of_end(u64 load, u64 bytes) {
+    std::string body;
+    put(body, bytes);
+    return entry_of(entry_kind::load_end, {0, load, 0}, body);
+}
+
+std::string needs_raised_level(std::string_view feature) {
+    return std::string(feature) +
+           " is not available until the feature level is raised: when every member runs sqlited "
+           "0.3 or later, send POST /nodes/level?level=" +
+           std::to_string(raftkit::core::level_newest) +
+           ". Older versions cannot be members afterwards";
+}
+
+}  // namespace sqlited

@@ -1,0 +1,62 @@
+#pragma once
+// The format of sqlited's log entries:
+//
+//   u8 version | u8 kind | u8 step | u8 zero | u32 flags | i64 unix_ms | u64 seed | u64 steps_max |
+//   body
+//
+// `step` marks the entries of a comparison (comparer.hpp), and has no influence on how an entry
+// executes. 0.2 ignores the bytes of `flags`, so only the kinds that 0.2 does not know may use them.
+//
+// Once a release has written a kind, the effect of that kind never changes. New behaviour needs a
+// new kind or flag, and a higher `database::commands`.
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "comparer.hpp"
+#include "replay.hpp"
+
+namespace sqlited {
+
+enum class entry_kind : u8 {
+    statements,  ///< A JSON list of statements (statements.hpp), executed under the rules of 0.2.
+    load_piece,  ///< A chunk of an upload whose id is `seed`: u64 offset | bytes.
+    load_end,    ///< The end of upload `seed`, checked under the rules of 0.2: u64 bytes.
+    request,     ///< A JSON list of statements, executed under the rules of 0.3.
+};
+
+/// The options of a `request` entry, as bits.
+enum class request_flags : u32 {
+    none = 0,
+    /// Each statement commits or fails by itself, and an error does not stop the later statements.
+    independent = 1,
+};
+
+/// A decoded log entry, whose `body` refers to the encoded bytes.
+struct entry {
+    entry_kind kind;
+    comparison_step step;
+    request_flags flags;
+    surroundings around;
+    raftkit::byte_span body;
+};
+
+/// Returns nothing if a later release wrote the entry.
+std::optional<entry> decode_entry(raftkit::byte_span bytes) noexcept;
+
+/// Encodes an entry without flags.
+std::string entry_of(entry_kind kind, const surroundings& around, std::string_view body,
+                     comparison_step step = comparison_step::none);
+/// Encodes a `request` entry.
+std::string entry_of_request(const surroundings& around, std::string_view statements,
+                             request_flags flags = request_flags::none);
+/// Encodes a `load_piece` entry.
+std::string entry_of_piece(u64 load, u64 offset, std::string_view bytes);
+/// Encodes a `load_end` entry.
+std::string entry_of_end(u64 load, u64 bytes);
+
+/// Returns the message that `feature` is unavailable until the feature level has been raised.
+std::string needs_raised_level(std::string_view feature);
+
+}  // namespace sqlited
