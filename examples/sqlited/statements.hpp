@@ -10,12 +10,9 @@
 #include <string_view>
 
 #include "connection.hpp"
+#include "sql_values.hpp"
 
 namespace sqlited {
-
-/// The error for a parameter that SQLite has no type for.
-inline constexpr const char* invalid_value_text =
-    "a value must be a number, a string, a boolean, null or {\"blob\": hex}";
 
 // Why this is no list of statements; empty if it is one.
 std::string check_statements(std::string_view json);
@@ -30,7 +27,12 @@ struct answer {
 };
 // One after the other, up to the first that fails. Requires: check_statements() found nothing.
 // An answer may have `bytes_max`; more is SQLITE_TOOBIG.
-answer run_statements(const connection& on, std::string_view json, std::size_t bytes_max);
+answer run_statements(const connection& on, std::string_view json, std::size_t bytes_max,
+                      value_format format = value_format::basic);
+/// Runs one item of a list that `check_statements` accepted. The answer's `json` is the
+/// statement's result object, or an object with the field `error`.
+answer run_statement(const connection& on, const nlohmann::json& item, std::size_t bytes_max,
+                     value_format format);
 std::string error_json(std::string_view why, int number = -1);
 
 }  // namespace sqlited
