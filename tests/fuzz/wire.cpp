@@ -69,9 +69,9 @@ void check_records(const wire_frame& decoded) {
     FUZZ_PROPERTY(check_run(back.span(), back.first, back.term, back.count).sound);
 }
 
-fuzz::bytes note_frame(const core::note& body) {
+fuzz::bytes note_frame(const core::note& body, std::string_view metadata = {}) {
     encoded_frame made;
-    FUZZ_PROPERTY(detail::encode_note(body, made));
+    FUZZ_PROPERTY(detail::encode_note(body, made, metadata));
     fuzz::bytes input;
     fuzz::put(input, made);
     return input;
@@ -86,9 +86,14 @@ u32 check_note(byte_span rest) {
     const fuzz::exact_copy alone(rest.first(head->frame_bytes()));
     const auto body = detail::decode_note(*head, alone.bytes().data());
     if (!body) return 0;
-    const fuzz::bytes again = note_frame(*body);
+    const bool is_about = std::holds_alternative<core::about>(*body);
+    const std::string_view metadata =
+        is_about ? detail::metadata_in(*head, alone.bytes().data()) : std::string_view();
+    const fuzz::bytes again = note_frame(*body, metadata);
     const auto same = detail::decode_note(*detail::peek_note(again.data()), again.data());
     FUZZ_PROPERTY(same && *same == *body);
+    FUZZ_PROPERTY(!is_about ||
+                  detail::metadata_in(*detail::peek_note(again.data()), again.data()) == metadata);
     return head->frame_bytes();
 }
 
@@ -184,6 +189,7 @@ std::vector<fuzz::seed> wire_seeds() {
     for (const fuzz::seed& each : made) fuzz::append(stream, each.input);
     made.push_back({"stream", stream});
     made.push_back({"about", note_frame(core::about{2, 1, 2, 1, 1, 3, 0, 77, true})});
+    made.push_back({"metadata", note_frame(core::about{2, 1}, "plain=10.0.0.1:6101")});
     made.push_back({"read_ask", note_frame(core::read_ask{5, true})});
     made.push_back({"read_tell", note_frame(core::read_tell{5, {9}, {1}, errc::ok})});
     made.push_back({"pass_ask", note_frame(core::pass_ask{5, 100, {view("entry")}})});

@@ -12,6 +12,7 @@
 //                       └ refused: close, tell
 
 #include <string>
+#include <string_view>
 
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/core/types.hpp>
@@ -57,6 +58,15 @@ public:
     // open(), and whenever it changes. Without it the transport speaks wire 1.
     void announce_program(const core::about& self) noexcept;
     void send_note(const core::note_envelope& mail) noexcept;  // dropped for a peer that speaks 1
+    /// Announces `metadata`, such as the address of this node's client port, to every connected
+    /// peer and on each later connection. The metadata is neither replicated nor stored, and peers
+    /// of release 0.2 or earlier ignore it.
+    ///
+    /// Call it on the event loop. Fails with `too_large` above 1024 bytes.
+    result<void> announce_metadata(std::string_view metadata);
+    /// Returns the metadata that `peer` last announced, even if it has disconnected since. The
+    /// result is empty if the peer has announced none. Call it on the event loop.
+    std::string metadata_of(node_id peer) const;
     // End of a turn: small frames of one connection leave together. A host that calls it once must
     // go on to.
     void flush() noexcept;

@@ -211,3 +211,23 @@ TEST_CASE("an AppendEntries reply uses the connection that delivered the request
     a.transport.send(envelope{{2}, 0, append_reply{}});
     CHECK(net.until([&] { return listed.mail.size() == 2; }));
 }
+
+TEST_CASE("metadata reaches connected and later peers, and lasts until another process connects") {
+    pair_of_nodes net(200);
+    const auto arrives = [&](const tcp_node& at, u64 from, const std::string& metadata) {
+        return net.until([&] { return at.transport.metadata_of({from}) == metadata; });
+    };
+    CHECK(net.a.transport.metadata_of({9}).empty());
+    REQUIRE(net.b->transport.announce_metadata("of b"));
+    CHECK(arrives(net.a, 2, "of b"));
+
+    const std::string longest(1024, 'a');
+    REQUIRE(net.a.transport.announce_metadata(longest));
+    CHECK(net.a.transport.announce_metadata(longest + "a").why().code == errc::too_large);
+    const std::string address = net.end();
+    REQUIRE(net.until([&] { return net.a.states.ends_with("2-"); }));
+    CHECK(net.a.transport.metadata_of({2}) == "of b");
+    net.begin(201, address);
+    CHECK(arrives(*net.b, 1, longest));
+    CHECK(arrives(net.a, 2, ""));
+}

@@ -142,3 +142,21 @@ TEST_CASE("a forwarded command may have 64 KiB, and a header that claims far mor
     store_le(frame.data() + 4, 2 * core::passed_bytes_max);
     CHECK(detail::peek_note(frame.data()).why().code == errc::too_large);
 }
+
+TEST_CASE("metadata is a tagged record of the about message, which leaves its fields unchanged") {
+    const auto encode_with = [](const core::note& body, std::string_view metadata) {
+        encoded_frame made;
+        REQUIRE(detail::encode_note(body, made, metadata));
+        return flatten(made);
+    };
+    CHECK(hex(encode_with(sample_capabilities, "abcde"), 40) ==
+          "0400010001000000 0600050061626364 6500000000000000");
+    for (const std::string_view metadata : {"", "a", "abcd", "abcde"}) {
+        for (const core::note& body : {all_kinds[0], all_kinds[1]}) {
+            const bytes frame = encode_with(body, metadata);
+            CHECK(*decode_note_frame(frame) == body);
+            CHECK(detail::metadata_in(*detail::peek_note(frame.data()), frame.data()) == metadata);
+        }
+    }
+    CHECK(encode_with(all_kinds[4], "abc") == frame_of(all_kinds[4]));
+}

@@ -60,6 +60,14 @@ void basic_tcp_transport<Stream, Setup>::send_note(const core::note_envelope& ma
     state_->send_note(mail);
 }
 template <class Stream, class Setup>
+result<void> basic_tcp_transport<Stream, Setup>::announce_metadata(std::string_view metadata) {
+    return state_->announce_metadata(metadata);
+}
+template <class Stream, class Setup>
+std::string basic_tcp_transport<Stream, Setup>::metadata_of(node_id peer) const {
+    return state_->metadata_of(peer);
+}
+template <class Stream, class Setup>
 void basic_tcp_transport<Stream, Setup>::flush() noexcept {
     state_->flush();
 }

@@ -57,6 +57,7 @@ public:
     bool marked = false;              // our marker went out: frames of version 2 may come
     u8 speaks = 0;                    // what both do; 0: nothing came after the hello yet
     std::optional<core::about> said;  // by the peer, of its program
+    std::string metadata;             // from the same message as `said`
     bool readable = false;            // listed by the transport for its next drain
     void* owner = nullptr;            // for `ready`
     bool plain = false;               // dialled: its stream is not to be secured
@@ -169,6 +170,8 @@ public:
             if (detail::is_note_frame(at)) {
                 const auto body = detail::decode_note(*head, at);
                 if (!body) return body.why();
+                if (std::holds_alternative<core::about>(*body))
+                    metadata = detail::metadata_in(*head, at);
                 parsed_ += head->frame_bytes();
                 take_note(*body);
                 continue;

@@ -93,6 +93,7 @@ struct basic_peer {
     u32 hang_ups = 0;                    // in a row
     instant large_again{};               // no such frame is sent before
     std::optional<core::about> program;  // as the host was told
+    std::string metadata;                // the last announcement; it outlasts the connection
     // What the connection that opened last said of itself; 0: nothing, or its end was reported.
     u64 process = 0;
     instant opened_last{}, probe_again{};

@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string_view>
 
 #include <raftkit/core/note.hpp>
 #include <raftkit/transport/wire.hpp>
@@ -25,6 +26,9 @@ inline constexpr u64 marker_magic = 0x6b616570736b7472;  // "rtkspeak"
 inline constexpr u8 note_version = 2;
 // The maximum body size of an extension message, not counting a forwarded command or its reply.
 inline constexpr u32 note_body_max = 4096;
+// The tag of the record in `about` that holds the application's metadata. It is not a field of
+// core::about, because that struct is copied freely and cannot own bytes.
+inline constexpr u16 metadata_tag = 6;
 
 /// The range of protocol versions that a node announces to a peer in its marker frame.
 struct version_range {
@@ -70,12 +74,30 @@ struct note_writer : frame_writer {
     bool has_records = false;
 };
 
-/// Encodes an extension message and overwrites `into`. Fails with `busy` if memory is exhausted.
-inline result<void> encode_note(const core::note& body, encoded_frame& into) noexcept {
+/// Returns the tagged records `records`, followed by a record for `metadata` unless that is empty.
+/// The buffer is invalid if memory is exhausted.
+inline buffer with_metadata_record(byte_span records, std::string_view metadata) noexcept {
+    if (metadata.empty()) return buffer::copy_of(records);
+    const u64 size = records.size() + round_up(metadata.size() + 4, 8);
+    buffer all = buffer::allocate(static_cast<u32>(size));
+    if (!all.valid()) return all;
+    byte_writer out({all.data(), all.size()});
+    out.put_bytes(records);
+    out.put_u16(metadata_tag);
+    out.put_u16(static_cast<u16>(metadata.size()));
+    out.put_bytes(as_bytes(metadata));
+    out.put_zeros(all.size() - out.position());
+    return all;
+}
+
+/// Encodes an extension message and overwrites `into`. Only an `about` message carries `metadata`.
+/// Fails with `busy` if memory is exhausted.
+inline result<void> encode_note(const core::note& body, encoded_frame& into,
+                                std::string_view metadata = {}) noexcept {
     note_writer writer(into);
     for_each_field(body, writer);
-    if (writer.records.position() != 0) {
-        into.copied = buffer::copy_of(writer.records.written());
+    if (writer.has_records && (writer.records.position() != 0 || !metadata.empty())) {
+        into.copied = with_metadata_record(writer.records.written(), metadata);
         if (!into.copied.valid())
             return error{errc::busy, 0, "transport/wire.about: out of memory"};
     }
@@ -97,6 +119,20 @@ inline result<frame_head> peek_note(const std::byte* at) noexcept {
     const bool forwarded = kind == kind_of<core::pass_ask> || kind == kind_of<core::pass_tell>;
     return peek_head(at, note_body_max + (forwarded ? core::passed_bytes_max : 0),
                      has_kind<core::note>(kind));
+}
+
+/// Finds the value of the last record in `records` that has the tag `wanted`. Leaves `found`
+/// unchanged if there is no such record. Returns false if the records are malformed.
+inline bool find_tagged_record(byte_span records, u16 wanted,
+                               std::optional<byte_span>& found) noexcept {
+    byte_reader in(records);
+    while (in.ok() && !in.at_end()) {
+        const u16 tag = in.take_u16();
+        const u16 size = in.take_u16();
+        const byte_span padded = in.take_bytes(round_up(size + 4u, 8) - 4);
+        if (in.ok() && tag == wanted) found = padded.first(size);
+    }
+    return in.ok();
 }
 
 /// A `frame_reader` for extension messages. It tolerates field values that later software versions
@@ -132,16 +168,10 @@ private:
     // `wanted.default_value` if the frame has no such record.
     u8 find(as_record wanted) noexcept {
         if (records_.data == nullptr) (*this)(records_);
-        u8 found = wanted.default_value;
-        byte_reader in(records_.bytes());
-        while (in.ok() && !in.at_end()) {
-            const u16 tag = in.take_u16();
-            const u16 size = in.take_u16();
-            const byte_span value = in.take_bytes(round_up(size + 4u, 8) - 4);
-            if (in.ok() && tag == wanted.tag) found = size == 0 ? u8{0} : load_le<u8>(value.data());
-        }
-        if (!in.ok()) fail();
-        return found;
+        std::optional<byte_span> found;
+        if (!find_tagged_record(records_.bytes(), wanted.tag, found)) fail();
+        if (!found) return wanted.default_value;
+        return found->empty() ? u8{0} : load_le<u8>(found->data());
     }
 
     bytes_view records_;
@@ -166,6 +196,15 @@ inline result<core::note> decode_note(const frame_head& head, const std::byte* a
     }
     if (!reader.fields_are_valid()) return bad_frame(transport_errors.bad_message);
     return body;
+}
+
+/// Returns the metadata of the `about` frame at `at`, which decode_note() has accepted. The text is
+/// borrowed from the frame, and is empty if the sender announced none.
+inline std::string_view metadata_in(const frame_head& head, const std::byte* at) noexcept {
+    std::optional<byte_span> found;
+    (void)find_tagged_record({at + head.head_bytes(), head.body_bytes - head.fixed_bytes},
+                             metadata_tag, found);
+    return found ? as_text(*found) : std::string_view();
 }
 
 /// Returns true if the frame header at `at` belongs to a hello (the first message on a connection)

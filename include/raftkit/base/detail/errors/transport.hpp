@@ -126,6 +126,8 @@ inline constexpr struct transport_error_group : error_group {
         "If its newest directory still exists, start that node with it. Otherwise, unless that "
         "node logs \"asks to be taken back\", remove the member on the leader. After the removal "
         "has succeeded, add the node again with a new directory"};
+    message metadata_too_large{"transport/tcp.announce_metadata",
+        "the metadata for announce_metadata() is longer than 1024 bytes", "Shorten it"};
 } transport_errors;
 // clang-format on
 

@@ -21,6 +21,15 @@ void tcp_state<Stream>::announce_program(const core::about& self) noexcept {
 }
 
 template <class Stream>
+result<void> tcp_state<Stream>::announce_metadata(std::string_view metadata) {
+    if (metadata.size() > metadata_bytes_max)
+        return error{errc::too_large, 0, transport_errors.metadata_too_large};
+    own_metadata_ = metadata;
+    if (own_capabilities_) announce_program(core::about(*own_capabilities_));
+    return {};
+}
+
+template <class Stream>
 void tcp_state<Stream>::send_version_marker(tcp_connection& connection) noexcept {
     if (!own_capabilities_ || connection.lane != wire_lane::control) return;
     encoded_frame made;
@@ -63,7 +72,9 @@ void tcp_state<Stream>::report_capabilities(node_id id, tcp_peer& peer) noexcept
         capability_events_.erase_if(
             [id](const core::note_envelope& each) { return each.peer == id; });
     }
-    if (newest == nullptr || peer.program == newest->said) return;
+    if (newest == nullptr) return;
+    peer.metadata = newest->metadata;
+    if (peer.program == newest->said) return;
     peer.program = newest->said;
     capability_events_.push_back({id, newest->incarnation, *newest->said});
 }
@@ -94,7 +105,7 @@ template <class Stream>
 void tcp_state<Stream>::write_extension_message(tcp_connection& connection,
                                                 const core::note& body) noexcept {
     encoded_frame made;
-    if (encode_note(body, made) && write_frame(connection, made)) return;
+    if (encode_note(body, made, own_metadata_) && write_frame(connection, made)) return;
     ++counters_.frames_dropped;
     if (std::holds_alternative<core::about>(body)) disconnect(connection);
 }

@@ -49,6 +49,11 @@ public:
     void send(const Mail& mail, node_id to) noexcept;
     void announce_program(const core::about& self) noexcept;
     void send_note(const core::note_envelope& mail) noexcept;
+    result<void> announce_metadata(std::string_view metadata);
+    std::string metadata_of(node_id id) const {
+        const tcp_peer* peer = peers_.find(id);
+        return peer != nullptr ? peer->metadata : std::string();
+    }
     void flush() noexcept;
     template <class Sink>
     void drain(Sink& sink) noexcept;
@@ -90,6 +95,7 @@ private:
     // After this many handshake steps, a new connection is accepted even if unauthenticated
     // connections have used up their share of the event loop's time.
     static constexpr u64 steps_per_accept_max = 8;
+    static constexpr std::size_t metadata_bytes_max = 1024;
     static constexpr u32 spare_blocks_max = 8;
     static constexpr duration accept_pause = milliseconds(100);
     // A new incoming connection from a peer replaces the peer's previous one. If a live connection
@@ -234,6 +240,7 @@ private:
     lean_vector<peer_unreached> unreachable_events_;
     // The capabilities that this node announces. Empty if it offers only protocol version 1.
     std::optional<core::about> own_capabilities_;
+    std::string own_metadata_;  // Sent together with the capabilities.
     lean_vector<core::note_envelope> capability_events_;
     struct exited_process {
         node_id peer;
