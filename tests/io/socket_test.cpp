@@ -7,6 +7,8 @@
 
 #include <doctest/doctest.h>
 
+#include <raftkit/base/error_text.hpp>
+
 #include <support/reserved_port.hpp>
 #include <support/waiting.hpp>
 
@@ -64,6 +66,20 @@ TEST_CASE("what is no address is refused with a reason") {
     CHECK(parse_address("no.such.host:1").why().code == errc::not_found);
     CHECK(resolve_address("name.invalid:1").why().code == errc::not_found);
     CHECK(resolve_address("name.invalid").why().code == errc::invalid_option);
+}
+
+TEST_CASE("a failed lookup tells an unknown name from a failure of the resolver") {
+    const auto says = [](int code, int os, std::string_view part) {
+        const error why = detail::lookup_error(code, os);
+        return why.code == errc::not_found && to_string(why).find(part) != std::string::npos;
+    };
+    CHECK(says(EAI_NONAME, 0, "Check the spelling"));
+    CHECK(says(EAI_NONAME, ENOENT, "Check the spelling"));  // The resolver may leave any errno.
+    CHECK(says(EAI_AGAIN, 0, "DNS server is running"));
+    CHECK(says(EAI_FAIL, 0, "permanent failure"));
+    CHECK(says(EAI_MEMORY, 0, std::strerror(ENOMEM)));
+    CHECK(says(EAI_SYSTEM, EMFILE, "Raise the limit on open files"));
+    CHECK(says(EAI_NONAME, EMFILE, "Raise the limit on open files"));
 }
 
 TEST_CASE("a name may be an address, a mistyped number is none") {

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 
 #include <array>
+#include <cerrno>
 #include <charconv>
 #include <cstring>
 #include <string>
@@ -140,6 +141,22 @@ inline bool may_be_address(std::string_view text) noexcept {
     return is_host_name(split_address(text)->host);
 }
 
+// Converts the result of a failed getaddrinfo() to an error. `os` is errno after that call. The code
+// is always `not_found`, as resolve_address() documents.
+[[gnu::cold]] inline error lookup_error(int code, int os) noexcept {
+    // glibc can report a lack of file descriptors as an unknown name.
+    if (code == EAI_SYSTEM || os == EMFILE || os == ENFILE)
+        return {errc::not_found, os, io_errors.lookup_failed};
+    if (code == EAI_MEMORY) return {errc::not_found, ENOMEM, io_errors.lookup_failed};
+    if (code == EAI_AGAIN) return {errc::not_found, 0, io_errors.lookup_unanswered};
+    if (code == EAI_FAIL) return {errc::not_found, 0, io_errors.lookup_rejected};
+    if (code == EAI_NONAME) return {errc::not_found, 0, io_errors.unknown_host};
+#ifdef EAI_NODATA
+    if (code == EAI_NODATA) return {errc::not_found, 0, io_errors.host_without_address};
+#endif
+    return {errc::not_found, 0, io_errors.lookup_failed};
+}
+
 // Returns all addresses of "host:port", the preferred one first. Blocks unless the host is numeric.
 // If `hosts` is not null, it replaces the system's resolver.
 [[gnu::cold]] inline result<std::vector<socket_address>> addresses_of(
@@ -162,13 +179,15 @@ inline bool may_be_address(std::string_view text) noexcept {
         wanted.ai_socktype = SOCK_STREAM;
         addrinfo* found = nullptr;
         const std::string port = std::to_string(parts->port);
-        if (::getaddrinfo(parts->host.c_str(), port.c_str(), &wanted, &found) != 0) found = nullptr;
+        errno = 0;
+        if (const int code = ::getaddrinfo(parts->host.c_str(), port.c_str(), &wanted, &found))
+            return about(lookup_error(code, errno), text);
         for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {
             if (each->ai_family != AF_INET && each->ai_family != AF_INET6) continue;
             std::memcpy(&made.emplace_back().storage, each->ai_addr, each->ai_addrlen);
             made.back().size = each->ai_addrlen;
         }
-        if (found != nullptr) ::freeaddrinfo(found);
+        ::freeaddrinfo(found);
     }
     if (!made.empty()) return made;
     return about({errc::not_found, 0, io_errors.unknown_host}, text);

@@ -58,6 +58,17 @@ inline constexpr struct io_error_group : error_group {
         "Use a numeric address, such as 10.0.0.1:7001"};
     message unknown_host{"io/socket.address: the name does not resolve",
         "can't resolve the host name[ in \"@\"]", "Check the spelling and the DNS server"};
+    message lookup_unanswered{"io/socket.address: the lookup failed temporarily",
+        "can't look up the host name[ in \"@\"], because no DNS server gave a usable answer",
+        "Check that the DNS server is running and reachable"};
+    message lookup_rejected{"io/socket.address: the lookup failed permanently",
+        "can't look up the host name[ in \"@\"], because the resolver reported a permanent failure",
+        "Check the configuration of the resolver and the DNS server"};
+    message lookup_failed{"io/socket.address: the lookup could not run",
+        "can't look up the host name[ in \"@\"]"};
+    message host_without_address{"io/socket.address: the name has no address",
+        "the host name[ in \"@\"] exists, but has no IP address",
+        "Add an A or AAAA record for the name"};
     message bind{"io/socket.bind", "can't listen[ on @]"};
     message connect{"io/socket.connect", "can't connect[ to @]"};
     message listen{"io/socket.listen", bind.text};
