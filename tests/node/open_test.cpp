@@ -423,3 +423,34 @@ TEST_CASE("with exactly_once a key has one reply, also behind a snapshot and a r
     const auto without = open<words>(alone(files.path));
     CHECK(to_string(without.why()).find("idempotent requests") != std::string::npos);
 }
+
+TEST_CASE("stop() waits for the final snapshot as long as a reconfigured close_timeout allows") {
+    struct slow_to_save : words {
+        std::string snapshot() const {
+            // This exceeds the limit that the options of open() give.
+            std::this_thread::sleep_for(std::chrono::milliseconds(300));
+            return all;
+        }
+    };
+    directory files;
+    open_options asked = alone(files.path);
+    asked.node.close_timeout = milliseconds(1);
+    auto node = open<slow_to_save>(asked);
+    REQUIRE(node);
+    REQUIRE(node->call("word", hang_timeout));
+    asked.node.close_timeout = hang_timeout;
+    REQUIRE(node->reconfigure(asked.node));
+    node->stop();
+    CHECK(node->status().snapshots_saved == 1);
+}
+
+TEST_CASE("open() enlarges the default send buffer for large commands, but not a chosen one") {
+    directory files;
+    open_options asked = alone(files.path);
+    asked.node.command_bytes_max = 16u << 20;
+    CHECK(open<words>(asked));
+    tcp_options chosen;
+    chosen.buffer_bytes_max = 20u << 20;
+    asked.transport = &chosen;
+    CHECK(std::string_view(open<words>(asked).why().where) == "tcp_options.buffer_bytes_max");
+}

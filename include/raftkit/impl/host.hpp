@@ -3,6 +3,8 @@
 // that drives it. Requests do not pass through this file, because the handle puts them directly
 // into the node's mailbox (node/detail/handle/call_forms.hpp).
 
+#include <algorithm>
+#include <atomic>
 #include <memory>
 #include <utility>
 
@@ -31,6 +33,9 @@ inline tcp_options tcp_options_of(const open_options& options) {
     merged.addresses = options.addresses;
     merged.message_bytes_max = options.node.message_bytes_max;
     merged.command_bytes_max = options.node.command_bytes_max;
+    if (merged.buffer_bytes_max == tcp_options{}.buffer_bytes_max)
+        merged.buffer_bytes_max =
+            std::max(merged.buffer_bytes_max, 2 * u64{merged.body_bytes_max()});
     return merged;
 }
 
@@ -72,7 +77,7 @@ public:
     host(open_options& options, Machine& state, Policies& policies, Components& components,
          Setup&... setup)
         : host_base{&table},
-          stop_timeout_(options.node.close_timeout + options.node.election_timeout_min),
+          stop_timeout_(stop_timeout_of(options.node)),
           node_(std::move(options.node), detail::make_storage(components.storage, options),
                 typename Node::transport_type(tcp_options_of(options), std::move(setup)...),
                 typename Node::machine_type(std::move(state)),
@@ -121,6 +126,9 @@ public:
 
 private:
     static host& of(host_base& base) noexcept { return static_cast<host&>(base); }
+    static duration stop_timeout_of(const node_options& options) noexcept {
+        return options.close_timeout + options.election_timeout_min;
+    }
 
     // Logs why a new node is still waiting to bootstrap or join a cluster. It runs after each
     // event-loop iteration, and unregisters itself when the wait is over.
@@ -129,7 +137,7 @@ private:
         if (!self.first_start_.look(self.node_.status())) self.loop_.on_turn_end(nullptr, nullptr);
     }
     static void stop(host_base& base) noexcept {
-        of(base).loop_.stop(of(base).stop_timeout_);
+        of(base).loop_.stop(of(base).stop_timeout_.load());
         of(base).loop_.join();
     }
     static void destroy(host_base& base) noexcept {
@@ -145,12 +153,14 @@ private:
     }
     static bool on_loop(host_base& base) noexcept { return of(base).loop_.here(); }
     static result<void> reconfigure(host_base& base, const node_options& next) noexcept {
-        return of(base).node_.reconfigure(next);
+        const result<void> accepted = of(base).node_.reconfigure(next);
+        if (accepted) of(base).stop_timeout_.store(stop_timeout_of(next));
+        return accepted;
     }
     static constexpr host_calls table{&stop,    &destroy, &reject_if_stopped, &status,
                                       &members, &on_loop, &reconfigure};
 
-    duration stop_timeout_;
+    std::atomic<duration> stop_timeout_;
     first_start_log first_start_;
     Node node_;
     Loop loop_{node_};

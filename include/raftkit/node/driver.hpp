@@ -247,6 +247,9 @@ private:
     // both by setting a flag and waking the node, without posting an event.
     void apply_cancellations_and_options() noexcept {
         requests_.complete_cancelled();
+        apply_new_options();
+    }
+    void apply_new_options() noexcept {
         if (!options_.take(parts_.options)) return;
         if (parts_.core) (void)parts_.core->reconfigure(parts_.options.for_core());
         if (snapshots_) snapshots_->reconfigure();

@@ -118,6 +118,9 @@ public:
         return last_;
     }
 
+    // Returns true if the last update found that the node keeps up with a leader.
+    bool is_caught_up() const noexcept { return caught_up_; }
+
 private:
     void measure_lag(instant now, const readiness_facts& facts) noexcept {
         const auto round_done = [&] {

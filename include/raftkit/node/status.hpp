@@ -75,6 +75,11 @@ struct node_status : core::status {
     node_readiness::state readiness = node_readiness::state::starting;
     /// The cluster id of the peer `differs`; 0 if there is no such peer, or its id is unknown.
     u64 cluster_there = 0;
+    /// The Raft group of this node.
+    u64 group = 1;
+    /// True once this node has applied everything that it can have applied before it was opened.
+    /// Until then, a stale read can return an older state than this node has returned before.
+    bool caught_up_after_start = false;
 
     node_status() noexcept = default;
 

@@ -184,3 +184,9 @@ TEST_CASE("numbers that make no sense are refused") {
     CHECK_FALSE(retry_options{.attempts = 0}.validate());
     CHECK_FALSE(retry_options{.delay = seconds(-1)}.validate());
 }
+
+TEST_CASE("a retrying store with invalid options fails with invalid_option") {
+    retrying store(memory_snapshots{}, {.attempts = 0});
+    CHECK(store.recover({}).why().code == errc::invalid_option);
+    CHECK(store.list().why().code == errc::invalid_option);
+}

@@ -87,6 +87,7 @@ void driver<Parts>::start_core() noexcept {
     const index_t applied = parts_.core->status().applied;
     parts_.queue.starts_at(applied);
     parts_.listeners.set_recovered({parts_.core->status().last, parts_.core->status().last_term});
+    status_.set_recovered(parts_.core->status().last);
     snapshots_->scheduler.set_initial_applied(applied);
     requests_.waiting.applied(applied, parts_.completer());
     recovery_.start(to_restore, [this](node_phase next) { enter(next); });
@@ -136,6 +137,8 @@ void driver<Parts>::stop_core() noexcept {
 
 template <class Parts>
 void driver<Parts>::close(instant deadline) noexcept {
+    // A `close_timeout` that was reconfigured since the last poll() applies to this shutdown.
+    if (parts_.core && !parts_.failure) apply_new_options();
     const instant close_at = shutdown_.limit_to(deadline);
     if (std::exchange(parts_.closing, true)) return background_.close(close_at);
     const instant until = shutdown_.last_snapshot_deadline();

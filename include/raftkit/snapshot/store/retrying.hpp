@@ -36,7 +36,8 @@ public:
         : options(numbers), clock_(clock) {}
 
     template <class Call>
-    auto operator()(store_call what, u64, Call&& call) {
+    auto operator()(store_call what, u64, Call&& call) -> decltype(call()) {
+        if (const result<void> valid = options.validate(); !valid) return valid.why();
         auto made = call();
         for (u32 failed = 1; !made && another(made.why(), failed); ++failed) {
             made = call();
@@ -69,11 +70,10 @@ class retrying : public store_decorator<Store, retried_calls> {
 public:
     class writer;
 
-    // Requires: options.validate().
+    /// If `options` is out of range, every call fails with `invalid_option`, and so does opening a
+    /// node with this store.
     explicit retrying(Store inner, const retry_options& options = {}, store_clock clock = {})
-        : store_decorator<Store, retried_calls>(std::move(inner), options, clock) {
-        RAFTKIT_ASSERT(bool(options.validate()));
-    }
+        : store_decorator<Store, retried_calls>(std::move(inner), options, clock) {}
     result<writer> create(const snapshot_manifest& asked) {
         return this->template created<writer>(asked, asked);
     }

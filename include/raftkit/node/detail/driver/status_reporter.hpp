@@ -64,10 +64,14 @@ public:
     /// naming a leader that has gone silent.
     void on_leader_heard() noexcept { leader_heard_at_ = state_.now; }
 
+    /// Records the last index that the log held when the core started.
+    void set_recovered(index_t last) noexcept { recovered_last_ = last; }
+
     void describe_node(node_status& into) const noexcept {
         if (state_.core) static_cast<core::status&>(into) = state_.core->status();
         into.self = state_.self.self ? state_.self.self : state_.options.who.self;
         into.cluster = state_.self.cluster;
+        into.group = state_.options.who.group;
         into.incarnation = state_.self.incarnation;
         into.phase = state_.phase;
         into.closing = state_.closing;
@@ -139,6 +143,12 @@ public:
         facts.applied = raft.applied();
         facts.applied_in_term = raft.term_at(facts.applied) == into.term;
         into.readiness = readiness_.update(state_.now, facts);
+        // A node applies only durable entries, so no earlier process got beyond the recovered log.
+        // An empty log proves nothing, because the disk may have been wiped.
+        const bool replayed_all = recovered_last_ && facts.applied >= recovered_last_;
+        if (facts.by_phase == state::ready && (replayed_all || readiness_.is_caught_up()))
+            caught_up_after_start_ = true;
+        into.caught_up_after_start = caught_up_after_start_;
     }
 
 private:
@@ -152,6 +162,8 @@ private:
     u64 reported_drops_ = 0;
     mutable readiness_tracker readiness_;
     mutable instant leader_heard_at_ = never;
+    index_t recovered_last_;
+    mutable bool caught_up_after_start_ = false;
 };
 
 }  // namespace detail
