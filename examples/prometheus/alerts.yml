@@ -1,10 +1,11 @@
 # Prometheus alert rules for raftkit nodes. Validate this file with `promtool check rules alerts.yml`.
 # tests/prometheus checks each rule against series that must fire it and series that must not.
+# Scrape each cluster with a separate job: the rules tell clusters apart by the label `job`.
 groups:
   - name: raftkit
     rules:
       # Writes cannot commit without a leader. The rule uses roles and not raftkit_leader_id, because a learner
-      # keeps reporting a leader that is gone. Scrape each cluster with a separate job.
+      # keeps reporting a leader that is gone.
       - alert: RaftNoLeader
         expr: max by (job, group) (raftkit_role) < 3
         for: 30s
@@ -21,9 +22,13 @@ groups:
           summary: "Node {{ $labels.node }} of group {{ $labels.group }} has failed. Its log output gives the cause"
 
       # Snapshots can be an hour or 100,000 entries apart, so the absence of a snapshot is not an error.
-      # A single failure leaves the 15-minute window before the alert fires.
+      # A single failure leaves the 15-minute window before the alert fires. The `unless` term counts a series
+      # that begins with a failure, such as that of a custom cause; increase() would miss that failure.
       - alert: RaftSnapshotSavesFail
-        expr: sum by (group, node) (increase(raftkit_snapshot_saves_total{result="error"}[15m])) > 0
+        expr: >
+          sum by (job, group, node) (
+            (raftkit_snapshot_saves_total{result="error"} unless raftkit_snapshot_saves_total offset 15m)
+            or increase(raftkit_snapshot_saves_total{result="error"}[15m])) > 0
         for: 20m
         labels: {severity: critical}
         annotations:
@@ -42,7 +47,7 @@ groups:
 
       - alert: RaftSnapshotLoadSlow
         expr: >
-          histogram_quantile(0.95, sum by (group, node, le)
+          histogram_quantile(0.95, sum by (job, group, node, le)
             (increase(raftkit_snapshot_restore_duration_seconds_bucket[15m]))) > 0.5
         for: 5m
         labels: {severity: warning}
@@ -82,11 +87,11 @@ groups:
           summary: "Node {{ $labels.node }} of group {{ $labels.group }} has only {{ $value | humanize1024 }}B of free disk space"
 
       # A batch that takes this long delays other commands and can cause an election. The node's log output
-      # names the entries in the batch.
+      # names the entries in the batch. Prometheus 3 stores the bucket label "1" as "1.0".
       - alert: RaftApplySlow
         expr: >
-          sum by (group, node) (increase(raftkit_apply_duration_seconds_count[15m]))
-          - sum by (group, node) (increase(raftkit_apply_duration_seconds_bucket{le="1"}[15m])) > 0
+          sum by (job, group, node) (increase(raftkit_apply_duration_seconds_count[15m]))
+          - sum by (job, group, node) (increase(raftkit_apply_duration_seconds_bucket{le=~"1|1[.]0"}[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "The state machine of node {{ $labels.node }} of group {{ $labels.group }} took more than a second to apply a batch of commands"
@@ -103,7 +108,7 @@ groups:
       # A new or wiped voter does not catch up, usually because it is not running or its address is wrong.
       # Increase `for` if a snapshot of your state takes longer than 30 minutes to transfer.
       - alert: RaftVoterStaysAway
-        expr: max by (group) (raftkit_voters_away) > 0
+        expr: max by (job, group) (raftkit_voters_away) > 0
         for: 30m
         labels: {severity: warning}
         annotations:

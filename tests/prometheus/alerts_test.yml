@@ -260,3 +260,50 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, group: "1", node: "1"}
             exp_annotations: {summary: "Node 1 has allowed unencrypted peer connections for a week. Restart it with --tls-cluster yes"}
+
+  # Node 1 of cluster a is slow and has a pending voter. Cluster b has a healthy node with the same id.
+  - name: alerts name their cluster, and accept the bucket labels of Prometheus 3
+    interval: 1m
+    input_series:
+      - {series: 'raftkit_apply_duration_seconds_count{job="a",group="1",node="1"}', values: '0+10x40'}
+      - {series: 'raftkit_apply_duration_seconds_bucket{job="a",group="1",node="1",le="1.0"}', values: '0+9x40'}
+      - {series: 'raftkit_apply_duration_seconds_bucket{job="a",group="1",node="1",le="10.0"}', values: '0+10x40'}
+      - {series: 'raftkit_apply_duration_seconds_count{job="b",group="1",node="1"}', values: '0+10x40'}
+      - {series: 'raftkit_apply_duration_seconds_bucket{job="b",group="1",node="1",le="1.0"}', values: '0+10x40'}
+      - {series: 'raftkit_snapshot_restore_duration_seconds_bucket{job="a",group="1",node="1",le="0.5"}', values: '0x40'}
+      - {series: 'raftkit_snapshot_restore_duration_seconds_bucket{job="a",group="1",node="1",le="1.0"}', values: '0+1x40'}
+      - {series: 'raftkit_snapshot_restore_duration_seconds_bucket{job="a",group="1",node="1",le="+Inf"}', values: '0+1x40'}
+      - {series: 'raftkit_snapshot_restore_duration_seconds_bucket{job="b",group="1",node="1",le="0.5"}', values: '0+99x40'}
+      - {series: 'raftkit_snapshot_restore_duration_seconds_bucket{job="b",group="1",node="1",le="1.0"}', values: '0+99x40'}
+      - {series: 'raftkit_snapshot_restore_duration_seconds_bucket{job="b",group="1",node="1",le="+Inf"}', values: '0+99x40'}
+      - {series: 'raftkit_voters_away{job="a",group="1",node="1"}', values: '1x40'}
+      - {series: 'raftkit_voters_away{job="b",group="1",node="1"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 35m
+        alertname: RaftApplySlow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, group: "1", node: "1"}
+            exp_annotations: {summary: "The state machine of node 1 of group 1 took more than a second to apply a batch of commands"}
+      - eval_time: 35m
+        alertname: RaftSnapshotLoadSlow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, group: "1", node: "1"}
+            exp_annotations: {summary: "Node 1 takes 975ms to restore a snapshot (95th percentile)"}
+      - eval_time: 35m
+        alertname: RaftVoterStaysAway
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, group: "1"}
+            exp_annotations: {summary: "Group 1 has had a pending voter for 30 minutes. The leader's status page names the node"}
+
+  # Both series begin with a failure. In cluster a, a second failure follows after ten minutes.
+  - name: a failed snapshot counts even if its series did not exist before
+    interval: 1m
+    input_series:
+      - {series: 'raftkit_snapshot_saves_total{job="a",group="1",node="1",result="error",cause="custom"}', values: '_x20 1x9 2x30'}
+      - {series: 'raftkit_snapshot_saves_total{job="b",group="1",node="1",result="error",cause="custom"}', values: '_x20 1x40'}
+    alert_rule_test:
+      - eval_time: 41m
+        alertname: RaftSnapshotSavesFail
+        exp_alerts:
+          - exp_labels: {severity: critical, job: a, group: "1", node: "1"}
+            exp_annotations: {summary: "Node 1 of group 1 keeps failing to take snapshots, so its log cannot be compacted"}

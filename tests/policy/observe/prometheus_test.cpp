@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include <raftkit/node/status.hpp>
+
 #include <raftkit/policy/observe/prometheus.hpp>
 #include <set>
 #include <string>
@@ -109,7 +111,31 @@ TEST_CASE("another thread may read while the raft context counts") {
 TEST_CASE("what never happened and would lie as 0 is left out") {
     const std::string text = text_of({});
     CHECK(text.find("last_success_timestamp") == std::string::npos);
-    CHECK(text.find("snapshot_saves_total") == std::string::npos);
+}
+
+TEST_CASE("the counter of failed snapshots is 0 before the first failure, and is written once") {
+    prometheus one;
+    const std::string series =
+        R"(raftkit_snapshot_saves_total{group="1",node="0",result="error",cause="entries"})";
+    CHECK(has_line(text_of(one), series + " 0"));
+    tell(one, snapshot_failed{bulk_use::save, {}, {errc::io, 0, ""}, "entries", {}});
+    CHECK(has_line(text_of(one), series + " 1"));
+    CHECK_FALSE(has_line(text_of(one), series + " 0"));
+}
+
+TEST_CASE("an observer without labels takes them from the node's status") {
+    node_status now;
+    now.self = {3};
+    now.group = 5;
+    const auto has_labels = [&](const prometheus& one, const std::string& labels) {
+        std::string text;
+        one.write(text, now);
+        return has_line(text, "raftkit_term{" + labels + "} 0") &&
+               one.write(std::span<char>(), now) == text.size();
+    };
+    CHECK(has_labels({}, R"(group="5",node="3")"));
+    CHECK(has_labels({.self = {.group = 4, .self = {}}}, R"(group="4",node="3")"));
+    CHECK(has_labels({.self = {.self = {70}}}, R"(group="1",node="70")"));
 }
 
 TEST_CASE("a full disk has no bytes left, which is another thing than an unknown number") {

@@ -33,6 +33,21 @@ inline void each_peer(const reading& of, samples& out, Value&& value) noexcept {
     }
 }
 
+// Prometheus sees no increase in a series whose first sample is already 1. The error series of the
+// default trigger's causes and of the node's own causes therefore exist from the start.
+inline void write_unused_save_causes(const reading& of, samples& out) noexcept {
+    for (const std::string_view cause :
+         {"relative_bytes", "entries", "interval", "close", "request", "peer", "log full", "damage",
+          "replaced", "archive", "other"}) {
+        bool is_counted = false;
+        for (const counters::save_counts& each : of.counted.saves) {
+            const char* counted = each.cause.value();
+            is_counted = is_counted || (counted != nullptr && cause == counted);
+        }
+        if (!is_counted) out.add(u64{0}, {{"result", "error"}, {"cause", cause}});
+    }
+}
+
 inline void write_saves(const reading& of, samples& out) noexcept {
     for (const counters::save_counts& each : of.counted.saves) {
         const char* cause = each.cause.value();
@@ -41,6 +56,8 @@ inline void write_saves(const reading& of, samples& out) noexcept {
         out.add(each.failed, {{"result", "error"}, {"cause", cause}});
         out.add(each.cancelled, {{"result", "cancelled"}, {"cause", cause}});
     }
+    // This comes last, so that no series is written twice if its cause first occurs meanwhile.
+    write_unused_save_causes(of, out);
 }
 
 // Each kind of an enumeration that begins at 0, under its name.

@@ -2,17 +2,28 @@
 // An observer whose numbers Prometheus reads. It counts on the raft context; write() may be called
 // by any thread, with the status that node.status() gives to any thread:
 //
-//   struct rules : default_policies { prometheus observer{.self = {.group = 1, .self = {3}}}; };
+//   struct rules : default_policies { prometheus observer{}; };
 //   std::string text;
 //   node.policies().observer.write(text, node.status());
 //
 // The metrics stand in metric_table.hpp.
 
 #include <string>
+#include <type_traits>
 
 #include <raftkit/policy/observe/metric_table.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+// Matches `node_status`, which belongs to a higher layer than this header.
+template <class Status>
+concept status_with_identity =
+    std::is_base_of_v<core::status, Status> && requires(const Status& now, identity labels) {
+        labels.self = now.self;
+        labels.group = now.group;
+    };
+}  // namespace detail
 
 struct prometheus {
     identity self{};            // labels: group and node
@@ -30,14 +41,48 @@ struct prometheus {
     std::size_t write(std::span<char> into, const core::status& now) const noexcept;
     // Replaces what was there; a string that is used again is allocated once.
     void write(std::string& into, const core::status& now) const;
+
+    /// Writes the metrics for a `node_status`. Unless `self` names a node, the labels `node` and
+    /// `group` are taken from that status. Thread-safe.
+    template <detail::status_with_identity Status>
+    std::size_t write(std::span<char> into, const Status& now) const noexcept {
+        return write_labelled(into, now, labels_for(now));
+    }
+    /// Replaces the content of `into` with the metrics for a `node_status`. Unless `self` names a
+    /// node, the labels `node` and `group` are taken from that status. Thread-safe.
+    template <detail::status_with_identity Status>
+    void write(std::string& into, const Status& now) const {
+        write_labelled(into, now, labels_for(now));
+    }
+
+private:
+    identity labels_for(const auto& now) const noexcept {
+        identity labels = self;
+        if (self.self) return labels;
+        labels.self = now.self;
+        if (self.group == identity{}.group) labels.group = now.group;
+        return labels;
+    }
+    std::size_t write_labelled(std::span<char> into, const core::status& now,
+                               const identity& labels) const noexcept;
+    void write_labelled(std::string& into, const core::status& now, const identity& labels) const;
 };
 
 inline std::size_t prometheus::write(std::span<char> into, const core::status& now) const noexcept {
+    return write_labelled(into, now, self);
+}
+
+inline void prometheus::write(std::string& into, const core::status& now) const {
+    write_labelled(into, now, self);
+}
+
+inline std::size_t prometheus::write_labelled(std::span<char> into, const core::status& now,
+                                              const identity& labels) const noexcept {
     exposition::text_writer out(into);
     for (const exposition::metric& each : exposition::metrics) {
         const auto write_as = [&](std::string_view before, std::string_view name) {
-            exposition::samples under(out,
-                                      {prefix, before, name, each.help, each.type, each.in, self});
+            exposition::samples under(
+                out, {prefix, before, name, each.help, each.type, each.in, labels});
             each.write({counted, now}, under);
         };
         write_as("raftkit_", each.name);
@@ -51,11 +96,12 @@ inline std::size_t prometheus::write(std::span<char> into, const core::status& n
     return out.size();
 }
 
-inline void prometheus::write(std::string& into, const core::status& now) const {
+inline void prometheus::write_labelled(std::string& into, const core::status& now,
+                                       const identity& labels) const {
     // Numbers that grow meanwhile may make it longer than it was.
     for (std::size_t size = into.capacity();;) {
         into.resize(size);
-        size = write(std::span(into), now);
+        size = write_labelled(std::span(into), now, labels);
         if (size <= into.size()) return into.resize(size);
     }
 }
