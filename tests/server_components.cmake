@@ -13,8 +13,8 @@ endfunction()
 
 raftkit_example_library(raftkit_server_components
     kvd/commands kvd/data_commands kvd/help kvd/keyspace kvd/once_args kvd/options kvd/resp load/options
-    serving/client_auth serving/overview serving/overview_page serving/password_checker serving/periodic_yield
-    serving/users)
+    serving/client_address serving/client_auth serving/overview serving/overview_page serving/password_checker
+    serving/periodic_yield serving/users)
 include("${PROJECT_SOURCE_DIR}/examples/serving/options.cmake")
 target_sources(raftkit_server_components PRIVATE ${serving_options_sources}
     "${CMAKE_CURRENT_LIST_DIR}/kvd/no_session.cpp")

@@ -20,11 +20,16 @@ std::int64_t port_number(const member_info& of) {
     return port;
 }
 
+// Replies with an error, and returns true, if this node cannot name the owner of the slots. Clients
+// keep their slot table after an error, whereas an empty table leaves them no node to ask.
+bool reject_without_owner(session& self, raftkit::node_id leader) {
+    if (leader && self.address_of(leader).known()) return false;
+    self.answer().error(self.moved(leader, 0));
+    return true;
+}
+
 void slots(session& self, raftkit::node_id leader) {
-    // A client that receives an empty slot table has no node left that could redirect it.
-    if (!leader) return self.answer().error("CLUSTERDOWN no leader elected");
-    if (!self.address_of(leader).known())
-        return self.answer().error("CLUSTERDOWN " + unknown_address(self.host(), leader));
+    if (reject_without_owner(self, leader)) return;
     reply_writer reply = self.answer();
     const std::vector<member_info> all = reachable_members(self);  // clients read from any of them
     reply.array(1);
@@ -41,19 +46,16 @@ void slots(session& self, raftkit::node_id leader) {
 }
 
 void shards(session& self, raftkit::node_id leader) {
-    if (leader && !self.address_of(leader).known())
-        return self.answer().error("CLUSTERDOWN " + unknown_address(self.host(), leader));
+    if (reject_without_owner(self, leader)) return;
     reply_writer reply = self.answer();
     std::vector<member_info> all = all_members(self);
     std::erase_if(all, [](const auto& each) { return !each.endpoint.known(); });
     reply.array(1);
     reply.map(2);
     reply.bulk("slots");
-    reply.array(leader ? 2 : 0);
-    if (leader) {
-        reply.integer(0);
-        reply.integer(16383);
-    }
+    reply.array(2);
+    reply.integer(0);
+    reply.integer(16383);
     reply.bulk("nodes");
     reply.array(all.size());
     for (const member_info& each : all) {
@@ -75,9 +77,17 @@ void shards(session& self, raftkit::node_id leader) {
     }
 }
 
+// Operators need CLUSTER NODES during an outage, so it cannot fail. Like Valkey, it names the last
+// owner of the slots until there is a new one.
 void node_lines(session& self, raftkit::node_id leader) {
+    std::vector<member_info> all = all_members(self);
+    for (member_info& each : all) {
+        if (leader || each.id != self.host().last_leader()) continue;
+        each.is_leader = true;
+        leader = each.id;
+    }
     std::string text;
-    for (const member_info& each : all_members(self)) {
+    for (const member_info& each : all) {
         const bool me = each.id == self.host().values().id;
         std::string bus = split_address(self.host().peer_address(each.id)).port;
         const bool known = each.endpoint.known();

@@ -110,7 +110,12 @@ session::flow session::start_read(std::vector<queued_command> commands, bool tra
         server_->read_anywhere(made);
     } else if (member && !server_->leading() &&
                (readonly || told.follower == follower_reads::stale)) {
-        made.confirmed = true;
+        made.confirmed = server_->caught_up_after_start();
+        made.done = !made.confirmed;
+        if (made.done) {
+            reply_writer(made.reply, protocol).error(loading);
+            reply_bytes_ += made.reply.size();
+        }
         finished();
     } else {
         server_->read(made);

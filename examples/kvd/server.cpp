@@ -78,6 +78,8 @@ std::string server::removal_text() const {
 }
 bool server::removed() const { return host_->removed; }
 bool server::serving() const { return host_->serving; }
+bool server::caught_up_after_start() const { return host_->caught_up_after_start; }
+raftkit::node_id server::last_leader() const { return host_->last_leader(); }
 bool server::leading() const { return host_->leading; }
 serving::readiness_report server::readiness() const { return host_->readiness(); }
 serving::auth_state& server::door() { return host_->guard.auth; }
@@ -170,8 +172,10 @@ std::string server::client_address(raftkit::node_id of, const serving::channel& 
     return host_->client_address(of, asks);
 }
 std::string server::change_client_peers(const std::string& list, bool tls) {
-    return tls ? serving::change_tls_client_peers(options_, list)
-               : serving::change_client_peers(options_, list);
+    std::string why = tls ? serving::change_tls_client_peers(options_, list)
+                          : serving::change_client_peers(options_, list);
+    if (why.empty()) host_->announce_client_addresses();
+    return why;
 }
 
 bool server::crowded() const { return host_->memory().over_limit(); }

@@ -56,7 +56,11 @@ public:
     std::string metrics() const;                                     // as Prometheus reads them
     serving::overview overview(const serving::channel& asks) const;  // for one of its clients
     bool serving() const;
+    /// Returns false while a stale read could return older data than before the last restart.
+    bool caught_up_after_start() const;
     bool leading() const;
+    /// Returns the most recent leader that this process has known, or 0.
+    raftkit::node_id last_leader() const;
     serving::readiness_report readiness() const;
     serving::auth_state& door();
     void reload(std::function<void(const std::string& why)> then);

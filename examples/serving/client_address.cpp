@@ -2,6 +2,8 @@
 
 #include <cstring>
 
+#include <raftkit/server_tools.hpp>
+
 namespace serving {
 
 namespace {
@@ -60,6 +62,42 @@ std::string tls_address_of(const options& opts, raftkit::node_id member) {
     if (plain == opts.client_peers.end()) return member == opts.id ? tls_listen_address(opts) : "";
     if (is_tls_only(opts)) return plain->second;
     return split_host_and_port(plain->second).host + ":" + std::to_string(opts.protection.tls_port);
+}
+
+std::string client_address_announcement(const options& opts, const std::string& bound) {
+    // A client on another host that was redirected to a loopback address would reach its own host.
+    // The operator may still list such an address, because ports can be mapped.
+    const auto peer = opts.cluster.find(opts.id);
+    const bool is_reachable =
+        !is_loopback(opts.client) || (peer != opts.cluster.end() && is_loopback(peer->second));
+    const auto listed = opts.client_peers.find(opts.id);
+    const bool is_listed = listed != opts.client_peers.end();
+    std::string text;
+    if (!is_tls_only(opts) && (is_listed || is_reachable)) {
+        text = "plain=" + (is_listed ? listed->second
+                                     : split_host_and_port(opts.client).host +
+                                           split_host_and_port(bound).port);
+    }
+    if (opts.protection.tls_port != 0 &&
+        (is_listed || is_reachable || opts.protection.client_peers.contains(opts.id)))
+        text += (text.empty() ? "tls=" : " tls=") + tls_address_of(opts, opts.id);
+    return text;
+}
+
+std::string announced_client_address(std::string_view announcement, bool tls,
+                                     const std::string& peer_address) {
+    const std::string fields = " " + std::string(announcement) + " ";
+    const std::string_view key = tls ? " tls=" : " plain=";
+    const std::size_t key_at = fields.find(key);
+    if (key_at == std::string::npos) return {};
+    const std::size_t begin = key_at + key.size();
+    std::string address = fields.substr(begin, fields.find(' ', begin) - begin);
+    // The address is copied into replies and HTTP headers.
+    if (!raftkit::server_tools::may_be_address(address)) return {};
+    const auto parsed = raftkit::parse_address(address);
+    if (!parsed || !is_wildcard(*parsed)) return address;
+    if (!raftkit::server_tools::may_be_address(peer_address)) return {};
+    return split_host_and_port(peer_address).host + split_host_and_port(address).port;
 }
 
 std::string host_of_address(const std::string& address) {

@@ -53,14 +53,18 @@ public:
     }
     /// Returns whether this node was removed from the cluster. A node that is catching up can
     /// replay old configurations that omit it. A node therefore counts as removed only after its
-    /// log has also stopped growing for two election timeouts.
+    /// log has also stopped growing for two election timeouts. A leader that has committed its own
+    /// removal does not have to wait.
     bool is_removed(const raftkit::configuration* members, const raftkit::node_status& now,
                     raftkit::instant clock) {
         const bool absent = members != nullptr && !members->members.empty() && !members->joint &&
                             members->find(now.self) == nullptr && !now.installing;
         if (!absent || absent_at_index_ != now.last) absent_since_ = clock;
         absent_at_index_ = absent ? now.last : raftkit::index_t{};
-        return absent && clock - absent_since_ > election_timeout * 2;
+        if (now.role == raftkit::role_kind::leader) term_led_ = now.term;
+        const bool removed_itself =
+            absent && term_led_ && now.last_term == term_led_ && members->index <= now.commit;
+        return removed_itself || (absent && clock - absent_since_ > election_timeout * 2);
     }
     /// Returns the time since the current leader became known, or since the last one was lost.
     raftkit::duration since_leader_changed() const {
@@ -85,6 +89,7 @@ private:
     raftkit::node_id leader_, wiped_member_, wiped_reported_, small_limit_member_,
         small_limit_reported_;
     bool self_wiped_ = false;
+    raftkit::term_t term_led_;  // the last term in which this node was the leader
     raftkit::instant leader_since_ = raftkit::monotonic_now(), absent_since_{};
     raftkit::index_t absent_at_index_;  // the last log index at `absent_since_`
 };

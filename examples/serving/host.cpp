@@ -1,5 +1,6 @@
 #include "host.hpp"
 
+#include <cerrno>
 #include <cstdarg>
 
 #include <raftkit/server_tools.hpp>
@@ -10,6 +11,27 @@ namespace serving {
 
 using raftkit::errc;
 using raftkit::error;
+
+namespace {
+
+// The system errors that can go away without a change to the options or the data directory.
+constexpr int shortages[] = {EMFILE, ENFILE, ENOMEM, ENOBUFS, ENOSPC, EDQUOT, ETIMEDOUT};
+
+// The systemd unit restarts the server after exit code 1, but not after 3.
+int startup_exit_code(const error& why) {
+    // EAGAIN means that no thread could be started, unless another process holds the lock file.
+    const bool no_thread =
+        why.os == EAGAIN && std::string_view(why.where).find("thread") != std::string_view::npos;
+    const bool shortage = std::ranges::find(shortages, why.os) != std::end(shortages);
+    return shortage || no_thread || why.code == errc::no_space ? 1 : 3;
+}
+
+}  // namespace
+
+bool mentions_shortage(const std::string& message) {
+    return std::ranges::any_of(
+        shortages, [&](int os) { return message.find(std::strerror(os)) != std::string::npos; });
+}
 
 void say(const char* format, ...) noexcept {
     std::va_list values, again;
@@ -72,13 +94,13 @@ int say_not_opened(const char* program, const options& of, const error& why) {
             ". --join needs a new data directory: omit --join to restart the node that already "
             "uses this directory";
     say("%s: --data %s: %s%s\n", program, of.data.c_str(), text.c_str(), advice);
-    return why.code == errc::no_space ? 1 : 3;
+    return startup_exit_code(why);
 }
 
 int say_not_begun(const char* program, const std::string& begin_with, const error& why) {
     say("%s: cannot bootstrap from --begin-with %s: %s\n", program, begin_with.c_str(),
         to_string(why).c_str());
-    return 3;
+    return startup_exit_code(why);
 }
 
 }  // namespace serving

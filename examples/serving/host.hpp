@@ -20,6 +20,7 @@
 #include <cstring>
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -48,6 +49,7 @@
 #include "readiness.hpp"
 #include "recent_warnings.hpp"
 #include "server_log.hpp"
+#include "service_manager.hpp"
 #include "signals.hpp"
 #include "snapshot_port.hpp"
 #include "snapshot_sends.hpp"
@@ -77,6 +79,9 @@ int say_damaged(const char* program, const std::string& file, raftkit::u64 offse
                 const char* what);
 int say_not_opened(const char* program, const options& of, const raftkit::error& why);
 int say_not_begun(const char* program, const std::string& begin_with, const raftkit::error& why);
+/// Returns whether an error message reports that the host is short of a resource, such as file
+/// descriptors. A restart may then succeed, so the exit code must be 1.
+bool mentions_shortage(const std::string& message);
 
 template <class Node, class Server, class Session>
 class host {
@@ -135,11 +140,20 @@ public:
     overview overview_for(const channel& asks);  // for one of the clients
 
     cluster_view& view() { return std::get<2>(node.policies().observer.observers); }
+    raftkit::node_id last_leader() const { return leader_; }
     int clients_max() const { return limit_.clients_max(); }
 
     std::string peer_address(raftkit::node_id of) const;
-    // Where clients reach a member, for one of them; empty: this node was not told.
-    std::string client_address(raftkit::node_id of, const channel& asks) const;
+    /// Returns the address at which the client `asks` can reach the member `of`, or "" if it is
+    /// unknown. An entry in this node's options overrides the member's own announcement.
+    std::string client_address(raftkit::node_id of, const channel& asks);
+    /// Tells the other members where clients reach this node. Call it again when the options
+    /// change.
+    void announce_client_addresses() {
+        // Two valid addresses always fit.
+        (void)node.transport().announce_metadata(
+            client_address_announcement(*options_, bound_client_address()));
+    }
 
     // For sessions. One that wants to write says so once a turn.
     void flush_later(Session& who) {
@@ -168,6 +182,8 @@ public:
     raftkit::u64 connections_seen = 0, connections_refused = 0, connections_evicted = 0;
     std::string stopped_by;                                  // empty: a signal
     bool serving = false, leading = false, removed = false;  // removed: it is no member any more
+    bool caught_up_after_start = false;  ///< A copy of the field in `raftkit::node_status`.
+    bool started_empty = false;          ///< Whether the log was empty when the node was opened.
 
 private:
     struct hearing : raftkit::watcher {
@@ -179,6 +195,11 @@ private:
         raftkit::tcp_socket listener;
         bool secured = false, listening = false;
     };
+    std::string bound_client_address() const {
+        const auto bound = raftkit::local_address(ports_[is_tls_only(*options_) ? 1 : 0].listener);
+        return bound ? raftkit::text_of(*bound) : options_->client;
+    }
+    void report_to_service_manager(const raftkit::node_status& now);
     void bind_calls();
     int listen_for_clients();
     void accept(client_port& at);
@@ -224,6 +245,8 @@ private:
     std::size_t next_looked_after_ = 0;
     std::vector<Session*> left_[2];  // for the next turn; those first for whom this one did nothing
     raftkit::server_tools::first_start_log first_start_;
+    bool reported_started_ = false;  // to the service manager
+    std::optional<raftkit::node_readiness::state> reported_readiness_;
     raftkit::node_id leader_;  // the last one that was known
     std::pair<raftkit::member_care::wait, raftkit::node_id> care_{};
 };
@@ -254,7 +277,7 @@ int host<Node, Server, Session>::open() {
     }
     if (const std::string why = guard.load(); !why.empty()) {
         say("%s: %s\n", program_, why.c_str());
-        return 2;
+        return mentions_shortage(why) ? 1 : 2;
     }
     limit_.open();
     // The node makes its directory, but not the ones above.
@@ -301,10 +324,11 @@ int host<Node, Server, Session>::open() {
             std::strerror(done.why().os));
     }
     loop.on_turn_end([](void* with) noexcept { static_cast<host*>(with)->turn_end(); }, this);
-    const auto bound = raftkit::local_address(ports_[is_tls_only(*options_) ? 1 : 0].listener);
+    announce_client_addresses();
+    started_empty = !status().last;
     const std::string& peer =
         options_->listen.empty() ? options_->cluster.at(options_->id) : options_->listen;
-    say_ready(options_->id, bound ? raftkit::text_of(*bound) : options_->client, peer);
+    say_ready(options_->id, bound_client_address(), peer);
     log_first_start();
     guard.log_startup_warnings();
     return 0;
@@ -396,16 +420,32 @@ std::string host<Node, Server, Session>::peer_address(raftkit::node_id of) const
 }
 
 template <class Node, class Server, class Session>
-std::string host<Node, Server, Session>::client_address(raftkit::node_id of,
-                                                        const channel& asks) const {
+std::string host<Node, Server, Session>::client_address(raftkit::node_id of, const channel& asks) {
+    std::string address;
     if (asks.secured()) {
-        const std::string listed = tls_address_of(*options_, of);
-        return listed.empty() ? "" : redirect_address(asks.socket(), listed);
+        address = tls_address_of(*options_, of);
+    } else if (const auto listed = options_->client_peers.find(of);
+               listed != options_->client_peers.end()) {
+        address = listed->second;
+    } else if (of == options_->id) {
+        address = options_->client;
     }
-    const auto found = options_->client_peers.find(of);
-    if (found != options_->client_peers.end())
-        return redirect_address(asks.socket(), found->second);
-    return of == options_->id ? redirect_address(asks.socket(), options_->client) : "";
+    if (address.empty()) {
+        address = announced_client_address(node.transport().metadata_of(of), asks.secured(),
+                                           peer_address(of));
+    }
+    return address.empty() ? "" : redirect_address(asks.socket(), address);
+}
+
+// The service counts as started once its event loop runs. Waiting for readiness would block
+// `systemctl start` on the first node until a quorum has started.
+template <class Node, class Server, class Session>
+void host<Node, Server, Session>::report_to_service_manager(const raftkit::node_status& now) {
+    if (std::exchange(reported_readiness_, now.readiness) == now.readiness) return;
+    const std::string state =
+        std::string(reported_started_ ? "" : "READY=1\n") +
+        (now.ready() ? "STATUS=ready" : std::string("STATUS=not ready: ") + why_not_ready(now));
+    if (notify_service_manager(state)) reported_started_ = true;
 }
 
 template <class Node, class Server, class Session>
@@ -445,6 +485,7 @@ void host<Node, Server, Session>::stop_now() {
     if (std::exchange(stopping_, true)) return;
     lines().line("stopping by=%s",
                  stopped_by.empty() ? terminating_signal_name() : stopped_by.c_str());
+    (void)notify_service_manager("STOPPING=1");
     loop.stop(raftkit::milliseconds(3900));
 }
 
@@ -686,6 +727,8 @@ void host<Node, Server, Session>::turn_end() {
         lines().line("%s", autopilot_text(now).c_str());
     serving = now.phase == raftkit::node_phase::serving;
     leading = now.role == raftkit::role_kind::leader;
+    caught_up_after_start = now.caught_up_after_start;
+    report_to_service_manager(now);
     note_leader(now.leader);
     flushing_.swap(to_flush_);
     for (Session* each : flushing_) {

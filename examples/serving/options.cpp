@@ -643,7 +643,7 @@ std::string usage(const program& of) {
     text += help_entry("--help", "print this help");
     text += "\nExit codes:\n";
     text += help_entry("0", "the server was asked to stop");
-    text += help_entry("1", "the server failed at run time");
+    text += help_entry("1", "the server failed at run time, or lacked a resource at startup");
     text += help_entry("2", "an option is invalid");
     text += help_entry(
         "3",

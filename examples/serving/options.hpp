@@ -105,6 +105,9 @@ struct open_ports {
 };
 open_ports open_ports_of(const options& values);
 bool is_tls_only(const options& values);  // for clients
+/// Returns whether `text` is a numeric loopback address. A host name never counts as loopback,
+/// because listen_at() listens on all addresses when it is given a host name.
+bool is_loopback(const std::string& text);
 std::span<const option_row> access_rows();
 std::span<const option_row> tls_rows();
 std::string check_protection(options& values);  // why not, or empty

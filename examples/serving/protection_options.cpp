@@ -134,8 +134,8 @@ std::string derive_peer_name(options& values) {
     return {};
 }
 
-// Returns whether `text` is a numeric loopback address. A host name never counts as loopback,
-// because listen_at() listens on all addresses when it is given a host name.
+}  // namespace
+
 bool is_loopback(const std::string& text) {
     const auto at = raftkit::parse_address(text);
     if (!at) return false;
@@ -143,8 +143,6 @@ bool is_loopback(const std::string& text) {
     return plain.starts_with("127.") || plain.starts_with("[::ffff:127.") ||
            plain.starts_with("[::1]:");
 }
-
-}  // namespace
 
 std::span<const option_row> access_rows() { return access_table; }
 std::span<const option_row> tls_rows() { return tls_table; }

@@ -139,6 +139,10 @@ void at_level(session& from, const request& asked, const char* unless_said,
               std::function<void(session&)> then) {
     std::string level = asked.parameter("level");
     if (level.empty()) level = unless_said;
+    if (level == "none" && from.host().awaits_first_copy()) {
+        return from.answer(503, error_json("this node started without data and has not caught up "
+                                           "yet. Try again later, or use another node"));
+    }
     if (level == "none") return then(from);
     if (level == "weak") {
         if (from.host().leading()) return then(from);

@@ -359,6 +359,7 @@ std::string server::change_client_peers(const client_lists& next) {
     }
     options_.client_peers = std::move(changed.client_peers);
     options_.protection.client_peers = std::move(changed.protection.client_peers);
+    host_->announce_client_addresses();
     return {};
 }
 std::vector<std::pair<std::string, std::string>> server::protection() const {
@@ -389,6 +390,9 @@ std::string server::removal_text() const {
            serving::member_ids(*members()) +
            ". Stop the node, or add it again by sending the leader " +
            options_.add_and_promote(id, peer_address(options_.id));
+}
+bool server::awaits_first_copy() const {
+    return host_->started_empty && !host_->caught_up_after_start;
 }
 bool server::removed() const { return host_->removed; }
 bool server::is_silent(raftkit::node_id member) const {

@@ -98,6 +98,8 @@ public:
     std::string way_back_of(raftkit::node_id lost) const;
     std::string removal_text() const;
     bool removed() const;
+    /// Returns whether this node started without data and has not caught up with a leader yet.
+    bool awaits_first_copy() const;
     bool leading() const;
     bool is_silent(raftkit::node_id member) const;  // as far as this node can tell
 

@@ -108,7 +108,7 @@ void forward_or_redirect(session& client, const request& req, raftkit::node_id l
                 "node " + endpoint.id +
                 " is the leader: send the request there. This node cannot redirect you, because " +
                 (secured ? "--tls-client-peers" : "--client-peers") +
-                " does not list the leader's address"));
+                " does not list the leader's address, and the leader has announced none"));
     }
     const forwarding kind = rules_of(req).passed_on;
     if (kind == forwarding::none || !secured || !client.who.needs_login())

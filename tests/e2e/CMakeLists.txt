@@ -34,7 +34,7 @@ endforeach()
 set(main_scenarios resp command_line failover snapshots once reads identity readiness advice disk_advice
     nemesis tls sqlited)
 set(names command_line resp beside_redis garbage failover discovery many_clients snapshots exports tools clients operating once)
-list(APPEND names tls users readiness advice disk_advice identity)
+list(APPEND names service tls users readiness advice disk_advice identity)
 if(TARGET kvd_judge)
     list(APPEND names judged nemesis reads)
 endif()
@@ -71,7 +71,7 @@ if(TARGET kvd_judge)
         ENVIRONMENT "KVD_JUDGE=$<TARGET_FILE:kvd_judge>;KVD_INSPECT=$<TARGET_FILE:inspect>")
 endif()
 if(TARGET sqlited)
-    set_property(TEST "e2e/sqlited" "e2e/sqlited_protected" APPEND PROPERTY
+    set_property(TEST "e2e/service" "e2e/sqlited" "e2e/sqlited_protected" APPEND PROPERTY
         ENVIRONMENT "SQLITED=$<TARGET_FILE:sqlited>")
     set_tests_properties("e2e/sqlited" PROPERTIES COST 60)
 endif()

@@ -8,8 +8,8 @@ import subprocess
 import sys
 import time
 
-from support import (DEADLINE, Closed, Cluster, Connection, Error, Node, NotRun, encode, info, run, spawn, take_in,
-                     tests_of, wait_until)
+from support import (DEADLINE, Closed, Cluster, Connection, Error, Node, NotRun, encode, hide_client_address, info,
+                     omit_client_peers, run, spawn, take_in, tests_of, wait_until)
 
 
 def told(cluster, client, peers):
@@ -96,9 +96,23 @@ def test_every_address():
         check_named(cluster, lambda node: "::1:%d" % node.client, by_ipv6)
 
 
+def test_announced_addresses():
+    """without --client-peers, members learn each other's client addresses, and changes of them"""
+    with Cluster(start=False) as cluster:
+        told(cluster, lambda node: "127.0.0.1:%d" % node.client, lambda node: None)
+        check_named(cluster, lambda node: "127.0.0.1:%d" % node.client)
+        leader, (learning, overriding) = cluster.leader(), cluster.followers()
+        assert overriding.ask("CONFIG", "SET", "client-peers", "%d=override:1" % leader.id) == "OK"
+        assert leader.ask("CONFIG", "SET", "client-peers", "%d=proxy:2" % leader.id) == "OK"
+        wait_until(lambda: learning.ask("SET", "foo", "v") == "MOVED 12182 proxy:2", "the new address")
+        assert overriding.ask("SET", "foo", "v") == "MOVED 12182 override:1"
+
+
 def test_unknown_addresses():
     """who was not told where clients reach the leader says so, and never names a port for peers"""
     with Cluster(start=False) as cluster:
+        for node in cluster.nodes:
+            hide_client_address(node)
         told(cluster, lambda node: "127.0.0.1:%d" % node.client, lambda node: None)
         leader, follower = cluster.leader(), cluster.followers()[0]
         assert leader.ask("CLUSTER", "SLOTS")[0][2][:2] == [b"127.0.0.1", leader.client]
@@ -155,13 +169,16 @@ def test_dead_member():
 
 
 def test_slots_without_leader():
-    """a node that knows no leader rejects CLUSTER SLOTS, so that clients keep the slot table that they have"""
+    """a node that knows no leader rejects CLUSTER SLOTS and SHARDS, so that clients keep their slot table"""
     with Cluster() as cluster:
         leader, (dead, survivor) = cluster.leader(), cluster.followers()
         dead.kill()
         leader.kill()
         wait_until(lambda: survivor.raft()["leader_id"] == 0, "the survivor to notice")
-        assert survivor.ask("CLUSTER", "SLOTS") == "CLUSTERDOWN no leader elected"
+        for subcommand in ("SLOTS", "SHARDS"):
+            assert survivor.ask("CLUSTER", subcommand) == "CLUSTERDOWN no leader elected"
+        [owner] = [line for line in survivor.ask("CLUSTER", "NODES").decode().splitlines() if "0-16383" in line]
+        assert ":%d@" % leader.client in owner and " master" in owner, owner
 
 
 def test_dashboards():
@@ -292,12 +309,25 @@ def test_redis_py():
         assert user.wait(DEADLINE) == 0
 
 
+def test_joined_member_leads():
+    """when a member that joined later leads, the other nodes redirect to it without a change of their options"""
+    with Cluster() as cluster:
+        leader, new = cluster.leader(), Node(cluster, 4)
+        cluster.nodes.append(new)
+        omit_client_peers(new)
+        take_in(new, leader)
+        cluster.make_leader(new)
+        check_named(cluster, lambda node: "127.0.0.1:%d" % node.client)
+
+
 def test_joined_member():
-    """CONFIG SET client-peers tells running nodes where clients reach a member that joined later"""
+    """CONFIG SET client-peers tells running nodes where clients reach a member that announces no address"""
     with Cluster() as cluster:
         leader = cluster.leader()
         new = Node(cluster, 4)
         cluster.nodes.append(new)
+        hide_client_address(new)
+        omit_client_peers(new)
         old_nodes = cluster.nodes[:3]
         take_in(new, leader)
         assert leader.ask("RAFT", "TRANSFER", 4) == "OK"
@@ -319,6 +349,8 @@ def test_advice_for_a_joined_member():
         words = old.words()
         new = Node(cluster, 4)
         cluster.nodes.append(new)
+        hide_client_address(new)
+        omit_client_peers(new)
         take_in(new, leader)
         cluster.make_leader(new)
         advice = old.ask("SET", "k", "v")

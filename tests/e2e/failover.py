@@ -12,7 +12,7 @@ import threading
 import time
 import urllib.request
 
-from support import (DEADLINE, SHORT, TIMED, Closed, Cluster, Error, Load, Node, encode, run, take_in, tests_of,
+from support import (DEADLINE, NEVER, SHORT, TIMED, Closed, Cluster, Error, Load, Node, encode, run, take_in, tests_of,
                      wait_until)
 
 
@@ -254,6 +254,38 @@ def test_removed_member():
         with removed.connect() as one:
             assert one.ask("READONLY") == "OK"
             wait_until(lambda: one.ask("GET", "a") == b"new", what="the data that it missed")
+
+
+def test_removed_leader():
+    """a leader that removes itself logs that at once, and tells its clients instead of reporting no leader"""
+    with Cluster(election=NEVER) as cluster:
+        leader = cluster.leader()
+        assert leader.ask("RAFT", "REMOVE", leader.id) == "OK"
+        words = "node %d was removed from the cluster" % leader.id
+        leader.wait_for_log(words)
+        for command in ("GET a", "SET a 1", "CLUSTER SLOTS", "CLUSTER SHARDS"):
+            assert leader.ask(*command.split()).startswith("CLUSTERDOWN " + words), command
+
+
+def test_stale_read_after_restart():
+    """a restarted node gives no older data than before, and needs no leader if it has applied its whole log"""
+    with Cluster(options=["--follower", "stale"], election=TIMED) as cluster:
+        leader, (crashed, saved) = cluster.leader(), cluster.followers()
+        assert leader.ask("SET", "k", "v") == "OK"
+        for node in (crashed, saved):
+            wait_until(lambda: node.ask("GET", "k") == b"v", "the value")
+        saved.ask("SNAPSHOT")
+        for node in (crashed, saved, leader):
+            node.kill()
+        saved.start()
+        wait_until(lambda: saved.ask("GET", "k") == b"v", "the value from the snapshot")
+        saved.kill()
+        crashed.start()
+        wait_until(lambda: not crashed.loads(), "the end of the replay")
+        assert crashed.ask("GET", "k").startswith("LOADING ")
+        assert crashed.ask("PING") == "PONG"
+        leader.start()
+        wait_until(lambda: crashed.ask("GET", "k") == b"v", "the value")
 
 
 def test_followers_redirect():

@@ -18,8 +18,8 @@ import threading
 import time
 
 from protection import why_no_tls
-from support import (DEADLINE, HERE, SHORT, SLOW, TIMED, Cluster, Node, NotRun, alone, folder, port_block, run,
-                     spawn, tests_of, wait_until)
+from support import (DEADLINE, HERE, SHORT, SLOW, TIMED, Cluster, Node, NotRun, alone, folder, hide_client_address,
+                     omit_client_peers, port_block, run, spawn, tests_of, wait_until)
 
 ROOT = pathlib.Path(HERE).parents[1]
 MANUAL_PAGE = (ROOT / "include/raftkit/docs/servers/sqlited.md").read_text(encoding="utf-8")
@@ -634,14 +634,12 @@ def test_loads_that_fail():
 
 def test_unknown_addresses():
     """a node that does not know where the leader's clients are says so, and names no other port"""
-    with SqlCluster() as cluster:
+    with SqlCluster(start=False) as cluster:
+        for node in cluster.nodes:
+            hide_client_address(node)
+            omit_client_peers(node)
+        cluster.start()
         leader, follower = cluster.leader(), cluster.followers()[0]
-        follower.stop()
-        words = follower.words()
-        at = words.index("--client-peers")
-        follower.words = lambda *more: words[:at] + words[at + 2:] + list(more)
-        follower.start()
-        cluster.caught_up(follower)
         status, headers, said = follower.http("POST", "/db/execute", '["SELECT 1"]')
         assert status == 503 and "Location" not in headers and b"--client-peers" in said, (status, said)
         others = [node for node in cluster.nodes if node is not leader and node is not follower]
@@ -652,6 +650,30 @@ def test_unknown_addresses():
         known = [node["address"] for node in json.loads(follower.http("GET", "/nodes")[2])]
         assert known.count("") == 2, known
         assert leader.http("POST", "/db/snapshot?trailing=abc")[0] == 400
+
+
+def test_joined_member_leads():
+    """a new member serves no stale read before it has caught up, and clients are redirected to it once it leads"""
+    with SqlCluster(1) as cluster:
+        first, new = cluster.leader(), SqlNode(cluster, 2)
+        first.execute("CREATE TABLE t(a)")
+        cluster.nodes.append(new)
+        omit_client_peers(new)
+        new.start("--join", first.raft()["cluster_id"])
+        wait_until(lambda: not new.loads(), "the new node to open")
+        status, said = new.post("/db/query?level=none", ["SELECT count(*) FROM t"])
+        assert status == 503 and "has not caught up" in said["error"], (status, said)
+        assert first.order("/nodes/add", "id=2&address=127.0.0.1:%d" % new.peer)[0] == 200
+        wait_until(lambda: first.order("/nodes/promote", "id=2")[0] == 200, "the promotion")
+        cluster.make_leader(new)
+        assert new.rows("SELECT count(*) FROM t", "none") == [[0]]
+        status, headers, _ = first.http("POST", "/db/execute", '["SELECT 1"]')
+        assert (status, headers["Location"]) == (307, "http://127.0.0.1:%d/db/execute" % new.client)
+        first.kill()
+        new.kill()
+        first.start()
+        wait_until(lambda: not first.loads(), "the restart")
+        assert first.rows("SELECT count(*) FROM t", "none") == [[0]]
 
 
 def test_redirects():

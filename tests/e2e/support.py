@@ -602,6 +602,21 @@ def take_in(node, by):
     wait_until(lambda: by.ask("RAFT", "PROMOTE", node.id) == "OK", what="the new node to catch up")
 
 
+def hide_client_address(node):
+    """Makes a node that has not started yet announce no client address, as a node of release 0.2 does.
+
+    Its peer address becomes a wildcard, so other hosts might be members, and they could not use its loopback port."""
+    node.address_of = lambda other: "%s:%d" % ("0.0.0.0" if other is node else "127.0.0.1", other.peer)
+    node.options += ["--listen", "127.0.0.1:%d" % node.peer]
+
+
+def omit_client_peers(node):
+    """Removes --client-peers from the node's options."""
+    words = node.words()
+    at = words.index("--client-peers")
+    node.words = lambda *more: words[:at] + words[at + 2:] + list(more)
+
+
 class NotRun(Exception):
     pass
 
