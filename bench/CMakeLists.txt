@@ -60,3 +60,37 @@ if(RAFTKIT_COWSQL_RAFT AND RAFTKIT_COWSQL_UV AND RAFTKIT_COWSQL_RAFT_INCLUDE AND
 else()
     message(NOTICE "raftkit: durable_cluster is built without cowsql's C-Raft (apt install libraft-dev libuv1-dev).")
 endif()
+
+# hashicorp/raft is built from the distribution's Go packages. The build downloads nothing.
+find_program(RAFTKIT_GO go)
+find_path(RAFTKIT_GOPATH src/github.com/hashicorp/raft-boltdb/bolt_store.go PATHS /usr/share/gocode)
+mark_as_advanced(RAFTKIT_GO RAFTKIT_GOPATH)
+if(RAFTKIT_GO AND RAFTKIT_GOPATH)
+    set(go_source "${CMAKE_CURRENT_SOURCE_DIR}/support/hashicorp_member.go")
+    set(go_program "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/hashicorp_member")
+    add_custom_command(OUTPUT "${go_program}" DEPENDS "${go_source}" VERBATIM
+        COMMAND "${CMAKE_COMMAND}" -E env GO111MODULE=off CGO_ENABLED=0 "GOPATH=${RAFTKIT_GOPATH}"
+            "GOCACHE=${CMAKE_CURRENT_BINARY_DIR}/go-cache"
+            "${RAFTKIT_GO}" build -o "${go_program}" "${go_source}")
+    add_custom_target(raftkit_hashicorp_member DEPENDS "${go_program}")
+    add_dependencies(durable_cluster raftkit_hashicorp_member)
+else()
+    message(NOTICE "raftkit: durable_cluster is built without hashicorp/raft (apt install golang-go "
+        "golang-github-hashicorp-raft-dev golang-github-hashicorp-raft-boltdb-dev).")
+endif()
+
+set(RAFTKIT_BENCH_BASELINE "" CACHE PATH
+    "Include directory of another raftkit version, which durable_cluster runs as 'baseline'")
+if(RAFTKIT_BENCH_BASELINE)
+    if(NOT EXISTS "${RAFTKIT_BENCH_BASELINE}/raftkit/config.hpp")
+        message(FATAL_ERROR "raftkit: RAFTKIT_BENCH_BASELINE (${RAFTKIT_BENCH_BASELINE}) does not "
+            "contain raftkit/config.hpp. Set it to the include directory of a checkout.")
+    endif()
+    add_library(raftkit_bench_baseline OBJECT support/baseline_member.cpp)
+    target_compile_features(raftkit_bench_baseline PRIVATE cxx_std_20)
+    target_include_directories(raftkit_bench_baseline SYSTEM PRIVATE "${RAFTKIT_BENCH_BASELINE}")
+    target_compile_definitions(raftkit_bench_baseline PRIVATE
+        raftkit=baseline_raftkit kit=baseline_kit tcp_factory=baseline_tcp_factory)
+    target_link_libraries(durable_cluster PRIVATE raftkit_bench_baseline)
+    target_compile_definitions(durable_cluster PRIVATE BENCH_HAS_BASELINE)
+endif()

@@ -1,13 +1,15 @@
 // A durable cluster of processes over TCP on loopback: proposals from a client inside the leader's
 // loop, W of them in flight. In turn with the bare quorum probe, which is the limit, and with
-// cowsql's C-Raft where it was found, all on one file system:
+// cowsql's C-Raft and hashicorp/raft where they were found, all on one file system:
 //
 //   durable_cluster --rounds 8 --seconds 2 --in-flight 1,64,1024 --directory .
-//                   --systems probe,probe-direct,raftkit,cowsql --nodes 3 --payload 128
+//                   --systems probe,probe-direct,raftkit,cowsql,hashicorp --nodes 3 --payload 128
 //
 // --tls is short for --systems raftkit,tls, and adds these two to others that are named.
 
+#include "support/baseline_member.hpp"
 #include "support/cluster_report.hpp"
+#include "support/hashicorp_member.hpp"
 #include "support/quiet.hpp"
 #include "support/quorum_probe.hpp"
 #include "support/raftkit_member.hpp"
@@ -35,7 +37,12 @@ constexpr cluster::body tls_member = kit::member<kit::counter, tls_factory>;
 #else
 constexpr cluster::body tls_member = nullptr;
 #endif
-constexpr std::array<system_kind, 8> known_systems{{
+#if defined(BENCH_HAS_BASELINE)
+constexpr cluster::body baseline_member = baseline::member;
+#else
+constexpr cluster::body baseline_member = nullptr;
+#endif
+constexpr std::array<system_kind, 10> known_systems{{
     {"probe", probe::member, write_mode::buffered, 0},
     {"probe-direct", probe::member, write_mode::direct, 0},
     {"raftkit", kit::member<kit::counter>, write_mode::automatic, spare_segments},
@@ -45,6 +52,8 @@ constexpr std::array<system_kind, 8> known_systems{{
      spare_segments},
     {"tls", tls_member, write_mode::automatic, spare_segments},
     {"cowsql", cowsql_member, write_mode::automatic, 0},
+    {"hashicorp", hashicorp::member, write_mode::automatic, 0},
+    {"baseline", baseline_member, write_mode::automatic, spare_segments},
 }};
 
 struct settings {
@@ -59,6 +68,9 @@ struct settings {
 // Null if it can run here.
 const char* obstacle(const system_kind& kind, const std::string& directory) {
     if (kind.name == "tls") return tls_unavailable_reason();
+    if (kind.name == "hashicorp") return hashicorp::unavailable_reason();
+    if (kind.name == "baseline" && kind.member == nullptr)
+        return "configure with -DRAFTKIT_BENCH_BASELINE=DIR, the other version's include directory";
     if (kind.member == nullptr)
         return "it was not found at configure time; apt install libraft-dev libuv1-dev";
     if (kind.writes == write_mode::direct && !probe::allows_direct_writes(directory))
@@ -212,7 +224,11 @@ int main(int count, char** words) {
     const auto segment_mib = static_cast<unsigned>(given.number("--segment-mib", 64));
     chosen.segment_bytes = std::uint64_t{segment_mib} << 20;
     const std::vector<unsigned> nodes = given.list("--nodes", "3");
-    auto systems = given.names("--systems", tls ? "raftkit" : "probe,probe-direct,raftkit,cowsql");
+    std::string usual_systems = "probe,probe-direct,raftkit,cowsql,hashicorp";
+#if defined(BENCH_HAS_BASELINE)
+    usual_systems += ",baseline";
+#endif
+    auto systems = given.names("--systems", tls ? "raftkit" : usual_systems.c_str());
     if (tls) systems.insert(systems.end(), {"raftkit", "tls"});
     const std::string where = given.text("--directory", ".");
     if (!given.all_known() || !within("--in-flight", chosen.in_flight, 1, in_flight_max) ||

@@ -7,7 +7,8 @@ build_packages=(clang-16 lld-16 cmake ninja-build python3 doctest-dev libssl-dev
 main_packages=("${build_packages[@]}" redis-tools openssl)
 extended_packages=("${main_packages[@]}" g++ git pkgconf curl redis-server python3-redis prometheus
                    nodejs npm flake8 mypy)
-bench_packages=(libbenchmark-dev libraft-dev libuv1-dev)
+bench_packages=(libbenchmark-dev libraft-dev libuv1-dev golang-go golang-github-hashicorp-raft-dev
+                golang-github-hashicorp-raft-boltdb-dev iproute2)
 
 # Prints the Debian packages that one step needs.
 packages_of() { # step

@@ -31,12 +31,12 @@ GOOGLE = "libbenchmark-dev"
 
 BENCHES = (
     Bench("durable_cluster", "Processes with TCP and disk, beside a bare quorum that does the same I/O without Raft's "
-          "rules (the faster of its two ways to write is the limit), and beside cowsql's C-Raft.",
+          "rules (the faster of its two ways to write is the limit), and beside cowsql's C-Raft and hashicorp/raft.",
           ("--seconds 0.8 --in-flight 1,64,1024" + EACH,
            "--seconds 0.3 --in-flight 64 --payload 1024,8192" + EACH,
            "--seconds 0.3 --in-flight 1024 --nodes 1,5" + EACH,
            "--seconds 0.8 --in-flight 1024 --systems raftkit,keyed,tls" + EACH),
-          (TINY_CLUSTER + " --payload 128,1024 --systems probe,probe-direct,raftkit,raftkit-direct,raftkit-buffered,keyed,cowsql" + ONCE,
+          (TINY_CLUSTER + " --payload 128,1024 --systems probe,probe-direct,raftkit,raftkit-direct,raftkit-buffered,keyed,cowsql,hashicorp" + ONCE,
            TINY_CLUSTER + " --nodes 1,5 --systems probe,raftkit" + ONCE)),
     # Rounds that a neighbour on the core disturbs don't count, so these two get three times as many.
     Bench("core_bench", "Consensus of three nodes on one thread, beside only its copies and checksums.",

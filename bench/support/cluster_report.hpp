@@ -44,10 +44,13 @@ public:
         const system_rounds* probe = faster_probe();
         if (probe != nullptr) std::printf("  the limit is %s\n", probe->system.c_str());
         for (const system_rounds& each : systems_) {
+            if (each.system == "baseline" && probe != nullptr) compare_with_probe(each, *probe);
             if (!each.system.starts_with("raftkit")) continue;
             if (probe != nullptr) compare_with_probe(each, *probe);
             for (const system_rounds& peer : systems_) {
                 if (peer.system == "cowsql") compare_rates(each, peer, 8);
+                if (peer.system == "hashicorp" || peer.system == "baseline")
+                    compare_rates(each, peer, std::nullopt);
                 if (peer.system == "keyed") compare_rates(peer, each, 0.9);
                 if (peer.system == "tls") compare_rates(peer, each, 0.85);
             }
@@ -140,13 +143,14 @@ private:
                           {limit, probe.cpu_us},
                           target_at(1024, 1.3)});
     }
-    void compare_rates(const system_rounds& ours, const system_rounds& peer, double target) const {
+    void compare_rates(const system_rounds& ours, const system_rounds& peer,
+                       std::optional<double> target) const {
         print_and_record({case_.name(),
                           rate_metric,
                           better::higher,
                           {ours.system, ours.per_second},
                           {peer.system, peer.per_second},
-                          target_at(1024, target)});
+                          target ? target_at(1024, *target) : std::nullopt});
     }
 
     cluster_case case_;
